@@ -75,6 +75,8 @@ it('error statistics count errors by their first word', async () => {
     await client.command('INCR', 'text', 'one too many');
     for (const error of ['MY own', 'Nospace', `A${'B'.repeat(31)} is long`, `A${'B'.repeat(29)} is not`])
       await client.command('EVAL', `return redis.error_reply('${error}')`, '0');
+    for (const error of ['Error: no job', 'A:b#c,d=e f'])
+      await client.command('EVAL', `return {err = '${error}'}`, '0');
     return parseReply(await client.command('INFO', 'errorstats'));
   };
   const [theirs, ours] = await Promise.all(clients.map(errors));

@@ -56,6 +56,7 @@ export {
   type Difference,
   ELEMENT_OVERHEAD,
   Element,
+  hashOf,
   isSame,
   type Place,
   pageOrder,

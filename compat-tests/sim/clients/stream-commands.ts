@@ -44,6 +44,7 @@ export function runStreamCommand(
     ...{ argv, now, db: 0, reply, keys: { count: 1 } },
     server: {
       runId,
+      settings: { values: { streamNodeMaxEntries: '100', streamNodeMaxBytes: '4096' } },
       topology: () => ({ alone: false }),
       nowMs: () => now,
     },

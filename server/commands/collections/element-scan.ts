@@ -4,10 +4,7 @@ import { type CommandGroup, type CommandSpec, ONE_KEY } from '../../services/tab
 import { parseCursor, parseScanOptions } from '../generic/scan.js';
 import { scanPage } from './scan-page.js';
 
-/**
- * Builds HSCAN, SSCAN or ZSCAN. As in Redis, a small collection is returned in one reply, and a large one
- * page by page.
- */
+/** Builds HSCAN, SSCAN or ZSCAN. */
 export function elementScanRow(
   name: string,
   group: CommandGroup,

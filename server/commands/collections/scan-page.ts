@@ -1,13 +1,16 @@
-import { type CollectionType, SORTED_SET, textOf } from '../../../storage/values/index.js';
+import { type CollectionType, hashOf, SORTED_SET, textOf } from '../../../storage/values/index.js';
 import { scoreText } from '../../protocol/formats/index.js';
 import { type Elements, portionOf } from '../../services/table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
+import { compactEncoding } from './compact-encoding.js';
 
 /**
  * Caps the COUNT of a scan page at this many portions (`portionOf`: the elements that are read at once). As
  * in Redis, COUNT is only a hint.
  */
 const PORTIONS = 64;
+/** Every cursor that a scan returns is below this number. */
+const CURSORS = 2 ** 31;
 
 interface Page {
   readonly found: readonly (readonly [name: string, value: string])[];
@@ -16,13 +19,18 @@ interface Page {
 }
 
 /**
- * Returns all of a small collection, or about `count` elements of a large one, up to a cap. Large collections
- * are ordered by the hashes of the element names, and a page never splits equal hashes. The cursor is a hash,
- * so an element that exists during the whole scan is returned exactly once.
+ * Returns all of a collection that Redis would keep compact, or else about `count` elements, up to a cap.
+ * Pages follow the hashes of the element names, and never split equal hashes. The cursor is a hash, so an
+ * element that exists during the whole scan is returned exactly once, even if the collection's form changes.
  */
 export function scanPage(elements: Elements, type: CollectionType, cursor: number, count: number): Page {
   const { large, size } = elements;
-  if (large === undefined) return { found: inOrder(elements, type), next: 0 };
+  if (compactEncoding(elements, type) !== undefined) {
+    const all = inOrder(elements, type);
+    const hasBegun = cursor > 0 && cursor < CURSORS;
+    return { found: hasBegun ? all.filter(([name]) => hashOf(name, false) >= cursor) : all, next: 0 };
+  }
+  if (large === undefined) return pageAmong(inOrder(elements, type), cursor, count);
   const { tree } = large;
   const start = tree.countBefore({ hash: cursor, name: '' });
   let end = Math.min(size, start + Math.min(count, PORTIONS * portionOf(elements)));
@@ -33,6 +41,16 @@ export function scanPage(elements: Elements, type: CollectionType, cursor: numbe
     type === SORTED_SET && /[.e]/.test(text) ? scoreText(Number(text)) : text;
   const found = tree.slice(start, end).map((element) => [element.name, shown(textOf(element)!)] as const);
   return { found, next: tree.at(end)?.hash ?? 0 };
+}
+
+function pageAmong(all: Page['found'], cursor: number, count: number): Page {
+  const left = all
+    .map((element) => ({ element, hash: hashOf(element[0], false) }))
+    .filter(({ hash }) => hash >= cursor)
+    .sort((a, b) => a.hash - b.hash);
+  let end = count;
+  while (end < left.length && left[end].hash === left[end - 1].hash) end++;
+  return { found: left.slice(0, end).map(({ element }) => element), next: left[end]?.hash ?? 0 };
 }
 
 function inOrder(elements: Elements, type: CollectionType): Page['found'] {

@@ -3,7 +3,6 @@ import {
   fnv1a,
   isCollection,
   LIST,
-  SET,
   SORTED_SET,
   STREAM,
   STRING,
@@ -19,6 +18,7 @@ import {
   textIn,
   type Value,
 } from '../../services/table/index.js';
+import { compactEncoding, HUGE_BYTES } from '../collections/compact-encoding.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /**
@@ -26,19 +26,6 @@ const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
  * OBJ_ENCODING_EMBSTR_SIZE_LIMIT).
  */
 const EMBSTR_BYTES = 44;
-/**
- * The limits up to which OBJECT ENCODING reports a compact encoding. They stand for Redis's
- * `set-max-intset-entries`, and its `*-max-listpack-entries` and `*-max-listpack-value` for hashes, sets and
- * sorted sets.
- */
-const INTSET_MEMBERS = 512;
-const LISTPACK_ELEMENTS = 128;
-const LISTPACK_BYTES = 64;
-/**
- * A collection that is stored in more bytes than this cannot have a compact encoding, so its elements need
- * not be read.
- */
-const HUGE_BYTES = 1 << 20;
 const LIST_BYTES = 8192;
 /** The bytes that a short listpack element takes in addition to its text. */
 const LIST_ENTRY_BYTES = 2;
@@ -186,14 +173,9 @@ function encodingOfElements(call: Call, type: CollectionType): string {
   const elements = call.elements(call.argv[2], type);
   const isHuge = (elements.large?.bytes ?? 0) > HUGE_BYTES;
   if (type === LIST) return !isHuge && isShortList(elements) ? 'listpack' : 'quicklist';
-  if (isHuge || elements.size > INTSET_MEMBERS) return type === SORTED_SET ? 'skiplist' : 'hashtable';
-  const names = [...elements.names()];
-  if (type === SET && names.length <= INTSET_MEMBERS && names.every((name) => parseInt64(name) !== undefined))
-    return 'intset';
-  const isShort = (text: string): boolean => text.length <= LISTPACK_BYTES;
-  if (elements.size <= LISTPACK_ELEMENTS && [...elements].flat().every(isShort))
-    return names.some((name) => elements.expiryOf(name) !== 0) ? 'listpackex' : 'listpack';
-  return type === SORTED_SET ? 'skiplist' : 'hashtable';
+  const compact = compactEncoding(elements, type);
+  if (compact === undefined) return type === SORTED_SET ? 'skiplist' : 'hashtable';
+  return [...elements.names()].some((name) => elements.expiryOf(name) !== 0) ? 'listpackex' : compact;
 }
 
 /** Returns true if the list fits into one listpack of 8 KB, Redis's default (`list-max-listpack-size -2`). */

@@ -1,6 +1,7 @@
 import { ENTRY, encodeFacts, FACTS, FIRST_ID, idIn, STREAM } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
 import {
   editStream,
   INVALID_ID,
@@ -9,9 +10,9 @@ import {
   streamOf,
   writeEntry,
 } from '../../services/streams/index.js';
-import { among, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
+import { among, type Call, ONE_KEY } from '../../services/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
-import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
+import { isCut, parseTrimOptions, trimCount, trimmed, trimming } from './trim.js';
 
 /** Deletes the entries with these IDs, and replies with the number that existed. */
 function remove(call: Call, key: string, ids: readonly string[]): void {
@@ -107,7 +108,7 @@ const COMMON = { keys: ONE_KEY, since: '5.0.0', group: 'stream' } as const;
 const RANGE_COMPLEXITY = 'O(N) for N entries in the reply';
 
 /** XLEN, XRANGE, XREVRANGE, XDEL, XTRIM, XSETID. */
-export const entryCommands: readonly CommandSpec[] = [
+export const entryCommands: readonly ServerCommandSpec[] = [
   {
     ...COMMON,
     name: 'xlen',
@@ -167,12 +168,12 @@ export const entryCommands: readonly CommandSpec[] = [
       const options = parseTrimOptions(argv, false);
       if (typeof options === 'string') return reply.error(options);
       const stream = streamOf(call, argv[1]);
-      const cut = cutCount(options.trim, stream);
-      if (cut > 0) {
-        call.edit(argv[1], STREAM, [stream.trimmedBy(cut)], stream.namesWithout(cut));
-        return reply.integer(cut);
+      const count = trimCount(options.trim, stream, call.server.settings.values);
+      if (isCut(options.trim, stream, count)) {
+        call.edit(argv[1], STREAM, [stream.trimmedBy(count)], stream.namesWithout(count));
+        return reply.integer(count);
       }
-      const gone = trimmed(options.trim, stream);
+      const gone = trimmed(options.trim, stream, count);
       if (gone.length > 0) editStream(call, argv[1], stream, trimming(options.trim, stream, gone));
       reply.integer(gone.length);
     },

@@ -3,28 +3,32 @@ import { Errors } from '../../protocol/resp/index.js';
 import {
   type Entry,
   INVALID_ID,
+  inWholeNodes,
+  type NodeLimits,
   type Origin,
   parseId,
   parseOpenId,
   type Stream,
 } from '../../services/streams/index.js';
 import { countCopy, type Edit } from '../../services/table/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
 import { keepsFew } from '../collections/many-elements.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 
-/** The default number of entries in a node of Redis's radix tree. With `~`, Redis trims only whole nodes. */
-const BLOCK = 100;
-/** The default LIMIT of a trim with `~`, in entries. */
-const MOST_AT_ONCE = 100 * BLOCK;
+/** The default LIMIT of a trim with `~` is this many times `stream-node-max-entries`, as in Redis. */
+const NODES_AT_ONCE = 100;
+/** The upper bound of that default, and the default if nodes may have any number of entries. */
+const MOST_AT_ONCE = 1_000_000;
+const USUAL_AT_ONCE = 10_000;
 
 /** Describes a trim, which removes all but the last `maxLength` entries, or those with IDs below `minId`. */
 export interface Trim {
   readonly maxLength?: number;
   readonly minId?: string;
-  /** True with `~`, which asks for approximate trimming in blocks of `BLOCK` entries. */
+  /** True with `~`, which removes only the entries that Redis would have in whole nodes. */
   readonly isRough: boolean;
-  /** The most entries to remove, or 0 for no limit. */
-  readonly limit: number;
+  /** The most entries to remove: 0 for no limit, or undefined for the default. */
+  readonly limit: number | undefined;
   readonly references: References;
 }
 
@@ -136,7 +140,7 @@ export function parseTrimOptions(
         ...(maxLength !== undefined && { maxLength }),
         ...(minId !== undefined && { minId }),
         isRough,
-        limit: limit ?? (isRough ? MOST_AT_ONCE : 0),
+        limit,
         references: references ?? 'keepref',
       }
     : undefined;
@@ -144,43 +148,51 @@ export function parseTrimOptions(
 }
 
 /**
- * Returns how many of the oldest entries the trim should remove. `added` is the ID of an entry that XADD is
- * adding, which counts as part of the stream.
+ * Returns how many of the oldest entries the trim should remove. `added` is an entry that XADD is adding,
+ * which counts as part of the stream.
  */
-function countOf(
-  { maxLength, minId, isRough, limit, references }: Trim,
+export function trimCount(
+  trim: Trim | undefined,
   stream: Stream,
-  added?: string,
+  settings: SettingValues,
+  added?: Entry,
 ): number {
+  if (trim === undefined) return 0;
+  const { maxLength, minId, isRough, references } = trim;
   const length = stream.length + (added === undefined ? 0 : 1);
-  const behind = added !== undefined && minId !== undefined && added < minId ? 1 : 0;
+  const behind = added !== undefined && minId !== undefined && added[0] < minId ? 1 : 0;
   const all = minId === undefined ? Math.max(0, length - maxLength!) : stream.countBefore(minId) + behind;
-  if (!isRough) return all;
-  const whole = all === length ? length : all - (all % BLOCK);
-  // With DELREF or ACKED, Redis examines each entry, and so may also trim part of a block.
-  const goes = references === 'keepref' ? whole : all;
-  const touched = Math.min(length, Math.ceil(goes / BLOCK) * BLOCK);
-  return limit === 0 || touched <= limit ? goes : limit - (limit % BLOCK);
+  if (!isRough || all === 0) return all;
+  const entries = Number(settings.streamNodeMaxEntries);
+  const nodes: NodeLimits = { entries: bound(entries), bytes: bound(Number(settings.streamNodeMaxBytes)) };
+  const limit = bound(trim.limit ?? Math.min(NODES_AT_ONCE * entries || USUAL_AT_ONCE, MOST_AT_ONCE));
+  if (references === 'keepref') return inWholeNodes(stream, Math.min(all, limit), nodes, added);
+  // With DELREF or ACKED, Redis also trims a part of a node, if all of that node is within the limit.
+  const isFarBelow = all + Math.min(nodes.entries, nodes.bytes) <= limit;
+  return isFarBelow ? all : Math.min(all, inWholeNodes(stream, limit, nodes, added));
+}
+
+/** Converts a limit in which 0 stands for none. */
+function bound(limit: number): number {
+  return limit || Number.POSITIVE_INFINITY;
+}
+
+/** Whether a trim of `count` entries is cheaper if it lists the elements that stay. That needs KEEPREF. */
+export function isCut(trim: Trim | undefined, stream: Stream, count: number): boolean {
+  return trim?.references === 'keepref' && keepsFew(stream.elements, count);
 }
 
 /**
- * Returns the number of entries that a KEEPREF trim removes, if it is cheaper to list the elements that stay.
- * Otherwise returns 0. The count may include the new entry `added`.
+ * Returns the IDs that a trim of `count` entries removes. They include `added`, the entry that XADD is
+ * adding, if it is trimmed at once.
  */
-export function cutCount(trim: Trim | undefined, stream: Stream, added?: string): number {
-  if (trim?.references !== 'keepref') return 0;
-  const count = countOf(trim, stream, added);
-  return keepsFew(stream.elements, count) ? count : 0;
-}
-
-/**
- * Returns the IDs of the entries that the trim removes. They include `added`, the entry that XADD is adding,
- * if it is trimmed at once.
- */
-export function trimmed(trim: Trim | undefined, stream: Stream, added?: string): readonly string[] {
-  if (trim === undefined) return [];
-  const count = countOf(trim, stream, added);
-  if (count === 0) return [];
+export function trimmed(
+  trim: Trim | undefined,
+  stream: Stream,
+  count: number,
+  added?: string,
+): readonly string[] {
+  if (trim === undefined || count === 0) return [];
   if (trim.references === 'acked') {
     const found = acknowledged(trim, stream, count);
     // If no consumer group needs the new entry, it can be trimmed too.

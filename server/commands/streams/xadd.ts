@@ -16,7 +16,7 @@ import {
 } from '../../services/streams/index.js';
 import { ONE_KEY } from '../../services/table/index.js';
 import { TOO_LONG } from '../strings/limits.js';
-import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
+import { isCut, parseTrimOptions, trimCount, trimmed, trimming } from './trim.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const TOO_SMALL = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -104,18 +104,18 @@ export const xaddCommand: ServerCommandSpec = {
     if (id === undefined || id <= stream.lastId) return reply.error(TOO_SMALL);
     const payload = encodeEntry(texts);
     if (payload === undefined) return reply.error(TOO_LONG);
-    const cut = origin === undefined ? cutCount(options.trim, stream, id) : 0;
-    if (cut > 0) {
-      const added = cut > stream.length ? [] : [{ name: ENTRY + id, to: payload }];
+    const count = trimCount(options.trim, stream, call.server.settings.values, [id, payload]);
+    if (origin === undefined && isCut(options.trim, stream, count)) {
+      const added = count > stream.length ? [] : [{ name: ENTRY + id, to: payload }];
       call.edit(
         key,
         STREAM,
-        [...added, stream.trimmedBy(cut, id)],
-        stream.namesWithout(Math.min(cut, stream.length)),
+        [...added, stream.trimmedBy(count, id)],
+        stream.namesWithout(Math.min(count, stream.length)),
       );
       return reply.bulk(idText(id));
     }
-    const gone = trimmed(options.trim, stream, id);
+    const gone = trimmed(options.trim, stream, count, id);
     // A new entry that is trimmed at once is never stored. It only changes the stream's last ID and counters.
     const edits =
       gone.length > 0 ? trimming(options.trim, stream, gone, id) : stream.exists ? [] : [BEGINNING];

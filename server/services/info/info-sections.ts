@@ -100,7 +100,13 @@ function workedOutWhenRead(sections: Readonly<Record<string, () => InfoFields>>)
 
 function errorStats({ server }: InfoSources): InfoFields {
   const names = [...server.stats.errors].sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(names.map(([name, count]) => [`errorstat_${name}`, `count=${count}`]));
+  const counts = new Map<string, number>();
+  for (const [name, count] of names) {
+    // A script chooses its error's name. As in Redis, the characters that structure INFO are replaced.
+    const field = `errorstat_${name.replace(/[#:\r\n]/g, '_')}`;
+    counts.set(field, (counts.get(field) ?? 0) + count);
+  }
+  return Object.fromEntries([...counts].map(([field, count]) => [field, `count=${count}`]));
 }
 
 function serverSection({ server, port }: InfoSources): InfoFields {

@@ -3,6 +3,7 @@
 
 export { editStream, type Pending } from './deliveries.js';
 export { ConsumerGroup, groupIn, groupOf, groupsOf, noGroup, noGroupOf, oneMore } from './group.js';
+export { inWholeNodes, type NodeLimits } from './node-ends.js';
 export { type Memory, type Origin, type ProducerState, Producers, producerElements } from './producers.js';
 export {
   BEGINNING,

@@ -51,6 +51,11 @@ export class Stream {
     return this.length + this.facts.removed;
   }
 
+  /** The first entry of a large stream, as an object that later versions of the stream share. */
+  get firstElement(): object | undefined {
+    return this.elements.large?.tree.at(this.firstEntry);
+  }
+
   /** Returns the number of entries whose id is less than `id`. */
   countBefore(id: string): number {
     return this.row.countBefore(ENTRY + id) - this.firstEntry;

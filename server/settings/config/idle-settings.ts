@@ -66,7 +66,7 @@ const MUTABLE: readonly Family[] = [
     `aof-load-corrupt-tail-max-size=0 cluster-node-timeout=15000
      cluster-slot-migration-write-pause-timeout=10000 hash-max-listpack-entries|hash-max-ziplist-entries=512
      repl-backlog-ttl=3600 set-max-intset-entries=512 set-max-listpack-entries=128 set-max-listpack-value=64
-     stream-node-max-entries=100 zset-max-listpack-entries|zset-max-ziplist-entries=128`,
+     zset-max-listpack-entries|zset-max-ziplist-entries=128`,
   ],
   [count(1, LONG), 'active-defrag-max-scan-fields=1000'],
   [
@@ -87,7 +87,7 @@ const MUTABLE: readonly Family[] = [
     size(0, LONG),
     `auto-aof-rewrite-min-size=67108864 cluster-slot-migration-handoff-max-lag-bytes=1048576
      hash-max-listpack-value|hash-max-ziplist-value=64 hll-sparse-max-bytes=3000 replica-full-sync-buffer-limit=0
-     stream-node-max-bytes=4096 zset-max-listpack-value|zset-max-ziplist-value=64`,
+     zset-max-listpack-value|zset-max-ziplist-value=64`,
   ],
   [size(1, LONG), 'active-defrag-ignore-bytes=104857600 repl-backlog-size=1048576'],
   [size(0, UNSIGNED_LONG), 'cluster-link-sendbuf-limit=0'],

@@ -9,6 +9,7 @@ import { NODE } from './topics/node.js';
 import { OBSERVING } from './topics/observing.js';
 import { REPLICATION } from './topics/replication.js';
 import { SECURITY } from './topics/security.js';
+import { STREAMS } from './topics/streams.js';
 
 /**
  * The table of all RingKV settings. Each can be given as a flag, a config file line or a `RINGKV_`
@@ -22,6 +23,7 @@ export const SETTINGS = {
   ...CLIENTS,
   ...MEMORY,
   ...EVICTION,
+  ...STREAMS,
   ...BACKUPS,
   ...LOADING,
   ...OBSERVING,
@@ -35,6 +37,7 @@ export const SETTING_TOPICS: Readonly<Record<string, Readonly<Record<string, Set
   'Users and TLS': SECURITY,
   Clients: CLIENTS,
   'Memory and eviction': { ...MEMORY, ...EVICTION },
+  Streams: STREAMS,
   Backups: BACKUPS,
   "Loading Redis's files": LOADING,
   'Slow log, latency and events': OBSERVING,

@@ -1,0 +1,29 @@
+import { type CollectionType, HASH, SET } from '../../../storage/values/index.js';
+import { parseInt64 } from '../../protocol/formats/index.js';
+import { type Elements, walk } from '../../services/table/index.js';
+
+/** Redis's defaults of `set-max-intset-entries`, `*-max-listpack-entries` and `*-max-listpack-value`. */
+const INTSET_MEMBERS = 512;
+const LISTPACK_FIELDS = 512;
+const LISTPACK_MEMBERS = 128;
+const LISTPACK_BYTES = 64;
+/** A collection that is stored in more bytes than this is not compact, so its elements need not be read. */
+export const HUGE_BYTES = 1 << 20;
+
+/**
+ * Returns the compact encoding that Redis would choose for a new hash, set or sorted set with these elements,
+ * or undefined if it would use a hash table.
+ */
+export function compactEncoding(elements: Elements, type: CollectionType): 'intset' | 'listpack' | undefined {
+  const { size, large } = elements;
+  if ((large?.bytes ?? 0) > HUGE_BYTES) return undefined;
+  let isIntset = type === SET && size <= INTSET_MEMBERS;
+  let isListpack = size <= (type === HASH ? LISTPACK_FIELDS : LISTPACK_MEMBERS);
+  if (!isIntset && !isListpack) return undefined;
+  for (const [name, value] of walk(elements)) {
+    isIntset &&= parseInt64(name) !== undefined;
+    isListpack &&= name.length <= LISTPACK_BYTES && (type !== HASH || value.length <= LISTPACK_BYTES);
+    if (!isIntset && !isListpack) return undefined;
+  }
+  return isIntset ? 'intset' : 'listpack';
+}

@@ -1,0 +1,34 @@
+import { z } from 'zod';
+import { type Check, count, LONG, size } from '../idle-checks.js';
+import type { Kind } from '../kinds.js';
+import { mutable, mutableBytes, row } from '../setting-row.js';
+
+/** A limit of up to 63 bits, as in Redis. Its value is its digits, because a number would round them. */
+function longLimit(check: Check, allowed: string): Kind<string> {
+  const objection = (text: string): string => {
+    try {
+      check(text);
+      return '';
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  const valid = z.string().refine((text) => objection(text) === '', allowed);
+  return { schema: valid.transform(check), allowed, objection, print: String };
+}
+
+/** The settings for trimming streams. */
+export const STREAMS = {
+  'stream-node-max-entries': row(
+    longLimit(count(0, LONG), 'a whole number from 0'),
+    '100',
+    'A trim with `~` removes only whole blocks of entries. A block ends at this many entries; 0 = no limit.',
+    mutable,
+  ),
+  'stream-node-max-bytes': row(
+    longLimit(size(0, LONG), 'a size such as 4kb'),
+    '4096',
+    'A block of entries also ends at this size, as Redis would store it; 0 = no limit.',
+    mutableBytes,
+  ),
+} as const;
