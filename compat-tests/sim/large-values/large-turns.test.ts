@@ -252,6 +252,7 @@ it.each([
   ['SADD', 'k m', 'SRANDMEMBER k -101'],
   ['ZADD', 'k 1 m', 'ZRANDMEMBER k -101'],
   ['HSET', 'k m v', 'HRANDFIELD k -101'],
+  ['RPUSH', 'k k k', 'SORT k ALPHA GET *'],
   ['JSON.SET', 'k $ ["m"]', 'JSON.GET k $[0,0]'],
 ])('a read that magnifies the value of %s waits behind unread replies, alone', (write, words, read) => {
   const scene = new ThreeNodes(1);

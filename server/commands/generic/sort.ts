@@ -2,13 +2,14 @@ import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/values/index.
 import { parseScore } from '../../protocol/formats/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { ONE_KEY, storeKeyOf } from '../../services/table/index.js';
-import { namesMany } from '../collections/repeats.js';
+import { type NewElement, ONE_KEY, storeKeyOf } from '../../services/table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
 
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
+/** The least memory of a key that a pattern has formed, in addition to its name. */
+const KEY_BYTES = 200;
 
 /**
  * Returns the elements of a list, set or sorted set, or none if the key is missing. Throws WRONGTYPE for
@@ -83,8 +84,31 @@ function limited(elements: readonly string[], { offset, count }: SortOptions): r
  * the command may not use.
  */
 function reach(call: ServerCall, patterns: readonly KeyPattern[], elements: readonly string[]): boolean {
-  const keys = patterns.flatMap((pattern) => elements.flatMap((element) => pattern.keyFor(element) ?? []));
+  const keys = new Set<string>();
+  let bytes = 0;
+  for (const pattern of patterns)
+    for (const element of elements) {
+      const key = pattern.keyFor(element);
+      if (key === undefined || keys.has(key)) continue;
+      keys.add(key);
+      bytes += key.length;
+      call.whole.workingSet.expectValues(bytes, bytes + keys.size * KEY_BYTES);
+    }
   return call.reach(keys);
+}
+
+/** Yields the result one value at a time, because all of it may be far larger than the stored values. */
+function* resultOf(
+  call: ServerCall,
+  elements: readonly string[],
+  get: readonly KeyPattern[],
+): Iterable<string | undefined> {
+  if (get.length === 0) yield* elements;
+  else for (const element of elements) for (const pattern of get) yield pattern.valueFor(call, element);
+}
+
+function* asList(values: Iterable<string | undefined>): Iterable<NewElement> {
+  for (const value of values) yield ['', value ?? ''];
 }
 
 function sort(call: ServerCall, mayStore: boolean): void {
@@ -107,22 +131,19 @@ function sort(call: ServerCall, mayStore: boolean): void {
 
   const chosen = limited(ordered, options);
   if (!reach(call, get, chosen)) return reply.error(ELSEWHERE('GET'));
-  const found =
-    get.length === 0 ? chosen : chosen.flatMap((element) => get.map((one) => one.valueFor(call, element)));
+  const found = resultOf(call, chosen, get);
+  const count = chosen.length * Math.max(1, get.length);
   if (storeKey === undefined) {
-    reply.array(found.length);
-    for (const one of found) reply.bulk(one);
+    reply.array(count);
+    for (const one of found) {
+      reply.bulk(one);
+      call.whole.workingSet.expectValues(reply.length);
+    }
     return;
   }
-  if (found.length === 0) call.remove(storeKey);
-  else
-    call.replace(
-      storeKey,
-      LIST,
-      found.map((one) => ['', one ?? '']),
-      0,
-    );
-  reply.integer(found.length);
+  if (count === 0) call.remove(storeKey);
+  else call.replace(storeKey, LIST, asList(found), 0);
+  reply.integer(count);
 }
 
 const COMMON = {
@@ -131,7 +152,8 @@ const COMMON = {
   group: 'generic',
   notInGroup: true,
   reaches: true,
-  magnifies: namesMany,
+  // A list may have one element many times, so a single GET pattern can repeat a value.
+  magnifies: (argv: readonly string[]): boolean => argv.some((word) => word.toLowerCase() === 'get'),
   extraCategories: ['@set', '@sortedset', '@list', '@dangerous'],
   complexity: 'O(N*log(N)) for N elements',
 } as const;

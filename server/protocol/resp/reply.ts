@@ -137,7 +137,7 @@ export class ReplyWriter {
   }
 
   null(): void {
-    this.out += this.resp === 3 ? '_\r\n' : '$-1\r\n';
+    this.append(this.resp === 3 ? '_\r\n' : '$-1\r\n');
   }
 
   nullArray(): void {

@@ -48,6 +48,10 @@ export interface LateReply {
 
 /** The request that a command belongs to. Only a transaction or script has these members. */
 export interface WholeRequest {
+  readonly workingSet: {
+    /** Throws a `Refusal` if values of this length, or the memory `needed` for them, exceed a request's. */
+    expectValues(bytes: number, needed?: number): void;
+  };
   /** True if its scripts lack the memory of a large request, and can get it by starting again. */
   readonly mayRestartLarge?: boolean;
   /** Waits for the memory of a large request, and keeps it until the reply. */
