@@ -1,5 +1,5 @@
 // Long strings on a node that has little memory for one command, or a damaged record.
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { encodeDump } from '../server/services/rdb/index.js';
 import { damageRecords } from './harness/damage.js';
 import { bulk } from './harness/replies.js';
@@ -60,4 +60,20 @@ it('a long SET replaces a damaged record, as a short one does', async () => {
   expect(await node.command('SET', 'damaged', LONG, 'NX')).toMatch(/^-ERR the stored value .* is damaged/);
   expect(await node.command('SET', 'damaged', LONG)).toBe('+OK\r\n');
   expect((await node.command('GET', 'damaged')) === bulk(LONG)).toBe(true);
+});
+
+it.each([
+  ['512mb', 18, 30],
+  ['700mb', 30, 40],
+])('with memory-limit %s a script can GET %i MB, and a part of %i MB', async (limit, fitting, longer) => {
+  const small = await RingCluster.start(1, { 'memory-limit': limit });
+  onTestFinished(() => small.stop());
+  const [own] = small.nodes;
+  const lengthOf = (call: string): Promise<string> =>
+    own.command('EVAL', `return #redis.call(${call})`, '1', 'k');
+  await own.command('SETRANGE', 'k', String((fitting << 20) - 1), 'x');
+  expect(await lengthOf("'get', 'k'")).toBe(`:${fitting << 20}\r\n`);
+  await own.command('SETRANGE', 'k', String((longer << 20) - 1), 'x');
+  expect(await lengthOf("'get', 'k'")).toMatch(REFUSED);
+  expect(await lengthOf("'getrange', 'k', 0, 9")).toBe(':10\r\n');
 });
