@@ -1,5 +1,6 @@
 import type { Difference } from './collections/element.js';
 import { elementOf, LargeElements } from './collections/large-elements.js';
+import { lazyDifferences } from './collections/lazy-differences.js';
 import type { Dot } from './context.js';
 import { dropBuffer } from './spare-buffers.js';
 import { BLOOM_FILTER, STRING, type TextType } from './version-type.js';
@@ -52,8 +53,6 @@ export class ChunkedString {
   constructor(
     readonly elements: LargeElements,
     readonly type: TextType,
-    /** The names of the chunks that `merged` has changed. They still need a dot of their own. */
-    private readonly undated: readonly string[] = [],
   ) {}
 
   static of(text: string, dot: Dot, type: TextType = STRING): ChunkedString {
@@ -63,6 +62,11 @@ export class ChunkedString {
 
   get length(): number {
     return numberIn(this.elements.tree.root.first.name);
+  }
+
+  /** The memory that a write of this string needs for chunks that are only computed, and not stored. */
+  get unstoredBytes(): number {
+    return 0;
   }
 
   /**
@@ -95,18 +99,12 @@ export class ChunkedString {
    * Returns a new string with the patches applied in order, padded with zeros to the length `least`. Changed
    * chunks get the writer and HLC of `dot`.
    */
-  patched(patches: readonly RangeWrite[], least: number, dot: Dot): ChunkedString {
+  patched(patches: Iterable<RangeWrite>, least: number, dot: Dot): ChunkedString {
     return this.changed(this.patching(patches, least, dot));
   }
 
-  /** Like `patched`, for a merge of siblings. `dot` is borrowed from one of them until `writtenAs`. */
-  merged(patches: Iterable<RangeWrite>, least: number, dot: Dot): ChunkedString {
-    const differences = this.patching(patches, least, dot);
-    return this.changed(differences, this.undated.concat(differences.map(({ name }) => name)));
-  }
-
-  private changed(differences: readonly Difference[], undated = this.undated): ChunkedString {
-    return new ChunkedString(this.elements.withDifferences(differences), this.type, undated);
+  private changed(differences: readonly Difference[]): ChunkedString {
+    return new ChunkedString(this.elements.withDifferences(differences), this.type);
   }
 
   private patching(patches: Iterable<RangeWrite>, least: number, dot: Dot): Difference[] {
@@ -137,24 +135,15 @@ export class ChunkedString {
     return this.changed(differences);
   }
 
-  /**
-   * Returns the string for the new version `dot`. Merged chunks get that dot, because replicas take chunks
-   * with the same dot for equal.
-   */
-  writtenAs(dot: Dot): ChunkedString {
-    const { elements } = this;
-    const dated = this.undated
-      .flatMap((name) => elements.get(name) ?? [])
-      .map(({ name, payload }) => ({ name, element: element(name, payload, dot) }));
-    return new ChunkedString(elements.withDifferences(dated).copy(), this.type);
+  /** Returns the string for a new version with this dot. */
+  writtenAs(_dot: Dot): ChunkedString {
+    return new ChunkedString(this.elements.copy(), this.type);
   }
 
-  /** Returns the ranges of bytes in which the strings may differ. Pages that they share are not read. */
-  rangesApartFrom({ elements }: ChunkedString): (readonly [start: number, end: number])[] {
-    return this.elements
-      .differencesTo(elements)
-      .filter(({ name }) => name.charCodeAt(0) === CHUNK)
-      .map(({ name }) => [numberIn(name) * this.chunkBytes, (numberIn(name) + 1) * this.chunkBytes]);
+  /** Yields the indexes of the chunks in which the strings may differ. Pages that they share are not read. */
+  *chunksApartFrom({ elements }: ChunkedString): Iterable<number> {
+    for (const difference of lazyDifferences(this.elements, elements))
+      if (difference?.name.charCodeAt(0) === CHUNK) yield numberIn(difference.name);
   }
 
   private resizing(length: number, dot: Dot): Difference[] {

@@ -4,11 +4,12 @@ import {
   IN_HASH_ORDER,
   IN_NAME_ORDER,
   type LargeElements,
+  lazyDifferences,
   type PagedType,
   SORTED_SET,
   unsavedBytesIn,
 } from '../../../storage/values/index.js';
-import { lazyDifferences, nextPiece } from './lazy-differences.js';
+import { nextPiece } from './next-piece.js';
 import { bytesOnWire } from './ranges.js';
 import { ifReadable } from './readable.js';
 

@@ -4,6 +4,7 @@ import {
   encodeRecord,
   type KeyRecord,
   LargeVersion,
+  lazyDifferences,
   makeRecord,
   type Version,
 } from '../../../storage/values/index.js';
@@ -20,7 +21,7 @@ import {
   writeCopyTold,
 } from './copy-wire.js';
 import { areNear, largestOf } from './huge.js';
-import { type DifferenceIterator, lazyDifferences, nextPiece } from './lazy-differences.js';
+import { type DifferenceIterator, nextPiece } from './next-piece.js';
 import { judge, Verdict } from './ranges.js';
 import { ifReadable } from './readable.js';
 

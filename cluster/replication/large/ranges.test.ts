@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { Difference } from '../../../storage/values/collections/element.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
+import { lazyDifferences } from '../../../storage/values/collections/lazy-differences.js';
 import { STRING } from '../../../storage/values/version-type.js';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
-import { lazyDifferences } from './lazy-differences.js';
 import { judge, OpenRanges } from './ranges.js';
 
 const writers = new WriterTable();

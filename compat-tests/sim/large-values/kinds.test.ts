@@ -89,6 +89,25 @@ describe.each(['auto', 'yes'] as const)('with sharding %s', (sharding) => {
     expect([...scene.violations, ...replicasDiffer(nodes), ...brokenBodies(nodes)]).toEqual([]);
   });
 
+  it('a union beyond max-command-memory is read, and is stored only once the limit allows it', () => {
+    const scene = new ThreeNodes(1, { sharding });
+    const limit = (size: string): string[] =>
+      scene.world.nodes.map((node) => scene.ask(node, `CONFIG SET max-command-memory ${size}`));
+    const added = [items('a', 200), items('b', 200)];
+    scene.ask(scene.first, 'BF.RESERVE {k}f 0.01 300000');
+    split(scene, ...added.map((some) => [`BF.MADD {k}f ${some}`]));
+    limit('1mb');
+    for (const write of ['BF.ADD {k}f last', 'EXPIRE {k}f 9000', 'RENAME {k}f {k}g'])
+      for (const lines of [[write], ['MULTI', 'SET {k}s 1', write, 'EXEC']])
+        expect(scene.ask(scene.first, ...lines)).toMatch(/concurrent Bloom filters.*nothing was applied/);
+    expect(scene.ask(scene.first, 'EXISTS {k}s {k}g', 'TTL {k}f')).toBe('0 -1');
+    expectEverywhere(scene, '{k}f', added.join(' '));
+    limit('4mb');
+    expect(scene.ask(scene.first, 'BF.ADD {k}f last')).toBe('1');
+    scene.world.runFor(500);
+    expectEverywhere(scene, '{k}f', `${added.join(' ')} last`);
+  });
+
   it('an add sends a few chunks of a large filter', () => {
     const scene = new ThreeNodes(1, { sharding });
     scene.ask(scene.first, `BF.INSERT f CAPACITY 100000 ITEMS ${items('a', 500)}`);

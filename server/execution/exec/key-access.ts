@@ -1,4 +1,4 @@
-import type { Coordinator, Operation } from '../../../cluster/replication/index.js';
+import { type Coordinator, hasLargeValue, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import {
   type Addition,
@@ -323,6 +323,7 @@ export abstract class KeyAccess extends Routable implements Whole {
       const text = patchedText(value?.payload ?? '', patches, length);
       return this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);
     }
+    this.whole.workingSet.unite(key, value?.chunks);
     if (this.whole !== this || patches.length > FEW_EDITS)
       this.whole.workingSet.patch(this.db, key, patches, value?.chunks?.length ?? length);
     const patched = (dot: NewDot): ChunkedString => inChunks(value, type, dot).patched(patches, length, dot);
@@ -337,6 +338,7 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   move(key: string, value: Value): void {
     const { chunks, expireAt } = value;
+    this.whole.workingSet.unite(key, chunks);
     if (chunks !== undefined) return this.writeKind(key, chunks.type, chunks, expireAt);
     if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
     const index = this.placeOf(key);
@@ -451,6 +453,7 @@ export abstract class KeyAccess extends Routable implements Whole {
     // If a conflict policy has merged several strings, write the merged result as a new value.
     if (this.policyOf(record, index, db) !== null)
       return this.writeAt(index, STRING, this.readAny(key, db)!.payload, expireAt);
+    if (hasLargeValue(record)) this.whole.workingSet.unite(key, this.readAny(key, db)?.chunks);
     this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, this.writers));
   }
 

@@ -3,6 +3,7 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { largeSiblings } from '../../../storage/records/index.js';
 import {
   CHUNKS,
+  type ChunkedString,
   ELEMENT_OVERHEAD,
   type KeyRecord,
   type LargeElements,
@@ -322,6 +323,19 @@ export class WorkingSet {
     const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
     const added = patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
+  }
+
+  /** Counts the chunks that a write must build, if `chunks` are the union of concurrent Bloom filters. */
+  unite(key: string, chunks: ChunkedString | undefined): void {
+    const bytes = chunks?.unstoredBytes ?? 0;
+    if (bytes === 0) return;
+    const needed = Math.ceil(this.ofKeys + this.read + this.written + bytes);
+    const most = commandBytes(this.server.settings.values);
+    if (needed > most && this.refuses)
+      throw new Refusal(
+        `${NEEDS_MEMORY} ${needed} bytes of memory to merge the concurrent Bloom filters of ${quoted(key)}, and max-command-memory is ${most}: raise it, or copy the filter with BF.SCANDUMP and BF.LOADCHUNK`,
+      );
+    this.written += bytes;
   }
 
   /**

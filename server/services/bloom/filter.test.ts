@@ -86,6 +86,16 @@ it('the write that stores a union gives its dot to the merged chunks, and to no 
   expect([fresh > 1, fresh <= 9, elements.size > 50]).toEqual([true, true, true]);
 });
 
+it('reading a union builds no chunks, and each of its slices equals that of the stored union', () => {
+  const shown = union(blank(2000), adding(blank(2000), items('a', 50)), adding(blank(9), items('b', 50)));
+  const chunks = chunksOf(shown)!;
+  const stored = chunks.writtenAs({ writer: shown.writer, hlc: 200 });
+  for (let at = 0; at <= stored.length; at += 7)
+    expect(chunks.slice(at, at + 30)).toBe(stored.slice(at, at + 30));
+  // The blank filter has its length, and one chunk with its headers.
+  expect([chunks.elements.size, stored.elements.size > 10]).toEqual([2, true]);
+});
+
 it('a damaged header of a dump gives an error, or a filter that works', () => {
   const { options, layers } = open(adding(blank(4), items('a', 10)));
   const header = dumpHeader(options, layers);

@@ -1,19 +1,7 @@
-import { PIECES } from '../../../storage/records/index.js';
-import {
-  type BTreeNode,
-  byPlace,
-  childrenOf,
-  type Difference,
-  Element,
-  isSame,
-  isShared,
-  itemsOf,
-  type LargeElements,
-  type Place,
-} from '../../../storage/values/index.js';
-import { bytesOnWire } from './ranges.js';
+import { byPlace, type Difference, Element, isSame, type Place } from './element.js';
+import type { LargeElements } from './large-elements.js';
+import { type BTreeNode, childrenOf, isShared, itemsOf } from './tree-nodes.js';
 
-export type DifferenceIterator = Iterator<Difference | undefined, void>;
 type TreeItem = BTreeNode<Place, Element> | Element;
 
 /**
@@ -46,27 +34,6 @@ export function* lazyDifferences(
     const element = order >= 0 ? (young.pop() as Element) : undefined;
     yield { name: (element ?? gone!).name, element };
   }
-}
-
-/**
- * Takes the next differences from the iterator, until they reach `PIECES.bytes` or a bounded number of pages
- * has been opened.
- */
-export function nextPiece(iterator: DifferenceIterator | undefined): {
-  differences: Difference[];
-  isLast: boolean;
-} {
-  const differences: Difference[] = [];
-  for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
-    const next = iterator?.next();
-    if (next === undefined || next.done === true) return { differences, isLast: true };
-    if (next.value === undefined) pages--;
-    else {
-      differences.push(next.value);
-      room -= bytesOnWire(next.value);
-    }
-  }
-  return { differences, isLast: false };
 }
 
 function firstIn(item: TreeItem): Place {
