@@ -119,16 +119,14 @@ export class Assembly {
   constructor(private readonly inputs: NodeInputs) {
     const { settings, engine, transport, clock, random, log, turn } = inputs;
     this.records = new LocalStore(inputs, {
-      expires: (expireAt) => {
-        this.sweeper.expects(expireAt);
-        this.eviction.candidates.expects(expireAt);
-      },
+      expires: (expireAt) => this.expectExpiry(expireAt),
       unreadable: (error) => this.filling.unreadable(error),
       mayChunk: () => this.node.ready && this.node.topology.clusterLevel >= ClusterLevel.Chunks,
       hasFoundDamage: () => this.damaged.counters.found > 0,
       hasSerialWrites: () => this.node.ready && this.node.topology.hasSerialWrites,
       isWatched: (key) => this.node.watched.has(key),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
+      isOnlyReplica: (slot) => this.isOnlyReplica(slot),
     });
     const { store, counts } = this.records;
     this.store = store;
@@ -215,14 +213,21 @@ export class Assembly {
   private makeDamaged(): DamagedRecords {
     const { own, lostSome } = this.records;
     const askOthers: AskOthers = (entry, done) => this.registers.recoveries.ask(entry, done);
-    const { topology } = this.context;
-    const isOnlyReplica = (slot: number): boolean =>
-      this.node.ready && topology().sizeOf(slot) === 1 && topology().isReplica[slot] === 1;
-    new Unwritten(this.store, own, isOnlyReplica, lostSome);
+    new Unwritten(this.store, own, (slot) => this.isOnlyReplica(slot), lostSome);
     return new DamagedRecords(this.context, this.records.quarantine, askOthers, {
       forgot: () => own.forgot(null),
       lostSome,
     });
+  }
+
+  private expectExpiry(expireAt: number): void {
+    this.sweeper.expects(expireAt);
+    this.eviction.candidates.expects(expireAt);
+  }
+
+  private isOnlyReplica(slot: number): boolean {
+    const { node } = this;
+    return node.ready && node.topology.sizeOf(slot) === 1 && node.topology.isReplica[slot] === 1;
   }
 
   private makeHandoff(): Handoff {

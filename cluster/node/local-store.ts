@@ -32,6 +32,7 @@ interface StoreEvents {
   readonly unreadable: (error: Error) => void;
   /** Returns true if the node has no peers and no proposals left over from a former cluster. */
   readonly isAlone: () => boolean;
+  readonly isOnlyReplica: (slot: number) => boolean;
   /**
    * Returns true if long strings can be stored in chunks, which requires that all peers understand that
    * format.
@@ -103,6 +104,7 @@ export class LocalStore {
       flushedUpTo: (db) => this.marks.all[db] ?? 0,
       tombstoneSince: () => this.grace.index(),
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
+      isOnlyReplica: events.isOnlyReplica,
       expires: events.expires,
       mayChunk: events.mayChunk,
       markRows: inputs.markRows,

@@ -38,6 +38,8 @@ export interface GroupCommitOptions {
    * disk, and neither the tombstone nor its index row is written.
    */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
+  /** Whether no other node stores this slot, so that a write which the disk refuses is undone for good. */
+  readonly isOnlyReplica?: (slot: number) => boolean;
   /**
    * Durably records the data folder's new format. It is called before the first rows in that format are
    * written.

@@ -119,6 +119,8 @@ export class GroupCommit {
   /** The commit whose records are being added to its batch, or null. */
   private filling: Commit | null = null;
   private writing = false;
+  /** The error with which the next commit fails, without being written. See `failDependents`. */
+  private inherited: Error | null = null;
   private unsynced = false;
   private marked: RowFormat | undefined;
   /** A lower bound (Unix ms) on the times of the expiry index rows whose write has not begun yet. */
@@ -484,6 +486,11 @@ export class GroupCommit {
         for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
       this.end(seq, entries, error);
     };
+    if (this.inherited !== null) {
+      // It ends at once, so that no further commit gathers on top of it.
+      this.rowsSeq = this.currentSeq;
+      return written(this.inherited);
+    }
     const { markRows } = this.options;
     this.usesModules ||= this.host.derived.sets.size > 0;
     const wrote = this.usesModules ? 'modules' : this.bodies.wrote;
@@ -498,8 +505,10 @@ export class GroupCommit {
   private end(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     this.writing = false;
     this.writeError = error;
+    this.inherited = null;
     this.counters.commits++;
     if (error) {
+      this.failDependents(entries, error);
       this.counters.failedCommits++;
       this.failedSeq = seq;
     } else this.counters.committedRecords += entries.length;
@@ -507,6 +516,17 @@ export class GroupCommit {
     this.host.committed(seq, entries, error);
     this.wakeSettled(seq, error);
     if (this.hurried) this.host.plan();
+  }
+
+  /**
+   * Makes the gathering commit fail too, because its records may have been computed from those that are
+   * undone. Writing them would keep a part of a failed transaction.
+   */
+  private failDependents(failed: readonly RecordEntry[], error: Error): void {
+    const isOnlyHere = ({ slot }: RecordEntry): boolean => this.options.isOnlyReplica?.(slot) === true;
+    if (!failed.some(isOnlyHere) || !this.gathering.some(isOnlyHere)) return;
+    this.inherited = error;
+    this.hurry();
   }
 
   private wakeSettled(seq: number, error: Error | null): void {
