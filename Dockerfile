@@ -6,9 +6,9 @@
 # Not slim: for ARM there is no built RocksDB, it is compiled here.
 FROM node:24-bookworm AS build
 WORKDIR /app
-COPY package.json package-lock.json .npmrc ./
+COPY package.json package-lock.json .npmrc build-rocksdb.js ./
 COPY no-compiler no-compiler
-RUN npm ci --ignore-scripts --no-audit --no-fund && if [ "$(uname -m)" != x86_64 ]; then npm run build:rocksdb; fi
+RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build:rocksdb -- --if-missing
 COPY build.js tsconfig.json tsconfig.build.json tsconfig.types.json ./
 COPY server server
 COPY cluster cluster

@@ -9,13 +9,13 @@ const PROJECTS = {
   'server/tools/page': 'dist/.page.tsbuildinfo',
 };
 
+function run(...args) {
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
 function compile() {
-  for (const project of Object.keys(PROJECTS)) {
-    const { status } = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', '-p', project], {
-      stdio: 'inherit',
-    });
-    if (status !== 0) process.exit(status ?? 1);
-  }
+  for (const project of Object.keys(PROJECTS)) run('node_modules/typescript/bin/tsc', '-p', project);
 }
 
 /** Paths in dist/, without `.js`. */
@@ -40,6 +40,7 @@ function copyPage() {
   cpSync('node_modules/preact/LICENSE', 'dist/server/tools/page/preact.LICENSE');
 }
 
+run('build-rocksdb.js', '--if-missing');
 compile();
 const there = new Set(compiled());
 const wanted = new Set(sources());

@@ -7,7 +7,7 @@ import { temporaryFolder } from './harness/servers.js';
 it('npm run build compiles what has changed, and leaves nothing old', () => {
   const { path: project, remove } = temporaryFolder();
   onTestFinished(remove);
-  for (const file of ['build.js', 'package.json', 'tsconfig.json', 'tsconfig.build.json'])
+  for (const file of ['build.js', 'build-rocksdb.js', 'package.json', 'tsconfig.json', 'tsconfig.build.json'])
     cpSync(file, join(project, file));
   for (const name of ['copy-binaries', 'rocksdb-binding'])
     cpSync(`storage/engine/${name}.ts`, join(project, `storage/engine/${name}.ts`));
@@ -35,4 +35,10 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   expect(readFileSync(compiled('changed'), 'utf8')).toContain('value = 2');
   expect(existsSync(compiled('moved'))).toBe(false);
   expect(existsSync(compiled('tools/page/main'))).toBe(true);
+
+  // Without a binary of RocksDB, the build needs a compiler.
+  const env = { npm_config_arch: 'mips', CXX: 'false' };
+  expect(() => execFileSync(process.execPath, ['build.js'], { cwd: project, stdio: 'pipe', env })).toThrow(
+    'without a C++ compiler',
+  );
 });

@@ -6,6 +6,9 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
 
+/** Tells `build-rocksdb.js` that the compiled binary is up to date. */
+const STAMP = join(dirname(COMPILED), 'stamp');
+
 /** The licence files that must be distributed with the binaries. */
 const LICENCES = [
   'LICENSE',
@@ -46,4 +49,4 @@ function copy(part: string): void {
 
 for (const name of readdirSync(join(IN_PROJECT, 'prebuilds'), { recursive: true, encoding: 'utf8' }))
   if (name.endsWith('.node')) copy(join('prebuilds', name));
-for (const part of [COMPILED, ...LICENCES]) if (existsSync(join(IN_PROJECT, part))) copy(part);
+for (const part of [COMPILED, STAMP, ...LICENCES]) if (existsSync(join(IN_PROJECT, part))) copy(part);
