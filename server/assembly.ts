@@ -317,7 +317,7 @@ export class ServerAssembly {
     const { ringMeter } = this.frontend;
     const { node, gossip } = cluster;
     const { engine, health, folder } = opened.database;
-    const compactor = compactorOf(cluster, engine);
+    const compactor = compactorOf(cluster, engine, opened.log);
     const { settings, log } = opened;
     const rest = new Rest({
       store: cluster.store,

@@ -1,3 +1,4 @@
+import type { Log } from '../../cluster/environment.js';
 import type { Assembly } from '../../cluster/node/index.js';
 import { Compactor } from '../../storage/engine/compactor.js';
 import type { DiskEngine } from '../../storage/engine/engine-disk.js';
@@ -17,7 +18,7 @@ function bordersFor(tableBytes: number): Buffer[] {
   return [...slots.map((slot) => dataKeyFrom(slot)), ...ofPages];
 }
 
-export function compactorOf({ records, store }: Assembly, engine: DiskEngine): Compactor {
+export function compactorOf({ records, store }: Assembly, engine: DiskEngine, log: Log): Compactor {
   const { counts, recounter } = records;
   const keys = (): number =>
     Array.from({ length: DATABASES }, (_, db) => counts.total(db)).reduce((a, b) => a + b);
@@ -25,6 +26,11 @@ export function compactorOf({ records, store }: Assembly, engine: DiskEngine): C
     tableBytes: () => engine.tableBytes,
     hasRoom: () => engine.mayCompact,
     compact: () => engine.compact(bordersFor(engine.tableBytes)),
+    failed: ({ message }, retryInSeconds) =>
+      log.warn(
+        { retryInSeconds },
+        `a compaction failed (${message}), so deleted data still takes disk space; retrying by itself: check the disk if this repeats`,
+      ),
     live: () =>
       recounter.known && counts.isMeasured
         ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }

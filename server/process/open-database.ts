@@ -7,6 +7,7 @@ import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
 import { killProcess } from '../../storage/kill-process.js';
+import { FENCE_ROWS } from '../../storage/records/index.js';
 import { LOADING, openLoadingPort } from '../connections/net/index.js';
 import { memoryLimitOf, type Settings, type SettingValues } from '../settings/config/index.js';
 import { troubleOf } from './check-database.js';
@@ -174,7 +175,12 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
   engine.longRows.maySplit = async () => folder.hasSplitRows;
   try {
     await engine.open(() => takesWrites(engine, databasePath));
+    const lost = engine.findLostTable();
+    if (lost !== null && values.rebuild)
+      throw new Error(`the database in ${databasePath} is damaged: ${lost.message}`);
     await folder.databaseOpened();
+    if (lost !== null) health.failed(lost);
+    await writeFences(engine);
     if (await isOpenToAll(dirname(databasePath)))
       log.warn(
         `every user of this machine can read the data in ${dirname(databasePath)}; the node starts anyway. To prevent that, run chmod 700 on the folder (with systemd StateDirectoryMode=0700)`,
@@ -184,6 +190,13 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     await engine.close();
     throw error;
   }
+}
+
+/** The fence rows only save time, so the node also starts if its disk refuses them. */
+function writeFences(engine: DiskEngine): Promise<void> {
+  const batch = engine.batch();
+  for (const key of FENCE_ROWS) batch.put(key, Buffer.alloc(0));
+  return new Promise((resolve) => batch.write(false, () => resolve()));
 }
 
 async function takesWrites(engine: DiskEngine, path: string): Promise<void> {

@@ -20,7 +20,11 @@ it.each([
   let merges = 0;
   const compactor = new Compactor({
     tableBytes: () => tableBytes,
-    compact: async () => void merges++,
+    compact: async () => {
+      merges++;
+      return null;
+    },
+    failed: () => {},
     live: () => ({ keys: 1000, bytes }),
     removed: () => removed,
     marks: { queued: 0, ended: 0 },
@@ -45,7 +49,11 @@ function database(liveBytes: number, tableBytes: number) {
   };
   const compactor = new Compactor({
     tableBytes: () => state.tableBytes,
-    compact: async () => void Object.assign(state, { tableBytes: state.keptBytes, merges: state.merges + 1 }),
+    compact: async () => {
+      Object.assign(state, { tableBytes: state.keptBytes, merges: state.merges + 1 });
+      return null;
+    },
+    failed: () => {},
     live: () => ({ keys: 1000, bytes: state.liveBytes }),
     removed: () => 0,
     marks: state,
@@ -82,6 +90,25 @@ it('merges when the disk has room again', async () => {
   expect(await mergesAfter({ hasRoom: true })).toBe(1);
 });
 
+it('reports a failed merge, and repeats it after growing pauses until it succeeds', async () => {
+  const [starts, pauses]: number[][] = [[], []];
+  let tick = 0;
+  const compactor = new Compactor({
+    tableBytes: () => 300 * MB,
+    compact: async () => (starts.push(tick) < 3 ? new Error('no table') : null),
+    failed: (_, seconds) => pauses.push(seconds),
+    live: () => ({ keys: 1000, bytes: 100 * MB }),
+    removed: () => 600,
+    marks: { queued: 0, ended: 0 },
+    hasRoom: () => true,
+  });
+  for (; tick < 1000; tick++) {
+    compactor.tick();
+    await new Promise(setImmediate);
+  }
+  expect({ starts, pauses }).toEqual({ starts: [0, 60, 180], pauses: [60, 120] });
+});
+
 it('leaves a large database alone whose tables were always far larger than its live data', async () => {
   expect(await database(2000 * MB, 6000 * MB)({})).toBe(0);
 });
@@ -102,7 +129,7 @@ it('a merge frees the room of deleted rows in every part, and a close may come a
   const engine = new DiskEngine(folder);
   await engine.open();
   expect(engine.tableBytes).toBeGreaterThan(3 * MB);
-  await engine.compact([Buffer.from('m')]);
+  expect(await engine.compact([Buffer.from('m')])).toBeNull();
   expect(engine.tableBytes).toBeLessThan(MB / 10);
   await Promise.all([engine.compact([Buffer.from('m')]), engine.close()]);
 });

@@ -21,11 +21,15 @@ const REMOVED_SHARE = 0.5;
 const SHRUNK_SHARE = 0.25;
 /** A start does not know what was deleted before it. It compacts tables of this many times the live data. */
 const MOST_TIMES_AT_START = 4;
+/** A failed compaction is repeated after so many ticks. The pause doubles with each failure, up to a day. */
+const FIRST_PAUSE_TICKS = 60;
+const LONGEST_PAUSE_TICKS = 24 * 3600;
 
 export interface CompactorWorld {
   readonly tableBytes: () => number;
-  /** Compacts all tables of the database. */
-  readonly compact: () => Promise<void>;
+  /** Compacts all tables of the database. Resolves with the reason if that fails. */
+  readonly compact: () => Promise<Error | null>;
+  readonly failed: (error: Error, retryInSeconds: number) => void;
   /** Returns the number and total size of the live keys, or undefined until they have been counted. */
   readonly live: () => { readonly keys: number; readonly bytes: number } | undefined;
   /** Returns how many records have been deleted from the disk since the node started. */
@@ -57,12 +61,16 @@ export class Compactor {
    */
   private mayRepeat = false;
   private isRepeat = false;
+  private ticks = 0;
+  private retryAtTick = 0;
+  private pauseTicks = FIRST_PAUSE_TICKS;
 
   constructor(private readonly world: CompactorWorld) {}
 
   /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
   tick(): void {
     const { tableBytes, live, removed, marks, hasRoom } = this.world;
+    if (++this.ticks < this.retryAtTick) return;
     const now = live();
     if (this.isBusy || now === undefined) return;
     if (this.compactedBytes === undefined) {
@@ -96,10 +104,19 @@ export class Compactor {
     this.isBusy = true;
     this.removedBefore = removed();
     this.marksBefore = marks.ended;
-    void compact().finally(() => {
+    void compact().then((error) => {
       this.isBusy = false;
+      if (error !== null) return this.planRetry(error);
+      this.pauseTicks = FIRST_PAUSE_TICKS;
       this.compactedBytes = tableBytes();
       this.mayRepeat = !this.isRepeat || this.compactedBytes < (1 - SHRUNK_SHARE) * bytesBefore;
     });
+  }
+
+  private planRetry(error: Error): void {
+    this.world.failed(error, this.pauseTicks);
+    this.dueAtMarks ??= 0;
+    this.retryAtTick = this.ticks + this.pauseTicks;
+    this.pauseTicks = Math.min(LONGEST_PAUSE_TICKS, 2 * this.pauseTicks);
   }
 }

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { type EngineIterator, isUnreadable } from './engine.js';
+import { getMany } from './engine.test-support.js';
 import { RocksEngine } from './engine-rocksdb.js';
 
 const FLIPS = 300;
@@ -73,3 +74,25 @@ it.runIf(process.platform === 'linux')(
     expect(reported).toBeGreaterThan(FLIPS);
   },
 );
+
+it.each([
+  ['is missing', (path: string) => rmSync(path)],
+  ['has only 5000 of', (path: string) => truncateSync(path, 5000)],
+])('a table that %s ... is found without a read, and fails reads and compactions', async (state, harm) => {
+  const folder = mkdtempSync(join(tmpdir(), 'ringkv-test-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  // A compaction has to read two tables with the same keys. A single one would only be moved.
+  await writeTable(folder);
+  const table = await writeTable(folder);
+  const engine = new RocksEngine(folder);
+  await engine.open();
+  expect(engine.findLostTable()).toBeNull();
+  await engine.close();
+  harm(join(folder, table));
+  await engine.open();
+  onTestFinished(() => engine.close());
+  expect(engine.findLostTable()?.message).toContain(`Corruption: the table file ${table} ${state}`);
+  await expect(getMany(engine, 'd1000x')).rejects.toThrow(/^Corruption/);
+  expect(String(await rest(engine.iterate(RANGE)))).toMatch(/^Error: Corruption/);
+  expect((await engine.compact(RANGE))?.message).toBe('RocksDB could not read or write a table');
+});

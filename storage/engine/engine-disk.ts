@@ -17,7 +17,7 @@ const MERGES_WITHIN_MS = 20_000;
 export class DiskEngine extends LoggedEngine {
   readonly longRows: Pick<SplittingEngine, 'maySplit'>;
   private readonly rocks: RocksEngine;
-  private merging: Promise<void> | null = null;
+  private merging: Promise<Error | null> | null = null;
   private isClosing = false;
 
   constructor(
@@ -47,6 +47,10 @@ export class DiskEngine extends LoggedEngine {
     this.rocks.forgetDropped();
   }
 
+  findLostTable(): Error | null {
+    return this.rocks.findLostTable();
+  }
+
   get mayCompact(): boolean {
     return this.rocks.mayCompact;
   }
@@ -56,17 +60,20 @@ export class DiskEngine extends LoggedEngine {
   }
 
   /**
-   * Compacts all tables, one key range at a time, split at `borders`. A range is skipped if the disk has too
-   * little free space. `close` waits for the current range and cancels the others.
+   * Compacts all tables, one key range at a time, split at `borders`. Resolves with the error of the first
+   * range that failed, or null. `close` waits for the current range and cancels the others.
    */
-  async compact(borders: readonly Buffer[]): Promise<void> {
+  async compact(borders: readonly Buffer[]): Promise<Error | null> {
     await this.handOver();
     const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];
+    let failure: Error | null = null;
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
       this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });
-      await this.merging;
+      const error = await this.merging;
+      failure ??= error;
       this.merging = null;
     }
+    return failure;
   }
 
   /** Closes the engine and notifies the watcher first, because RocksDB may hang on the final writes. */
@@ -77,10 +84,10 @@ export class DiskEngine extends LoggedEngine {
     await super.close().finally(closed);
   }
 
-  private merged(merging: Promise<void>): Promise<void> {
+  private merged(merging: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const timer = SYSTEM_CLOCK.setTimer(MERGES_WITHIN_MS, resolve);
-      void merging.then(resolve).then(() => SYSTEM_CLOCK.clearTimer(timer));
+      void merging.then(() => resolve()).then(() => SYSTEM_CLOCK.clearTimer(timer));
     });
   }
 

@@ -15,6 +15,7 @@ import {
   roomBytes,
 } from './tables/disk-room.js';
 import { figuresIn } from './tables/figures.js';
+import { findLostTable } from './tables/lost-tables.js';
 import { OpenTables, openTableBytesFor } from './tables/open-tables.js';
 import { WriteGate } from './write-gate.js';
 
@@ -239,6 +240,11 @@ export class RocksEngine implements StorageEngine {
     };
   }
 
+  /** Returns an error if a table file of the open database is missing or cut short, and otherwise null. */
+  findLostTable(): Error | null {
+    return findLostTable(this.location, () => this.properties(['sstables'])[0]);
+  }
+
   /** Whether the disk has room for a second copy of the tables. */
   get mayCompact(): boolean {
     return this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
@@ -249,18 +255,19 @@ export class RocksEngine implements StorageEngine {
   }
 
   /**
-   * Compacts the tables of this key range, unless the disk has too little free space. It cannot be
+   * Compacts the tables of this key range, and resolves with the reason if that fails. It cannot be
    * interrupted.
    */
-  compact({ from, to }: Range): Promise<void> {
+  compact({ from, to }: Range): Promise<Error | null> {
     return new Promise((resolve) => {
       if (this.held !== null) return void this.held.push(() => resolve(this.compact({ from, to })));
-      if (!this.mayCompact || !this.enter(() => {})) return resolve();
+      if (!this.mayCompact) return resolve(this.down ?? new Error('the disk has too little free space'));
+      if (!this.enter(resolve)) return;
       this.compactions++;
-      this.call({ op: 'compact', range: pack([from, to], false) }, () => {
+      this.call({ op: 'compact', range: pack([from, to], false) }, (error) => {
         this.compactions--;
         this.leave();
-        resolve();
+        resolve(error);
       });
     });
   }
@@ -328,6 +335,7 @@ export class RocksEngine implements StorageEngine {
       createIfMissing: true,
       cacheSize: this.options.blockCacheBytes,
       writeBufferSize: this.options.memtableBytes,
+      // This sizes the info log. The binding has no option for the size of tables, which is 64 MB.
       maxFileSize: 32 << 20,
       maxOpenFiles: this.tables.chooseLimit(),
       compression: true,

@@ -2,6 +2,7 @@ import { freeMemory } from '../values/free-memory.js';
 import { bufferOf, memoryOf, type Packed, unpack } from './packed-buffers.js';
 import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
+import { readFailure } from './tables/lost-tables.js';
 import { markLogEnds } from './torn-log.js';
 
 /** The result of a call, before it is packed into a `Reply` for the main thread. */
@@ -138,7 +139,7 @@ export class RocksDatabase {
     let failure: string | undefined;
     for (let i = left - 1; i >= 0; i--)
       rocks.db_get_many(this.db, keys.slice(i * share, (i + 1) * share), GET_OPTIONS, (error, values) => {
-        failure ??= error?.message;
+        failure ??= readFailure(error);
         found[i] = values;
         if (--left > 0) return;
         if (failure !== undefined) return tell({ error: failure });
@@ -183,9 +184,15 @@ export class RocksDatabase {
     else setImmediate(() => this.fill(batch, parts, to, done));
   }
 
+  /** The binding drops the result of a compaction, but RocksDB counts a failure as a background error. */
   private compact(range: Packed, tell: Tell): void {
     const [from, to] = unpack(range) as Buffer[];
-    rocks.db_compact_range(this.db, from, to, () => tell({}));
+    const errors = (): string => rocks.db_get_property(this.db, 'rocksdb.background-errors');
+    const before = errors();
+    rocks.db_compact_range(this.db, from, to, () => {
+      if (this.down !== null) return tell({ error: CLOSED });
+      tell(errors() === before ? {} : { error: 'RocksDB could not read or write a table' });
+    });
   }
 
   private iterate({ walk, range, way }: CallOf<'iterate'>): void {
@@ -218,7 +225,7 @@ export class RocksDatabase {
       if (!this.walks.has(call.walk)) return tell({ error: CLOSED });
       rocks.iterator_next(walk.context, (error, pairs, isLast) => {
         const hasSeekFailed = !error && call.seek !== null && parts.length + pairs.length === 0;
-        walk.failure = hasSeekFailed ? SEEK_FAILED : error?.message;
+        walk.failure = hasSeekFailed ? SEEK_FAILED : readFailure(error);
         if (walk.failure !== undefined) return tell({ error: walk.failure });
         const before = parts.length;
         const finished = !addPairs(parts, pairs, walk) || isLast;
@@ -244,8 +251,8 @@ export class RocksDatabase {
         // Closing the database has ended all iterators.
         if (this.down !== null) return tell({ error: CLOSED });
         rocks.iterator_end(last, () => {
-          walk.failure = error?.message;
-          if (error) return tell({ error: error.message });
+          walk.failure = readFailure(error);
+          if (error) return tell({ error: walk.failure });
           walk.maySeek = true;
           this.step(call, tell);
         });

@@ -35,6 +35,7 @@ export {
   elementRange,
   expiryKey,
   expiryRange,
+  FENCE_ROWS,
   forkRange,
   hintKey,
   hintRange,

@@ -40,6 +40,14 @@ const ELEMENT = 0x65;
 const DROPPED = 0x67;
 const DERIVED = 0x69;
 
+/**
+ * The keys of empty rows that stand between the kinds of rows, outside every range that is read. RocksDB's
+ * binding ends a walk only at a live row beyond its range, and reads all deleted rows on the way there.
+ */
+export const FENCE_ROWS: readonly Buffer[] = ['d\xff', 'f', 'j', 'r', 't\xff', 'v', 'y'].map((key) =>
+  Buffer.from(key, 'latin1'),
+);
+
 export { SLOTS } from '../values/index.js';
 /**
  * The number of the internal database, in which the consensus layer keeps its own keys. Flushes never touch

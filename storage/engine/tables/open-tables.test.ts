@@ -154,7 +154,7 @@ it('reopens the database only when a loss from the log has been acknowledged', a
 
 it('merges tables after the opening if asked to during it', async () => {
   await growTo(BOUND + 1);
-  let merged: Promise<void> | undefined;
+  let merged: Promise<unknown> | undefined;
   whenClosing = () => {
     merged ??= engine.compact(ALL);
   };

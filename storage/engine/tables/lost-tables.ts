@@ -1,0 +1,38 @@
+// The binding turns RocksDB's `paranoid_checks` off, so a database opens although table files are missing.
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** A line of the property `rocksdb.sstables` begins with a table's number and size. */
+const TABLE = /^ (\d+):(\d+)\[/gm;
+/** The error of a read names the file with LevelDB's ending, which RocksDB tries last. */
+const NO_TABLE = /^IO error: No such file or directory.*?(\d+)\.(?:ldb|sst): /;
+
+/**
+ * Returns an error for the first table whose file is missing or cut short, or null. `list` reads the property
+ * `rocksdb.sstables`.
+ */
+export function findLostTable(folder: string, list: () => string): Error | null {
+  for (const [line, number, bytes] of list().matchAll(TABLE)) {
+    const size = statSync(join(folder, fileOf(number)), { throwIfNoEntry: false })?.size;
+    if (size !== undefined && size >= Number(bytes)) continue;
+    // A compaction may have deleted the table since it was listed.
+    if (!list().includes(`\n${line}`)) continue;
+    return new Error(damage(number, size === undefined ? undefined : `has only ${size} of ${bytes} bytes`));
+  }
+  return null;
+}
+
+/** Returns the message of a failed read. RocksDB calls a missing table an I/O error, but it is damage. */
+export function readFailure(error: Error | null): string | undefined {
+  if (!error) return undefined;
+  const number = NO_TABLE.exec(error.message)?.[1];
+  return number === undefined ? error.message : damage(number);
+}
+
+function damage(number: string, state = 'is missing'): string {
+  return `Corruption: the table file ${fileOf(number)} ${state}`;
+}
+
+function fileOf(number: string): string {
+  return `${number.padStart(6, '0')}.sst`;
+}
