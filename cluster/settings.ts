@@ -14,8 +14,11 @@ export interface ClusterSettings {
   readonly sharding: Sharding;
   /** Patterns of key prefixes that put matching keys into one slot. See `setSlotPrefixes`. */
   readonly slotPrefixes: string;
-  /** True if other nodes act as fallbacks for dead replicas (sloppy quorums). */
-  readonly sloppy: boolean;
+  /**
+   * Whether other nodes act as fallbacks for dead replicas (sloppy quorums). By `default` they do, with the
+   * exception in `Topology.hasSloppyMajorities`.
+   */
+  readonly sloppy: boolean | 'default';
   readonly databases: number;
   readonly rack: string;
   /** Identifies this node's conflict policies, so that other nodes can check that theirs are the same. */

@@ -1,4 +1,4 @@
-import { INTERNAL_DB, loadAll, type RecordEntry } from '../../storage/records/index.js';
+import { type Certainty, INTERNAL_DB, loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -96,7 +96,7 @@ export class Registers implements SerialOperations {
       () => clock.elapsed(),
       (proposal, chosen) => this.resolved(proposal, chosen),
       options.spread,
-      (slot) => this.isHopeless(slot),
+      (slot, certainty) => this.isHopeless(slot, certainty),
     );
     store.attach({
       unsettledPut: (entry) => this.held.changed(entry),
@@ -395,9 +395,10 @@ export class Registers implements SerialOperations {
    * Whether readers should stop waiting for the slot's proposals. That is so if the cluster uses sloppy
    * quorums and fewer than a majority of the slot's replicas are up.
    */
-  private isHopeless(slot: number): boolean {
+  private isHopeless(slot: number, certainty: Certainty): boolean {
     const topology = this.options.topology();
-    return topology.sloppy && topology.liveReplicas(slot) < topology.majorityOf(slot);
+    const isSloppy = certainty === 'final' ? topology.hasSloppyMajorities : topology.sloppy;
+    return isSloppy && topology.liveReplicas(slot) < topology.majorityOf(slot);
   }
 
   /** Starts a round in each slot that has a pending proposal whose leader is gone or slow. */

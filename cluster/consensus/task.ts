@@ -18,6 +18,8 @@ export class Task {
    * if the task has to wait for a later round.
    */
   confirmed = false;
+  /** True once the task has been `confirmed`. Its keys then have all plain writes that preceded it. */
+  isFresh?: boolean;
   /**
    * Set when a round left this task out because no majority had confirmed its reads. The next prepare request
    * then asks for its keys, even if writes are waiting.

@@ -89,12 +89,13 @@ export class VictimDeletes {
   }
 
   /**
-   * Whether the deletes run through consensus. That is so in an unsharded cluster of several nodes,
-   * if the default write level needs at least a majority.
+   * Whether the deletes run through consensus. That is so in a cluster that is unsharded or has sharded
+   * itself, if the default write level needs at least a majority.
    */
   isStep(): boolean {
     const levels = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
-    return this.context.topology().hasSteps && this.node.coordinator.aboveMajority(levels) >= 0;
+    const { hasSteps, hasSerialWrites } = this.context.topology();
+    return (hasSteps || hasSerialWrites) && this.node.coordinator.aboveMajority(levels) >= 0;
   }
 
   /**
@@ -130,8 +131,8 @@ export class VictimDeletes {
       this.node.objection() === null ? victims.filter(({ slot }) => topology.coordinates(slot)) : [];
     if (own.length === 0) return done(0, victims.length > 0 || chosen.length === 0);
     const serial = this.isStep();
-    // A plain write goes to one set of replicas, so each victim needs a write of its own.
-    const writes = serial || topology.alone ? [own] : own.map((victim) => [victim]);
+    // A plain write goes to one set of replicas, and a sharded cluster's step to one slot.
+    const writes = (serial && topology.unsharded) || topology.alone ? [own] : own.map((victim) => [victim]);
     const part = summed(writes.length, (count, hasFailed) =>
       done(count, hasFailed || own.length < victims.length),
     );

@@ -127,6 +127,6 @@ export class Availability implements NodePart {
     if (voteless.length === 0 && topology.voteless.size === 0) return;
     topology.voteless = new Set(voteless);
     topology.empty = new Set(voteless.filter((member) => lackOf(member) === 'data'));
-    if (topology.hasSteps) this.served.clear();
+    if (topology.hasSteps || topology.hasSerialWrites) this.served.clear();
   }
 }

@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { MemoryLedger } from '../memory-ledger.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { Effect, Failure, tooFewReachable } from '../rpc/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
@@ -189,6 +190,10 @@ export class Coordinator extends Versioning {
    * operation's level asks for more replicas than a majority.
    */
   confirm(operation: Operation, entries: readonly RecordEntry[]): void {
+    const { needed } = operation;
+    const reachable = this.topology().reachable(entries[0].slot, needed);
+    if (reachable < needed)
+      return operation.end(Failure.of(tooFewReachable(reachable, needed), Effect.InDoubt));
     for (const entry of entries) {
       if (entry.record == null) continue;
       this.store.put(entry, entry.record);

@@ -54,10 +54,11 @@ export class QuorumPrecheck {
     const topology = this.topology();
     if (!operation.isWrite || topology.n === 1) return null;
     for (let i = 0; i < operation.count; i++) {
-      const { reachable, fallbackFor } = topology.setOf(operation.places[i].slot);
+      const { slot } = operation.places[i];
+      const reachable = topology.reachable(slot, operation.needed);
       if (reachable < operation.needed)
         return `${tooFewReachable(reachable, operation.needed)}; the write was not applied`;
-      if (fallbackFor !== -1 && this.hints.full)
+      if (topology.setOf(slot).fallbackFor !== -1 && this.hints.full)
         return 'OVERLOADED a replica is down, and the writes kept for it have reached max-hints-bytes: start that node or raise the limit; the write was not applied';
     }
     return null;

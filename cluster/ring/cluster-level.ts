@@ -67,6 +67,8 @@ export const ClusterLevel = {
   Deliveries: 16,
   /** From this level, change reports and answers to tracking clients name versions (`change-feed/`). */
   TrackedVersions: 16,
+  /** From this level, a cluster that has sharded itself sends overwrites through its registers too. */
+  SerialOverwrites: 16,
 } as const;
 
 /**

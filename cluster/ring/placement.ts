@@ -40,6 +40,13 @@ export interface Placement {
   readonly lists: readonly ReplicaList[];
   /** For each slot, the index of its list in `lists`. */
   readonly listOf: Uint16Array;
+  readonly samples: readonly Sample[];
+}
+
+/** The first slot of a list, which stands for all `count` slots with that list. */
+export interface Sample {
+  readonly slot: number;
+  count: number;
 }
 
 /**
@@ -151,6 +158,7 @@ function replicaList(
 function gather<T extends object>(of: (slot: number) => T, make: (of: T) => ReplicaList): Placement {
   const lists: ReplicaList[] = [];
   const listOf = new Uint16Array(SLOTS);
+  const samples: Sample[] = [];
   const known = new Map<T, number>();
   for (let slot = 0; slot < SLOTS; slot++) {
     const one = of(slot);
@@ -158,8 +166,10 @@ function gather<T extends object>(of: (slot: number) => T, make: (of: T) => Repl
     if (index === undefined) {
       index = lists.push(make(one)) - 1;
       known.set(one, index);
+      samples.push({ slot, count: 0 });
     }
+    samples[index].count++;
     listOf[slot] = index;
   }
-  return { lists, listOf };
+  return { lists, listOf, samples };
 }

@@ -37,9 +37,8 @@ export interface RingState {
   /** If set, all slots form one group (`groups.ts`). Otherwise each slot is its own group. */
   readonly unsharded?: true;
   /**
-   * Set if the cluster has sharded itself, and so keeps within each slot what it promised before: writes are
-   * synced, and those that depend on the old value are linearizable. It means nothing while the ring is
-   * unsharded.
+   * Set if the cluster has sharded itself, and so keeps within each slot what it promised before: writes at
+   * a majority level are synced and linearizable. It means nothing while the ring is unsharded.
    */
   readonly serialWrites?: true;
   /**

@@ -11,6 +11,7 @@ import {
   type Placement,
   placed,
   type ReplicaList,
+  type Sample,
   samePlaces,
   slotsIn,
 } from './placement.js';
@@ -81,6 +82,13 @@ export class Topology {
   readonly alone: boolean;
   /** True if all slots form one group (see `groups.ts`). */
   readonly unsharded: boolean;
+  /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
+  readonly sloppy: boolean;
+  /**
+   * Whether fallbacks also count at a level of a majority or more. In a cluster that has sharded itself they
+   * do so only if the operator has set `sloppy`.
+   */
+  readonly hasSloppyMajorities: boolean;
   readonly alive: Uint8Array;
   /**
    * By member number, 1 if the member answers slowly or cannot write (`slow-members.ts`). Such members are
@@ -139,8 +147,7 @@ export class Topology {
     /** The setting `replicas`. It applies unless the ring has its own number of replicas. */
     founded: number,
     vnodes: number,
-    /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
-    readonly sloppy = false,
+    sloppy: boolean | 'default' = false,
     readonly ring: RingState = firstRing(members),
     before?: Topology,
   ) {
@@ -160,6 +167,8 @@ export class Topology {
     for (const { name } of everybody(ring)) this.inRing[numbers.get(name)!] = 1;
     this.peers = [...members.keys()].filter((member) => member !== self && this.inRing[member] === 1);
     this.alone = this.peers.length === 0;
+    this.sloppy = sloppy !== false;
+    this.hasSloppyMajorities = sloppy === 'default' ? !this.hasSerialWrites : sloppy;
     this.alive = new Uint8Array(members.length);
     this.slow = new Uint8Array(members.length);
     this.preferred = Uint8Array.from(this.inRing, (is, member) => is & (before?.preferred[member] ?? 0));
@@ -225,6 +234,11 @@ export class Topology {
   /** Whether the cluster is sharded, and keeps the promises of `RingState.serialWrites`. */
   get hasSerialWrites(): boolean {
     return this.ring.serialWrites === true && !this.unsharded && !this.alone;
+  }
+
+  /** One slot for each preference list. A check of all slots' replicas need only look at these. */
+  get samples(): readonly Sample[] {
+    return this.placement.samples;
   }
 
   /** Returns the slot's replicas, in order of preference. */
@@ -360,6 +374,17 @@ export class Topology {
    */
   setOf(slot: number): ReplicaSet {
     return this.sets.of(slot);
+  }
+
+  /** Whether fallbacks count towards a quorum of `needed` of the slot's replicas. */
+  countsFallbacks(slot: number, needed: number): boolean {
+    return this.hasSloppyMajorities || needed < this.majorityOf(slot);
+  }
+
+  /** Returns the number of live nodes that count towards a quorum of `needed` of the slot's replicas. */
+  reachable(slot: number, needed: number): number {
+    const { reachable, fallbacks } = this.setOf(slot);
+    return this.countsFallbacks(slot, needed) ? reachable : reachable - fallbacks.length;
   }
 
   /** Whether this node may coordinate the slot, as a replica or as a fallback. */

@@ -4,10 +4,6 @@ import { ONLY_GROUP } from './groups.js';
 import { type Level, QUORUM } from './levels.js';
 import { NOBODY, type Topology } from './topology.js';
 
-function slotsToCheck({ unsharded, alone }: Topology): number {
-  return unsharded || alone ? 1 : SLOTS;
-}
-
 function liveVoters(topology: Topology, slot: number): number {
   let voters = 0;
   for (const member of topology.replicas(slot))
@@ -20,15 +16,15 @@ function liveVoters(topology: Topology, slot: number): number {
  * must do so for more than half of the slots.
  */
 export function servesLevel(topology: Topology, level: Level): boolean {
-  const slots = slotsToCheck(topology);
   let served = 0;
-  for (let slot = 0; slot < slots; slot++) {
+  for (const { slot, count } of topology.samples) {
     const needed = topology.needed(slot, level, QUORUM);
     const majority = topology.majorityOf(slot);
-    const lacksVotes = topology.hasSteps && needed >= majority && liveVoters(topology, slot) < majority;
-    if (!lacksVotes && topology.setOf(slot).reachable >= needed) served++;
+    const needsVotes = topology.hasSteps || (topology.hasSerialWrites && !topology.hasSloppyMajorities);
+    const lacksVotes = needsVotes && needed >= majority && liveVoters(topology, slot) < majority;
+    if (!lacksVotes && topology.reachable(slot, needed) >= needed) served += count;
   }
-  return 2 * served > slots;
+  return 2 * served > SLOTS;
 }
 
 /**
@@ -38,7 +34,7 @@ export function servesLevel(topology: Topology, level: Level): boolean {
 export function spareVoters(topology: Topology): number {
   if (topology.alone) return 0;
   let spare = topology.n;
-  for (let slot = slotsToCheck(topology) - 1; slot >= 0; slot--)
+  for (const { slot } of topology.samples)
     spare = Math.min(spare, liveVoters(topology, slot) - topology.majorityOf(slot));
   return spare;
 }

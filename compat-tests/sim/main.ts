@@ -57,6 +57,7 @@ interface Options {
   readonly search?: true;
   readonly leases?: true;
   readonly growth?: true;
+  readonly refills?: true;
   readonly plain?: true;
   readonly unsharded?: true;
   readonly sharded?: true;
@@ -100,7 +101,8 @@ const options = new Command('simulate')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
   .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
-  .option('--growth', 'only a queue and a counter, while three nodes grow to up to six and coordinators fail')
+  .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
+  .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)

@@ -1,3 +1,4 @@
+import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { type Report, simulate } from './simulation.js';
@@ -30,8 +31,10 @@ export interface SeedResult {
 export interface RunOptions extends SwarmOptions {
   /** If true, the seed is a run of `Takeovers`, and the other options do not apply. */
   readonly leases?: true;
-  /** The same for `Growth`. */
+  /** The same for `grownPlan`. */
   readonly growth?: true;
+  /** The same for `Growth`. */
+  readonly refills?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -45,7 +48,7 @@ const ALL_KEYS = '';
 export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
   if (options.leases) return runTakeovers(seed);
-  if (options.growth) return runGrowth(seed);
+  if (options.refills) return runGrowth(seed);
   const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
   const { report } = first;
@@ -103,7 +106,8 @@ function runGrowth(seed: number): SeedResult {
 
 function run(options: RunOptions, traced: string | undefined): { report: Report } | { error: Error } {
   try {
-    return { report: simulate({ ...swarmPlan(options), traced }) };
+    const plan = options.growth ? grownPlan(options.seed) : swarmPlan(options);
+    return { report: simulate({ ...plan, traced }) };
   } catch (error) {
     return { error: error as Error };
   }

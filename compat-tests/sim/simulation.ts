@@ -100,6 +100,8 @@ export interface Plan {
   readonly fresh?: boolean;
   /** Called before the cluster starts, so that a test can alter or break the simulated world. */
   readonly prepare?: (world: SimWorld) => void;
+  /** Called when the cluster has formed, before clients and faults start. */
+  readonly formed?: (world: SimWorld) => void;
 }
 
 export interface Report {
@@ -174,6 +176,7 @@ function play(world: SimWorld, plan: Plan): Report {
   const { troubles = NO_TROUBLES, rounds = 1 } = plan;
   plan.prepare?.(world);
   world.form();
+  plan.formed?.(world);
   const serial = plan.serial && new SerialWorkload(world, plan.serial, stepsPromised(plan, troubles));
   const clients = makeClients(world, plan, troubles, serial?.mixedKeys);
   const walkers = makeWalkers(world, plan);

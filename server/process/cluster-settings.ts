@@ -19,7 +19,7 @@ export function clusterSettings(
     vnodes: values.vnodes,
     sharding: values.sharding === 'auto' && values.clusterRedirects === 'yes' ? 'yes' : values.sharding,
     slotPrefixes: values.slotPrefixes,
-    sloppy: values.sloppy,
+    sloppy: settings.isDefault('sloppy') ? 'default' : values.sloppy,
     databases: values.databases,
     rack: values.rack,
     policies,

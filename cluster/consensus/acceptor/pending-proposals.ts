@@ -1,6 +1,7 @@
 import type { Done } from '../../../storage/engine/index.js';
 import { assert } from '../../../storage/invariants.js';
 import {
+  type Certainty,
   CRC_BYTES,
   checked,
   loadAll,
@@ -67,7 +68,7 @@ export class PendingProposals {
     /** Sends the entry's record, which was just stored, to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
     /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
-    isHopeless: (slot: number) => boolean,
+    isHopeless: (slot: number, certainty: Certainty) => boolean,
   ) {
     const known = (entry: RecordEntry): readonly Pending[] | undefined =>
       this.heldBack.has(entry) ? undefined : proposalsOf(entry);

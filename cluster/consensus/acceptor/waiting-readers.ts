@@ -26,7 +26,7 @@ export class WaitingReaders {
     /** Returns the entry's pending proposals, or undefined while they are still being loaded from disk. */
     private readonly proposalsOf: (entry: RecordEntry) => readonly Pending[] | undefined,
     /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
-    private readonly isHopeless: (slot: number) => boolean,
+    private readonly isHopeless: (slot: number, certainty: Certainty) => boolean,
   ) {}
 
   get size(): number {
@@ -68,7 +68,7 @@ export class WaitingReaders {
 
   private serveUnsettled({ entry, certainty, run }: Reader): boolean {
     const unwritten = certainty === 'stored' ? undefined : this.unwritten(entry, certainty);
-    if (unwritten === undefined && !this.isHopeless(entry.slot)) return false;
+    if (unwritten === undefined && !this.isHopeless(entry.slot, certainty)) return false;
     run(true, unwritten);
     return true;
   }

@@ -94,6 +94,9 @@ it("a write runs again when another leader's version overtakes its proposal on t
   const operation = writes(A);
   bench.begin(operation);
   bench.registers.flush();
+  const { request, keys } = bench.theirs.readPrepare(readerOf(bench.sent(Message.Prepare)[0].body))!;
+  bench.theirs.sendPromise(0, request, YES, [], keys, [bench.loaded(A)]);
+  bench.take(1, Message.Promise, bench.written());
   expect(bench.sent(Message.Accept)).toHaveLength(2);
   const { others } = bench;
   const theirs = others.record(

@@ -248,7 +248,10 @@ export abstract class Leader {
     if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
     if (untold.size > 0) this.failWaiting(DAMAGED, needing(this.queue.waiting, untold));
     const asked = new Set(ask.entries);
-    for (const task of ask.tasks) task.confirmed = task.entries.every((entry) => asked.has(entry));
+    for (const task of ask.tasks) {
+      task.confirmed = task.entries.every((entry) => asked.has(entry));
+      task.isFresh ||= task.confirmed;
+    }
     if (!this.isLoading(ask.entries)) this.advance();
   }
 

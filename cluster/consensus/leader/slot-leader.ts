@@ -1,3 +1,4 @@
+import { ClusterLevel } from '../../ring/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
@@ -28,6 +29,8 @@ export class SlotLeader extends Leader {
    */
   private scanningSteps: Task[] = [];
   private misses = 0;
+  /** Fresh tasks and questions for the others take turns, so that neither waits for ever. */
+  private hasRunSinceAsk = false;
 
   override tick(now: number): void {
     super.tick(now);
@@ -50,12 +53,34 @@ export class SlotLeader extends Leader {
 
   protected runNext(): void {
     for (const task of this.scanningSteps.splice(0)) this.lacks(task);
-    const first = this.queue.first();
+    const first = this.freshTasks(this.queue.first());
     const steps = first.filter(isInOrder);
     const others = first.filter((task) => !task.isHeld && !isInOrder(task));
     if (steps.length > 0 && (this.isTurnOfSteps || others.length === 0))
       this.runSteps(steps, others.length > 0);
     else if (others.length > 0) this.runOthers(others);
+  }
+
+  /**
+   * Returns the tasks at the front of the queue that cannot miss an acknowledged plain write. A majority may
+   * have taken such a write without this node, and no ballot shows that. So a linearizable task runs only
+   * after a majority has told its records. If no task can run, this asks for the records and returns none.
+   */
+  private freshTasks(tasks: readonly Task[]): readonly Task[] {
+    const { hasSerialWrites, hasSloppyMajorities, clusterLevel } = this.world.topology();
+    if (hasSerialWrites && !hasSloppyMajorities && clusterLevel >= ClusterLevel.SerialOverwrites)
+      return tasks;
+    const count = tasks.findIndex(({ isFresh, operation }) => !isFresh && !operation.request.isJoint);
+    if (count === -1) return tasks;
+    const mayRun = count > 0 && !this.hasRunSinceAsk;
+    this.hasRunSinceAsk = mayRun;
+    if (mayRun) {
+      this.world.plan(this);
+      return tasks.slice(0, count);
+    }
+    const replyLogs = [...this.keepReplyLogs(tasks).values()].filter((entry) => !this.knows(entry));
+    this.askFor([...entriesOf(tasks), ...replyLogs]);
+    return [];
   }
 
   private runSteps(tasks: readonly Task[], othersWait: boolean): void {

@@ -145,7 +145,9 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     // are up.
     const isAnswer = needed === 1 ? topology.answersAlone(slot) : topology.isReplica[slot] === 1;
     const isSkipped = before?.skipsOwn === true && liveReplicas > needed;
-    const own = ownIsNeeded || (isAnswer && !isSkipped) || (fallbackFor !== -1 && liveReplicas < needed);
+    const countsFallbacks = ownIsNeeded || topology.countsFallbacks(slot, needed);
+    const standsIn = countsFallbacks && fallbackFor !== -1 && liveReplicas < needed;
+    const own = ownIsNeeded || (isAnswer && !isSkipped) || standsIn;
     const entry = own ? this.context.store.pin(db, slot, key) : undefined;
     const { self } = topology;
     const size = topology.sizeOf(slot);
@@ -173,7 +175,9 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     // themselves.
     if (!ownIsNeeded) read.epoch = topology.membershipVersion;
     read.level = level;
-    read.isFinal = level === ALL && topology.clusterLevel >= ClusterLevel.Progress;
+    // This node may reach replicas that cannot reach each other, and so have given up on their proposals.
+    const isFromOutside = topology.sloppy && !countsFallbacks && !own;
+    read.isFinal = (level === ALL || isFromOutside) && topology.clusterLevel >= ClusterLevel.Progress;
     if (before !== undefined) read.startedMs = before.startedMs;
     const candidates: number[] = [];
     for (const member of topology.replicas(slot))
@@ -182,7 +186,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     const isFirstFull = replicas > 1 && this.context.transport.isFull(candidates[0]);
     if (this.latency.anyLate || topology.anySlow || isFirstFull) this.sortLateLast(candidates, topology);
     if (topology.anyFilling) candidates.sort((a, b) => topology.filling[a] - topology.filling[b]);
-    for (const { member } of fallbacks) if (member !== self) candidates.push(member);
+    if (countsFallbacks) for (const { member } of fallbacks) if (member !== self) candidates.push(member);
     read.start(candidates, replicas);
   }
 

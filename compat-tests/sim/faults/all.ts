@@ -5,7 +5,7 @@ import { diskFaults, logFaults } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { forwardFaults } from './forward-faults.js';
 import { handoverFaults } from './handover-faults.js';
-import { networkFaults } from './network-faults.js';
+import { networkFaults, slotCuts } from './network-faults.js';
 import { outageFaults } from './outage-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
@@ -21,6 +21,9 @@ export const FAULTS: ReadonlyMap<string, Fault> = byName([
   ...diskFaults,
   ...clockFaults,
 ]);
+
+/** Cuts among the replicas of a busy slot. They strike only while all nodes are connected. */
+export const SLOT_CUTS: ReadonlyMap<string, Fault> = byName(slotCuts);
 
 /** Changes of the ring's membership, by name. They are injected like faults. */
 export const RING_CHANGES: ReadonlyMap<string, Fault> = byName(ringChanges);

@@ -89,6 +89,36 @@ export const networkFaults: readonly Fault[] = [
   },
 ];
 
+/** The hash tags of the slots that `slotCuts` strike. */
+export const BUSY_TAGS: readonly string[] = ['{a}', '{b}'];
+/** A cut of `slotCuts` lasts so long that the nodes notice it and work on, whatever the plan's `length`. */
+const NOTICED_CUT_MS = [2500, 5000] as const;
+
+/** Cuts among a slot's replicas after which nodes on both sides could serve it. */
+export const slotCuts: readonly Fault[] = [
+  slotCut('broken link', ([first, second]) => [[first], [second]]),
+  slotCut('replica beside fallbacks', (replicas, { random, nodes }) => {
+    const most = random.shuffled(replicas).slice(1);
+    return [most, nodes.filter((node) => !most.includes(node))];
+  }),
+];
+
+function slotCut(name: string, sidesOf: (replicas: SimNode[], world: SimWorld) => SimNode[][]): Fault {
+  return {
+    name,
+    strike(world) {
+      if (!world.whole) return false;
+      const replicas = world.replicasOf(world.random.pick(BUSY_TAGS)).filter((node) => node !== undefined);
+      const sides = sidesOf(replicas, world);
+      const pairs = [0, 1].flatMap((i) => sides[i].flatMap((a) => sides[1 - i].map((b) => [a, b] as const)));
+      const [fromMs, toMs] = NOTICED_CUT_MS.map((ms) => ms / world.faultLength);
+      world.tell(`${name}: ${sides.map((side) => side.map(({ address }) => address)).join(' | ')}`);
+      cutFor(world, fromMs, toMs, pairs);
+      return true;
+    },
+  };
+}
+
 function another({ random, nodes }: SimWorld, than: SimNode): SimNode | undefined {
   return random.pick(nodes.filter((node) => node !== than));
 }

@@ -2,8 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
+import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { crashedSummaries } from './crashed-summaries.js';
+import { brokenLink, grown, splitInHalves, unconnectedReplicas } from './cut-scenes.js';
+import { grownPlan } from './grown-plan.js';
 import { Growth } from './growth.js';
 import { INTERRUPTIONS, interruptedRefill, refillOfLocalNumbers, stalledRefill } from './refill.js';
 
@@ -60,12 +63,17 @@ it('a copy over flushed rows that are not swept yet frees their pages', () => {
   expect(pages()).toBe(0);
 });
 
-function grown(scene = new ThreeNodes(1), supportedLevel?: number): ThreeNodes {
-  const { world } = scene;
-  world.addNode({ seeds: world.nodes.map(({ address }) => address), supportedLevel }).start();
-  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
-  return scene;
-}
+it.each(andIfLong([3], [4, 5, 6]))('seed %i: each slot stays linearizable while three nodes grow', (seed) => {
+  const { violations, steps, world } = simulate(grownPlan(seed));
+  expect(violations).toEqual([]);
+  expect(steps).toBeGreaterThan(50);
+  expect(world.rings.latest!.serialWrites).toBe(true);
+});
+
+it.each(['auto', 'yes'] as const)(
+  'with sharding %s, a command sees a SET that went around a broken link',
+  (sharding) => expect(brokenLink(1, sharding)).toEqual([]),
+);
 
 /** The number of rounds that the commands take. */
 function roundsOf(scene: ThreeNodes, ...lines: string[]): number {
@@ -78,7 +86,7 @@ function roundsOf(scene: ThreeNodes, ...lines: string[]): number {
 }
 
 describe('a cluster that has sharded itself', () => {
-  it('agrees on the writes that depend on the old value, unless their level is lower', () => {
+  it('agrees on every write, unless its level is below a majority', () => {
     const scene = grown();
     const isAgreed = (lines: string) => roundsOf(scene, ...lines.split('; ')) > 0;
     const agreed = [
@@ -95,16 +103,14 @@ describe('a cluster that has sharded itself', () => {
       'XREADGROUP GROUP g c STREAMS s >',
       'MULTI; INCR a; EXEC',
       'MULTI; INCR a; LPOP l; EXEC',
-    ];
-    const plain = [
       'SET b 1',
       'SETEX b 100 1',
       'MSET b 1 c 2',
-      'GET a',
-      'SORT l BY w* GET x*',
-      'KV.AT ONE INCR b',
+      'DEL b c',
+      'MSET {b}1 1 {b}2 2',
       'MULTI; SET b 1; EXEC',
     ];
+    const plain = ['GET a', 'SORT l BY w* GET x*', 'KV.AT ONE INCR b', 'KV.AT ONE MSET b 1 c 2'];
     expect([...agreed, ...plain].filter(isAgreed)).toEqual(agreed);
   });
 
@@ -144,6 +150,23 @@ describe('a cluster that has sharded itself', () => {
     const lines = Array.from({ length: 100 }, (_, i) => [write.replace('K', `k${i}`), `EXPIRE k${i} 100`]);
     expect(scene.ask(scene.first, ...lines.flat())).toMatch(/^((1|OK) 1 ?){100}$/);
     expect(scene.world.queue.now - began).toBeLessThan(60);
+  });
+
+  it('counts no fallback at a majority level', () => {
+    expect(splitInHalves(1)).toEqual([]);
+  });
+
+  it('gives no old value from replicas that cannot decide their last proposal', () => {
+    expect(unconnectedReplicas(1)).toEqual([]);
+  });
+
+  it('counts fallbacks if the operator has set sloppy', () => {
+    const scene = grown(new ThreeNodes(1, { sloppy: true }));
+    const [first, second, third] = scene.world.replicasOf('k');
+    for (const node of [first, second]) node.crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(third, 'SET k 1', 'GET k', 'MSET k 2 {k}2 2', 'GET k')).toBe('OK 1 OK 2');
+    expect(scene.ask(third, 'INCR k')).toMatch(/^NOQUORUM/);
   });
 
   it('says so', () => {

@@ -1,15 +1,19 @@
+import { SlotLeader } from '../../../cluster/consensus/leader/slot-leader.js';
+import { Registers } from '../../../cluster/consensus/registers.js';
 import { EmptyRangeFill } from '../../../cluster/healing/anti-entropy/empty-range-fill.js';
 import { Intake } from '../../../cluster/healing/anti-entropy/intake.js';
 import type { DifferingRange } from '../../../cluster/healing/anti-entropy/leaf-compare.js';
 import { RangeRepair } from '../../../cluster/healing/anti-entropy/range-repair.js';
 import { type SentRecord, Wire } from '../../../cluster/healing/anti-entropy/wire.js';
 import { RingControl } from '../../../cluster/rebalance/ring-control.js';
+import { Topology } from '../../../cluster/ring/index.js';
 import { SummaryJournal } from '../../../storage/indexes/summary-journal.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
 import { crashedSummaries } from './crashed-summaries.js';
+import { brokenLink, splitInHalves, unconnectedReplicas } from './cut-scenes.js';
 import { Growth } from './growth.js';
 import { interruptedRefill, refillOfLocalNumbers, stalledRefill } from './refill.js';
 
@@ -116,6 +120,29 @@ export const growthMutants: readonly Mutant[] = [
           else original.call(this, goOn);
         },
     ),
+  ),
+  inScene('growth: fallbacks counted', 'a fallback counts towards a majority', splitInHalves, () =>
+    replace(Topology.prototype, 'countsFallbacks', () => () => true),
+  ),
+  inScene(
+    'growth: proposal ignored',
+    'a replica without a majority answers a quorum read in spite of a pending proposal',
+    unconnectedReplicas,
+    () =>
+      replace<Registers, unknown[], boolean>(
+        Registers.prototype,
+        'isHopeless',
+        (original) =>
+          function (slot) {
+            return original.call(this, slot, 'acknowledged');
+          },
+      ),
+  ),
+  inScene(
+    'growth: plain write missed',
+    "a slot's leader trusts its records although others may coordinate plain writes",
+    (seed) => brokenLink(seed, 'yes'),
+    () => replace(SlotLeader.prototype, 'freshTasks', () => (tasks: unknown) => tasks),
   ),
   inScene(
     'growth: promises dropped',

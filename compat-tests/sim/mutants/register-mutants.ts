@@ -224,7 +224,7 @@ export const registerMutants: readonly Mutant[] = [
         'take',
         (original) =>
           function (task) {
-            original.call(this, { ...task, confirmed: true });
+            original.call(this, { ...task, confirmed: true, isFresh: true });
           },
       ),
   ),

@@ -8,8 +8,8 @@ const KEY = '{06S}key';
 const COPY = '{06S}copy';
 /** Longer than a round, and shorter than it takes to see that a node is gone, ms. */
 const ROUND_MS = 50;
-/** By then an acceptor has voted, and has yet to hear of the outcome, ms. */
-const ACCEPTED_MS = 2;
+/** By then an acceptor has told its records and has voted, and has yet to hear of the outcome, ms. */
+const ACCEPTED_MS = 4;
 /** Long enough for a proposal to be sent again, ms. */
 const SLOW_DISK_MS = 1500;
 
@@ -61,8 +61,9 @@ export const sourceChanges: Scene = (seed) => {
   const { world, first, second } = scene;
   const read = serial(`MGET ${KEY} ${COPY}`);
   scene.ask(first, serial(`MSET ${KEY} old ${COPY} none`));
-  scene.isolate(first);
   scene.send(first, serial(`COPY ${KEY} ${COPY} REPLACE`));
+  while (!first.instance!.assembly.registers.held.isAnyOpen) world.runFor(0.1);
+  scene.isolate(first);
   world.runFor(ROUND_MS);
   first.crash(true);
   world.runFor(NOTICED_MS);

@@ -1,4 +1,5 @@
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
+import { BUSY_TAGS } from '../faults/network-faults.js';
 import { type Event, History } from '../linearizability/history.js';
 import { linearize } from '../linearizability/linearize.js';
 import type { Step } from '../linearizability/step.js';
@@ -17,6 +18,9 @@ export interface Choice {
 
 /** Chooses a write and its keys. `value` is unique within the run. */
 type Chooser = (keys: readonly Key[], value: string, random: SimRandom) => Choice;
+
+/** Returns one of so few numbers that a comparison with another one often succeeds. */
+const roundNumber = (random: SimRandom): string => String(100 * random.below(4));
 
 const KEYS = 3;
 const READ_CHANCE = 0.35;
@@ -61,10 +65,25 @@ const WRITES = {
     (keys) => ({ step: { do: 'rename' }, keys: ofOneDb(keys) }),
     (keys) => ({ step: { do: 'copy' }, keys: keys.slice(0, 2) }),
   ],
+  // Overwrites meet increments and conditional commands on the same keys.
+  numbers: [
+    (keys, _, random) => ({ step: { do: 'set', value: roundNumber(random) }, keys: keys.slice(0, 1) }),
+    (keys, _, random) => ({ step: { do: 'set', value: roundNumber(random) }, keys: keys.slice(0, 1) }),
+    (keys, _, random) => ({ step: { do: 'set', value: roundNumber(random) }, keys: ofOneDb(keys) }),
+    (keys, _, random) => ({ step: { do: 'setnx', value: roundNumber(random) }, keys: keys.slice(0, 1) }),
+    (keys, _, random) => ({
+      step: { do: 'cas', expected: roundNumber(random), value: roundNumber(random) },
+      keys: keys.slice(0, 1),
+    }),
+    (keys, _, random) => ({ step: { do: 'delifeq', expected: roundNumber(random) }, keys: keys.slice(0, 1) }),
+    (keys) => ({ step: { do: 'incr' }, keys: keys.slice(0, 1) }),
+    (keys) => ({ step: { do: 'del' }, keys: keys.slice(0, 1) }),
+  ],
 } satisfies Record<string, readonly Chooser[]>;
 
 export type Kind = keyof typeof WRITES;
-export const KINDS = Object.keys(WRITES) as readonly Kind[];
+/** The kinds that a plan uses unless it names others. Recorded seeds depend on this list. */
+export const KINDS: readonly Kind[] = ['accounts', 'counters', 'queues', 'backlogs', 'names'];
 
 /**
  * How an object is used.
@@ -73,8 +92,10 @@ export const KINDS = Object.keys(WRITES) as readonly Kind[];
  * - `serial`: untagged keys at `SERIAL`, by commands that a sharded cluster either runs as one step or
  *   refuses.
  * - `tagged`: keys of one slot at `SERIAL`. Their steps are atomic in both modes.
+ * - `one slot`: keys of one slot at `QUORUM` or above. Their steps stay atomic in a cluster that shards
+ *   itself.
  */
-export type Usage = 'default' | 'serial' | 'tagged';
+export type Usage = 'default' | 'serial' | 'tagged' | 'one slot';
 
 /**
  * A set of keys in two databases that several clients change and read, with the history of their operations.
@@ -94,12 +115,17 @@ export class SharedKeys {
     readonly usage: Usage,
     number: number,
   ) {
-    const stem = usage === 'tagged' ? `{${kind}${number}}` : `${kind}${number}.`;
+    const tag = usage === 'one slot' ? BUSY_TAGS[number % BUSY_TAGS.length] : '';
+    const stem = usage === 'tagged' ? `{${kind}${number}}` : `${tag}${kind}${number}.`;
     this.keys = Array.from({ length: KEYS }, (_, i) => ({
       name: `${stem}${i}`,
       db: i === KEYS - 1 ? SECOND_DB : COMMANDS_DB,
     }));
     this.history = new History(this.keys.map(({ name }) => name));
+  }
+
+  get hasTag(): boolean {
+    return this.usage === 'tagged' || this.usage === 'one slot';
   }
 
   get hasLists(): boolean {
@@ -124,7 +150,8 @@ export class SharedKeys {
     const [name] = this.history.keys;
     const { events } = this.history;
     const counted = givenTwice(events, 'incr', ({ at, answer }) => `${answer!.reply} of key ${at}`);
-    if (counted !== undefined) return [`${name}: two increments got the reply ${counted}`];
+    if (counted !== undefined && this.kind === 'counters')
+      return [`${name}: two increments got the reply ${counted}`];
     const popped = givenTwice(events, 'pop', ({ answer }) => answer!.reply);
     if (popped !== undefined) return [`${name}: ${popped} was popped twice`];
     const verdict = linearize(this.history, MOST_TRIES);

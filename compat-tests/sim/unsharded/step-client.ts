@@ -43,6 +43,8 @@ export interface Workbench {
    * The ring epoch since which the cluster has been unsharded, or undefined if the newest ring is sharded.
    */
   readonly unshardedSince: number | undefined;
+  /** Whether a connection at a quorum level may get keys of several slots. */
+  readonly needsUnsharded: boolean;
 }
 
 /** A step that has been sent and awaits its reply. */
@@ -100,7 +102,8 @@ export class StepClient extends BusyClient {
     const { random, queue } = this.world;
     if (this.link?.isOpen !== true || random.chance(this.hasFailed ? 0.3 : MOVE_CHANCE)) this.connect();
     this.hasFailed = false;
-    const usable = this.node.instance?.node.ready === true && (this.isSerial || this.modeCheck()());
+    const fitsMode = this.isSerial || !this.bench.needsUnsharded || this.modeCheck()();
+    const usable = this.node.instance?.node.ready === true && fitsMode;
     if (!usable || this.bench.pick(this.isSerial) === undefined) {
       this.connect();
       return this.next(RETRY_MS);
@@ -230,7 +233,7 @@ export class StepClient extends BusyClient {
     count(this.failures, `step: ${failure.replace(/\d+/g, '#').slice(0, 100)}`);
     if (object.isClosed) return false;
     if (OTHER_SLOT.test(failure)) {
-      if (object.usage === 'tagged' || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
+      if (object.hasTag || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
       return true;
     }
     if (failure.startsWith(STOPPED)) return choice.step.do === 'get';
@@ -253,7 +256,7 @@ export class StepClient extends BusyClient {
    */
   private orderOf({ object, at, isUnsharded }: Sent): string | undefined {
     if (this.world.network.strayedAt > at - STRAYS_MS) return undefined;
-    return object.usage === 'tagged' || isUnsharded() ? `${this.name} ${this.connections}` : undefined;
+    return object.hasTag || isUnsharded() ? `${this.name} ${this.connections}` : undefined;
   }
 
   /**
@@ -269,8 +272,8 @@ export class StepClient extends BusyClient {
 
   /**
    * Returns a function that is true if a quorum read begun at this call must be fresh. Such a read bypasses
-   * the register, so no replica may have lost data. In a sloppy cluster the node must also have kept a
-   * majority, because it would answer without one.
+   * the register, so no replica may have lost data. If the operator has set `sloppy yes`, the node must also
+   * have kept a majority, because it would answer without one.
    */
   private freshnessCheck(): () => boolean {
     const { world } = this;
@@ -282,7 +285,7 @@ export class StepClient extends BusyClient {
         topology.membershipVersion === membershipVersion && topology.liveReplicas(0) >= topology.majorityOf(0)
       );
     };
-    return () => world.remembers && (!world.settings.sloppy || hasMajority());
+    return () => world.remembers && (world.settings.sloppy !== true || hasMajority());
   }
 
   private complain({ object, text }: Sent, what: string): void {

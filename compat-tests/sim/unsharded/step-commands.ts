@@ -56,6 +56,10 @@ export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[
       return [on(first, 'MSETNX', ...pairs(step.value))];
     case 'del':
       return [on(first, 'DEL')];
+    case 'cas':
+      return [on(first, 'CAS', step.expected!, step.value)];
+    case 'delifeq':
+      return [on(first, 'DELIFEQ', step.expected)];
     case 'rename':
       return [on(first, 'RENAME', second.name)];
     case 'copy':

@@ -44,10 +44,14 @@ export class StepWorkload implements Workbench {
     return this.clients.reduce((sum, { steps }) => sum + steps, 0);
   }
 
+  get needsUnsharded(): boolean {
+    return this.plan.usages.includes('default');
+  }
+
   pick(isSerial: boolean): SharedKeys | undefined {
     const { random } = this.world;
     const usages = this.plan.usages.filter((usage) =>
-      usage === 'default' ? !isSerial && this.unshardedSince !== undefined : isSerial,
+      usage === 'default' ? !isSerial && this.unshardedSince !== undefined : isSerial || usage === 'one slot',
     );
     if (usages.length === 0) return undefined;
     const [usage, kind] = [random.pick(usages), random.pick(this.plan.kinds ?? KINDS)];

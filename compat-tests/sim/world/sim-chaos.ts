@@ -4,6 +4,7 @@ import {
   FAULTS,
   FORWARD_FAULTS,
   HANDOVER_FAULTS,
+  SLOT_CUTS,
   LOG_FAULTS,
   MODE_CHANGES,
   OUTAGE_FAULTS,
@@ -43,6 +44,7 @@ export class SimChaos {
     this.faults = troubles.faults.map((name) => {
       const fault = [
         FAULTS,
+        SLOT_CUTS,
         LOG_FAULTS,
         SICKNESS_FAULTS,
         ROUND_FAULTS,

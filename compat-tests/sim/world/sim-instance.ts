@@ -55,7 +55,7 @@ export interface SimSettings {
   readonly writeQuorum: Level;
   readonly syncMode: SyncMode;
   readonly vnodes: number;
-  readonly sloppy: boolean;
+  readonly sloppy: boolean | 'default';
   readonly sharding: Sharding;
   readonly requestTimeoutMs: number;
   readonly maxClockDriftMs: number;

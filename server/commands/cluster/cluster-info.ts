@@ -21,9 +21,10 @@ interface SlotHealth {
 function slotHealth(topology: Topology, level: Level): SlotHealth {
   const health: SlotHealth = { ok: 0, short: 0, lost: 0 };
   for (let slot = 0; slot < SLOTS; slot++) {
-    const { reachable } = topology.setOf(slot);
+    const needed = topology.needed(slot, level, QUORUM);
+    const reachable = topology.reachable(slot, needed);
     if (reachable === 0) health.lost++;
-    else if (reachable < topology.needed(slot, level, QUORUM)) health.short++;
+    else if (reachable < needed) health.short++;
     else health.ok++;
   }
   return health;

@@ -1,7 +1,7 @@
 // Decides which commands of one connection may be in progress together.
 import { slotOf } from '../../../cluster/ring/index.js';
 import { hasSlotSteps } from '../../../cluster/rpc/index.js';
-import { type CommandCall, type Executor, promoteIfDependent } from '../../execution/exec/index.js';
+import { type CommandCall, type Executor, promoteInSlot } from '../../execution/exec/index.js';
 import { hasPeers } from '../../services/call/index.js';
 import { countedKeys } from '../../services/table/index.js';
 import type { Hold, PendingSlots } from './pending-slots.js';
@@ -13,7 +13,7 @@ export function mayOverlap(call: CommandCall, slots: PendingSlots, executor: Exe
   const { row, argv, db } = call;
   if (isStep(call, executor)) return slots.size === 0;
   if (slots.steps > 0) return !row.hasKeys;
-  promoteIfDependent(executor, call, slots.slotSteps > 0);
+  promoteInSlot(executor, call);
   const slot = slotForSteps(call);
   call.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
   if (slots.size === 0) return true;

@@ -38,8 +38,6 @@ export class PendingSlots {
   /** The number of pending commands, not counting the steps of an unsharded cluster. */
   size = 0;
   steps = 0;
-  /** How many of the `size` commands are a `slot step`. */
-  slotSteps = 0;
   /** How many of the `size` commands hold their slots as a `read`, and how many as a `wide read`. */
   private reads = 0;
   private wideReads = 0;
@@ -112,7 +110,6 @@ export class PendingSlots {
   private countKind(hold: Hold, by: 1 | -1): void {
     if (hold === 'read') this.reads += by;
     else if (hold === 'wide read') this.wideReads += by;
-    else if (hold === 'slot step') this.slotSteps += by;
   }
 
   /**

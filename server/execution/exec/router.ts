@@ -14,6 +14,7 @@ import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
 import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
+import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { argumentBytes } from './request-memory.js';
 import type { Routable } from './routable.js';
@@ -134,12 +135,32 @@ export function promoteIfJoint(node: Node, request: Routable): void {
  * Whether an unsharded cluster sends a request through its register although the request need not be
  * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
  * level only if `isTogether`: the read must be consistent with other keys or commands. See
- * `promoteIfDependent` for a cluster that has sharded itself.
+ * `promoteInSlot` for a cluster that has sharded itself.
  */
 export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
   const { hasSteps, hasSerialWrites } = topology;
   const mayBe = request.isWrite ? hasSteps || hasSerialWrites : hasSteps && isTogether;
   return mayBe && coordinator.aboveMajority(request) >= 0;
+}
+
+/**
+ * In a cluster that has sharded itself, sends a write with keys of one slot through that slot's register.
+ * This works before the call's keys are added.
+ */
+export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
+  if (!call.isWrite || call.serial || !node.ready || !node.topology.hasSerialWrites) return;
+  const { row, argv, db } = call;
+  if (!row.fetchesKeys || row.spec.readsAs?.(argv) || !becomesStep(node, call)) return;
+  const refs = row.keysOf(argv, db);
+  if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return;
+  const slot = slotOf(refs[0].key);
+  if ((call.overwrites || call.isStaged) && goesToFallbacks(node.topology, slot)) return;
+  if (row.oneKey || refs.every(({ key }) => slotOf(key) === slot)) call.promote();
+}
+
+/** Whether overwrites of the slot do without its register, because it lacks a majority and `sloppy` is set. */
+export function goesToFallbacks(topology: Topology, slot: number): boolean {
+  return topology.hasSloppyMajorities && topology.liveReplicas(slot) < topology.majorityOf(slot);
 }
 
 /** Whether these keys can be written in one atomic operation. */

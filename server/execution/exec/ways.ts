@@ -11,7 +11,14 @@ import type { ExecHost } from './exec-host.js';
 import { haveDatabases } from './key-access.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
-import { becomesStep, isJoint, needsMeasuring, promoteIfJoint } from './router.js';
+import {
+  becomesStep,
+  goesToFallbacks,
+  isJoint,
+  needsMeasuring,
+  promoteIfJoint,
+  promoteInSlot,
+} from './router.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**
@@ -42,7 +49,7 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   const { topology } = host.node;
   if (isLongSet(call)) return 'in pieces';
   if (host.isStep(call)) call.promote();
-  else promoteIfDependent(host, call);
+  else promoteInSlot(host, call);
   if (row.reaches) return 'as a run';
   if (row.oneKey) call.takeOwnKeys();
   else {
@@ -99,7 +106,9 @@ export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay
     if (!run.isKeyless && !unsharded && !keys.inOneSlot)
       return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
     const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
-    if (unsharded || (!run.isTrial && input.queued.some(dependsOnValue)))
+    const isSloppy =
+      goesToFallbacks(executor.node.topology, keys.slot) && input.queued.every(readsOrOverwrites);
+    if (unsharded || !(run.isTrial || isSloppy))
       run.serial ||= becomesStep(executor.node, { ...input.settings, isWrite }, true);
   }
   // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
@@ -108,28 +117,8 @@ export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay
   return isExec && isPlaced && !run.isJoint && (!run.serial || before.serial) ? 'here' : 'routed';
 }
 
-/** Whether the command writes, and its effect or reply depends on what its keys held. */
-function dependsOnValue({ row, argv }: Pick<QueuedCommand, 'row' | 'argv'>): boolean {
-  const isBlind = row.answersAlike && row.spec.overwrites?.(argv) === true;
-  return row.isWrite && !isBlind && row.spec.readsAs?.(argv) === undefined;
-}
-
-/**
- * A cluster that has sharded itself sends the writes that depend on the old value through their slot's
- * register.
- *
- * Promotes the call if it is such a write, with keys of one slot. This works before its keys are added. If
- * `followsSteps`, a plain write of one key is promoted too. Otherwise each `EXPIRE` behind its `SET` would
- * hold up the whole pipeline.
- */
-export function promoteIfDependent(host: ExecHost, call: CommandCall, followsSteps = false): void {
-  if (!call.isWrite || call.serial || !host.node.ready || !host.node.topology.hasSerialWrites) return;
-  const { row, argv, db } = call;
-  const isPiece = call.hold !== undefined || call.isStaged || call.client.isImporting;
-  if (isPiece || !row.fetchesKeys || !becomesStep(host.node, call)) return;
-  if (!dependsOnValue(call) && !(followsSteps && row.oneKey && call.overwrites && !isLongSet(call))) return;
-  if (row.oneKey || (!isLong(call) && new Set(row.keysOf(argv, db).map(({ key }) => slotOf(key))).size === 1))
-    call.promote();
+function readsOrOverwrites({ row, argv }: QueuedCommand): boolean {
+  return !row.isWrite || row.spec.overwrites?.(argv) === true;
 }
 
 /** Whether the transaction may be split into one transaction per slot. */

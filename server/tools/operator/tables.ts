@@ -163,7 +163,6 @@ export function columns(head: readonly string[], rows: readonly (readonly string
 
 export function promisesText({ mode, serialWrites }: Pick<RingView, 'mode' | 'serialWrites'>): string {
   if (mode === 'unsharded') return 'synced and linearizable, with any keys';
-  if (serialWrites)
-    return 'synced, unless appendfsync is set; linearizable within a slot, except overwrites such as SET, and a DEL of many keys';
+  if (serialWrites) return 'synced and linearizable, with keys of one slot';
   return 'synced as appendfsync says; only scripts and conditional writes are linearizable';
 }

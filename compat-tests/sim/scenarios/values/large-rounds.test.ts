@@ -99,9 +99,9 @@ describe('a large set is neither sent nor written whole by a round', () => {
     world.runFor(1000);
     world.network.cutBoth(first.address, second.address);
     first.ask({ kind: 'join', keys: [KEY], value: 'two', level: SERIAL }, () => {});
-    world.runFor(1.8);
-    first.crash();
     const { held } = third.instance!.assembly.registers;
+    for (let ms = 0; held.size === 0 && ms < 10; ms += 0.2) world.runFor(0.2);
+    first.crash();
     expect(held.size).toBe(1);
     // It does not settle the proposal by itself.
     held.forEach((one) => void Object.assign(one, { sinceMs: Number.POSITIVE_INFINITY }));

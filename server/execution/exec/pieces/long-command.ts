@@ -3,7 +3,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
-import { Forwarded } from '../router.js';
+import { becomesStep, Forwarded, promoteInSlot } from '../router.js';
 import { WorkingSet } from '../working-set.js';
 import { isLongSet } from './long-set.js';
 import { AT_ONCE, CommandPieces, splitKeys } from './pieces.js';
@@ -167,9 +167,19 @@ export class Fanout extends LongCommand {
     return true;
   }
 
-  /** Splits a piece into one command for each coordinating node, or for each key during a ring change. */
+  /** Whether each slot's part of the command is a step of that slot's register. */
+  private get goesBySlot(): boolean {
+    const { node } = this.executor;
+    return node.topology.hasSerialWrites && becomesStep(node, this.whole);
+  }
+
+  /**
+   * Splits a piece into one command for each slot, or each coordinating node, or each key during a ring
+   * change.
+   */
   private partsOf(argv: readonly string[]): string[][] {
     const { topology } = this.executor.node;
+    if (this.goesBySlot) return splitKeys(argv, this.width, slotOf);
     if (!takesManyKeys(topology)) return splitKeys(argv, this.width);
     return splitKeys(argv, this.width, (key) => topology.firstLive[slotOf(key)]);
   }
@@ -195,7 +205,9 @@ export class Fanout extends LongCommand {
     // not wait for its own command.
     part.hold = whole.hold;
     this.parts++;
-    if (argv.length === 1 + width || executor.isStep(part)) return executor.startAdmitted(part);
+    promoteInSlot(executor, part);
+    if (argv.length === 1 + width || part.serial || executor.isStep(part))
+      return executor.startAdmitted(part);
     part.takeKeys(whole.row.keysOf(argv, part.db));
     executor.server.hotReads.written(part.keys);
     if (executor.node.forwarder.runsHere(part.keys.slot)) return executor.coordinator.begin(part);
@@ -212,9 +224,9 @@ export class Fanout extends LongCommand {
    * Whether a part that missed its quorum is retried, key by key, so that one slow replica does not fail a
    * long command. The command must have several pieces, and the part must be unapplied or harmless to repeat.
    */
-  private mayRepeat({ overwrites, row }: CommandCall, reply: ReplyBytes): boolean {
+  private mayRepeat({ repeatable }: CommandCall, reply: ReplyBytes): boolean {
     const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;
-    return failure?.lacksQuorum === true && ((overwrites && row.answersAlike) || failure.isNotApplied);
+    return failure?.lacksQuorum === true && (repeatable === 'yes' || failure.isNotApplied);
   }
 }
 

@@ -31,7 +31,7 @@ export const REPLICATION = {
   sloppy: row(
     yesNo(),
     'yes',
-    "While replicas of a key are down in a sharded cluster, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas.",
+    "While replicas of a key are down in a sharded cluster, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas. Unless you set yes, a cluster that has sharded itself does that only for levels below a majority.",
     { shared: true },
   ),
   appendfsync: row(
