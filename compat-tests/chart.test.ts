@@ -71,6 +71,23 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(await upgraded('jobs', '--set', 'sentinel.singleMaster=true')).toContain('SINGLE_MASTER');
   });
 
+  it.each([
+    ['nodes=4,image=ringkv:0.26.0', 'consensus'],
+    ['nodes=6,image=registry:5000/ringkv:v1.0.2-arm', 'consensus'],
+    ['nodes=3,image=ringkv:0.26.0', undefined],
+    ['nodes=5,image=ringkv:0.26.0,settings.replicas=5', undefined],
+    ['nodes=4,image=ringkv:0.26.0,settings.sharding=yes', 'yes'],
+    ['nodes=4,image=ringkv:0.25.0', undefined],
+    ['nodes=4,image=ringkv:latest', undefined],
+  ])('founds a cluster of %s with sharding %s', (values, sharding) => {
+    const text = helm(['template', 'rk', CHART, '--set', values]);
+    expect(/RINGKV_SHARDING, value: "(\w+)"/.exec(text)?.[1]).toBe(sharding);
+  });
+
+  it('keeps the sharding of an installed release that grows', async () => {
+    expect(await upgraded('jobs', '--set', 'nodes=4,image=ringkv:0.26.0')).not.toContain('SHARDING');
+  });
+
   it('keeps the selector and the Services of an installed release', async () => {
     for (const [text, services] of [
       [await upgraded('jobs'), ['ringkv', 'jobs']],

@@ -152,6 +152,38 @@ it.skipIf(browser === undefined)(
   },
 );
 
+it.skipIf(browser === undefined)(
+  'the page shows the shards that the nodes have, and foresees a leave',
+  async () => {
+    const cluster = await RingCluster.start(4, { sharding: 'consensus', 'http-port': '0' });
+    const [asked, leaving] = cluster.nodes;
+    const page = await BrowserPage.open(browser!, await asked.httpUrl(), LAPTOP);
+    try {
+      await page.says(/(leads 1 of 4 shards.*){4}/s);
+      expect(await (await fetch(`${await asked.httpUrl()}/metrics`)).text()).toMatch(
+        /^ringkv_ring_shards 4$/m,
+      );
+      expect(await asked.command('CLUSTER', 'SLOTS')).toMatch(/^\*[1-4]\r/);
+      await page.value('location.hash = "#plan"');
+      await page.says(/Nothing moves/);
+      const shown = await page.value<string[][]>(
+        `[...document.querySelectorAll('.keys li')].map((one) => [one.firstChild.title, one.querySelector('.copies').title])`,
+      );
+      expect(shown).toHaveLength(5);
+      for (const [key, copies] of shown) {
+        const [, replicas] = parseReply(await asked.command('KV.WHERE', key)) as string[][];
+        expect(copies).toBe(`on ${replicas.join(', ')}`);
+      }
+      await page.value(`document.querySelector('[aria-label="Remove 127.0.0.1:${leaving.port}"]').click()`);
+      await page.says(/25 % of all copies move/);
+      expect(page.complaints).toEqual([]);
+    } finally {
+      await page.close();
+      await cluster.stop();
+    }
+  },
+);
+
 it('any node serves the page, and nothing of the program that the page does not need', async () => {
   const cluster = await RingCluster.start(1, { 'http-port': '0' });
   try {

@@ -182,7 +182,13 @@ export class Frontend {
       livePeers: () => cluster.node.topology.liveReplicas(ONLY_GROUP) - 1,
       readsEveryStep: ({ readLevel }) => {
         const { ready, topology } = cluster.node;
-        if (!ready || !topology.hasSteps || topology.anyFilling || topology.isReplica[ONLY_GROUP] === 0)
+        if (
+          !ready ||
+          !topology.unsharded ||
+          topology.alone ||
+          topology.anyFilling ||
+          topology.isReplica[ONLY_GROUP] === 0
+        )
           return false;
         return (
           cluster.node.coordinator.aboveMajority({ isWrite: false, readLevel, writeLevel: readLevel }) >= 0

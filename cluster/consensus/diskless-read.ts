@@ -15,7 +15,7 @@ export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 
 }
 
 /**
- * Serves a read-only step of an unsharded cluster without a Paxos round, while too few replicas have disk
+ * Serves a read-only step of a shard without a Paxos round, while too few replicas have disk
  * space to store a vote.
  *
  * Guarantee: the step sees all its keys as of one moment. It repeats quorum reads of all keys until two
@@ -65,7 +65,7 @@ export class DisklessRead implements ReadOwner, KeySource {
     const { places, request, needed: aboveMajority } = this.operation;
     const topology = this.world.topology();
     const level: Level = request.readLevel === SERIAL || aboveMajority > 0 ? ALL : QUORUM;
-    const needed = topology.needed(ONLY_GROUP, level, level);
+    const needed = topology.needed(places[0]?.slot ?? ONLY_GROUP, level, level);
     this.unanswered = places.length - from + 1;
     for (const [i, { db, slot, key }] of places.slice(from).entries())
       this.world.reads().start(this, from + i, db, slot, key, needed, topology, false, level);

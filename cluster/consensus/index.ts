@@ -12,7 +12,7 @@ export { LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';
 export { LEADER_READ_QUERY, type ReadJob, ReadJobs } from './leader-reads/read-jobs.js';
 export { LeasedReads } from './read-lease/leased-reads.js';
-export { ReadLease } from './read-lease/read-lease.js';
+export { ReadLeases } from './read-lease/read-leases.js';
 export { VoteRecovery } from './recovery/vote-recovery.js';
 export { Registers } from './registers.js';
 export { SerialNames } from './serial-names.js';

@@ -1,4 +1,4 @@
-import { type Certainty, INTERNAL_DB, loadAll, type RecordEntry } from '../../storage/records/index.js';
+import { type Certainty, loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -69,7 +69,8 @@ export class Registers implements SerialOperations {
   keysRun = 0;
   readonly held: PendingProposals;
   readonly acceptor: Acceptor;
-  readonly grants: Grants;
+  private readonly grants = new Map<number, Grants>();
+  private readonly startedMs: number;
   /** Restores this node's damaged records from the other replicas. */
   readonly recoveries: DamagedKeyRecovery;
   private readonly leaders = new Map<number, Leader>();
@@ -104,9 +105,9 @@ export class Registers implements SerialOperations {
       whenRecordSettles: (entry, run, certainty) => this.held.readers.add(entry, run, certainty),
     });
     const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
-    this.grants = new Grants(clock);
-    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom, (proposer, send) =>
-      this.isUnsharded ? this.grants.beforePromise(proposer, send) : send(),
+    this.startedMs = clock.elapsed();
+    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom, (slot, proposer, send) =>
+      this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send(),
     );
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
@@ -128,15 +129,20 @@ export class Registers implements SerialOperations {
     return count;
   }
 
-  /** This node's leader of the only register. Use it only in an unsharded cluster. */
-  get groupLeader(): GroupLeader {
-    return this.leaderOf(ONLY_GROUP) as GroupLeader;
+  /** This node's leader of a shard's register. */
+  groupLeader(group: number): GroupLeader {
+    return this.leaderOf(group) as GroupLeader;
+  }
+
+  grantsOf(group: number): Grants {
+    if (!this.grants.has(group)) this.grants.set(group, new Grants(this.options.clock, this.startedMs));
+    return this.grants.get(group)!;
   }
 
   /** Whether this node leads an unsharded cluster and its data rows contain every chosen write. */
   get isCaughtUp(): boolean {
     const leader = this.leaders.get(ONLY_GROUP);
-    return leader instanceof GroupLeader && leader.isCaughtUp;
+    return leader instanceof GroupLeader && this.options.topology().unsharded && leader.isCaughtUp;
   }
 
   /**
@@ -146,16 +152,19 @@ export class Registers implements SerialOperations {
   begin(operation: Operation): void {
     const { topology, clock } = this.options;
     this.counters.operations++;
-    const { unsharded, hasSteps, isReplica } = topology();
+    const { unsharded, hasSteps, shards, isReplica } = topology();
     const { step, keys } = operation.request;
-    if (step !== undefined && !(step.id.isOfSlot ? !unsharded : hasSteps))
+    if (
+      step !== undefined &&
+      !(step.id.isOfSlot ? shards === 0 : hasSteps && shards === (step.id.shards ?? 1))
+    )
       return operation.move(notApplied(NOT_REPLICA, operation));
     if (!unsharded && !keys.inOneSlot) return operation.end(Failure.of(CROSS_SLOT));
-    const group = unsharded ? ONLY_GROUP : keys.slot;
+    const group = unsharded ? ONLY_GROUP : topology().groupOf(keys.slot);
     if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
     operation.mayWait = true;
-    if (lacksWriters(topology()) && isLoneRead(operation))
+    if (lacksWriters(topology(), group) && isLoneRead(operation))
       return new DisklessRead(this.options, operation).collect();
     const entries = operation.places.map(this.pin);
     const leader = this.leaderOf(group);
@@ -220,7 +229,7 @@ export class Registers implements SerialOperations {
    */
   ringChanged(topology: Topology, before: Topology): void {
     this.recoveries.calls.giveUp('connection-lost', () => true);
-    if (topology.unsharded !== before.unsharded) {
+    if (topology.shards !== before.shards) {
       const leaders = [...this.leaders.values()];
       this.leaders.clear();
       for (const leader of leaders) leader.retire();
@@ -231,21 +240,17 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * In an unsharded cluster, calls `run` once the proposals that this node has accepted are decided, or the
-   * wait times out. Key scans need this, because clients may already have the replies to those writes. In a
-   * sharded cluster, calls `run` at once.
+   * In a cluster with shards, calls `run` once the proposals that this node has accepted are decided, or the
+   * wait times out. Key scans need this, because clients may already have the replies to those writes. In any
+   * other cluster, calls `run` at once.
    */
   whenCurrent(run: (isDecided: boolean) => void): void {
-    const leader = this.leaders.get(ONLY_GROUP);
+    if (this.formedMs === undefined || !this.hasShards) return run(true);
     // The caller is a script in the running batch, whose earlier steps are not proposed yet. Try again after
     // the batch.
-    if (leader instanceof GroupLeader && leader.isRunning)
-      return this.options.clock.defer(() => this.whenCurrent(run));
-    const last = this.held
-      .of(ONLY_GROUP)
-      .findLast(({ open, entries }) => open && entries.some(({ db }) => db !== INTERNAL_DB));
-    if (last === undefined || !this.isUnsharded) run(true);
-    else this.held.readers.add(last.entries.at(-1)!, run);
+    if ([...this.active].some((leader) => leader instanceof GroupLeader && leader.isRunning))
+      this.options.clock.defer(() => this.whenCurrent(run));
+    else this.held.whenDecided(run);
   }
 
   /** Whether this node holds a promise or a proposal for the slot. */
@@ -357,22 +362,19 @@ export class Registers implements SerialOperations {
     let leader = this.leaders.get(slot);
     if (leader === undefined) {
       leader =
-        slot === ONLY_GROUP && this.isUnsharded
-          ? new GroupLeader(this.world)
+        this.hasShards && this.options.topology().groupOf(slot) === slot
+          ? new GroupLeader(slot, this.world)
           : new SlotLeader(slot, this.world);
       this.leaders.set(slot, leader);
     }
     return leader;
   }
 
-  private get isUnsharded(): boolean {
-    return this.options.topology().unsharded;
+  private get hasShards(): boolean {
+    return this.options.topology().shards > 0;
   }
 
-  /**
-   * Whether the cluster is about to switch between sharded and unsharded. No proposal may be pending at the
-   * switch, so this node does not vote.
-   */
+  /** Whether the groups are about to change. No proposal may be pending then, so this node does not vote. */
   private get isClosed(): boolean {
     const { regrouping, phase } = this.options.topology().ring;
     return regrouping === true && phase === 'sealed';

@@ -108,7 +108,9 @@ export class FollowTraffic implements NodePart {
   }
 
   private consider(topology: Topology): void {
-    const least = this.doClientsFollow && topology.unsharded ? 0 : this.settings.handoverMinWrites();
+    // The leads of several shards stay where the ring has dealt them.
+    const isFixed = topology.unsharded ? this.doClientsFollow : topology.hasSteps;
+    const least = isFixed ? 0 : this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
     if (topology.alone || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);

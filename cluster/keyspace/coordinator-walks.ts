@@ -21,7 +21,7 @@ export class CoordinatorWalks {
   /** True if the cluster is unsharded and its live coordinator is another node that no writes bypass. */
   get isElsewhere(): boolean {
     const { coordinator, node } = this;
-    if (!node.topology.hasSteps || coordinator === SELF || coordinator === NOBODY) return false;
+    if (!node.topology.unsharded || coordinator === SELF || coordinator === NOBODY) return false;
     return this.links.bestLinked(node.topology, ONLY_GROUP, coordinator) === coordinator;
   }
 

@@ -1,6 +1,7 @@
 import {
   beginsUnsharded,
   clusterLevelObjection,
+  continuedBy,
   DEFAULT_PRIORITY,
   everybody,
   firstRing,
@@ -14,11 +15,12 @@ import {
   namesOf,
   OLDEST_CLUSTER_LEVEL,
   placedAlone,
-  promisesOf,
   type RingState,
   type SavedRing,
   seatAll,
+  shardsFor,
   UNNAMED_CLUSTER_LEVEL,
+  withShards,
 } from '../ring/index.js';
 import { type Greeting, memberOf, UNKNOWN_ADDRESS } from './greeting.js';
 
@@ -419,7 +421,9 @@ export class Membership {
       this.discord = unsharded;
       return false;
     }
-    this.adopt(firstRing(seatAll(all.map(memberOf), this.shape), unsharded));
+    const ring = firstRing(seatAll(all.map(memberOf), this.shape), unsharded);
+    const hasShards = all.some(({ sharding }) => sharding === 'consensus');
+    this.adopt(hasShards ? withShards(ring, shardsFor(ring.current), this.shape.replicas) : ring);
     this.settling = false;
     return true;
   }
@@ -435,13 +439,7 @@ export class Membership {
     this.ownAddress = this.ownName;
     const member = memberOf(this.greeting());
     this.clusterName = cluster;
-    const { epoch, unsharded, replicas } = ring;
-    this.adopt({
-      ...firstRing([member], unsharded),
-      ...promisesOf(ring),
-      epoch: epoch + 1,
-      ...(replicas && { replicas: [replicas[0], replicas[0]] }),
-    });
+    this.adopt(continuedBy(member, ring));
     this.settling = false;
   }
 

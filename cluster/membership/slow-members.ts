@@ -72,6 +72,8 @@ export interface SlowMembersOptions extends NodeContext {
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
+  /** Returns the live members to which this node's link is broken. */
+  readonly brokenLinks: () => readonly PeerId[];
   /** Gossips at once, after a change of `accused`, `isDiskFailing` or `hasLargeWork`. */
   readonly tell: () => void;
 }
@@ -98,7 +100,7 @@ interface Sign {
  * for comparison.
  *
  * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
- * copying a huge collection, where commands would wait for minutes.
+ * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth((peer) => this.isBusy(peer));
@@ -110,6 +112,7 @@ export class SlowMembers implements NodePart {
   /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
   hasLargeWork = false;
   private isCopying = false;
+  private isUnfit = false;
   /**
    * Set while this node's disk counts as slow because it delayed a round or a read. `committedSeq` is the
    * last commit that had finished by then. `untilMs` is when this state ends, and is put off while the disk
@@ -134,7 +137,7 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    return this.isDiskFailing || this.isCopying || this.lag !== null
+    return this.isDiskFailing || this.isCopying || this.isUnfit || this.lag !== null
       ? [this.options.topology().self, ...this.found]
       : this.found;
   }
@@ -162,6 +165,7 @@ export class SlowMembers implements NodePart {
     this.countFailingDisks(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
+    if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
     this.avoidSlowMembers(this.accusations(topology()), topology());
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
   }
@@ -203,7 +207,7 @@ export class SlowMembers implements NodePart {
     const failing = topology.peers.filter(
       (peer) => topology.alive[peer] === 1 && this.options.factsOf(peer)?.diskFails,
     );
-    topology.failingDisks = failing.length + Number(this.isDiskFailing);
+    topology.failingDisks = this.isDiskFailing ? [topology.self, ...failing] : failing;
   }
 
   /**
@@ -241,6 +245,24 @@ export class SlowMembers implements NodePart {
       log.info(
         {},
         'this node is fetching a large collection from another node: other replicas coordinate in its place meanwhile; no action is needed',
+      );
+    tell();
+  }
+
+  /**
+   * Leaves the lead of shards to others while this node cannot vote, or its link to another member is broken.
+   * That member would use another leader, and the two leaders would keep deposing each other.
+   */
+  private checkFitness(topology: Topology): void {
+    const { brokenLinks, log, tell } = this.options;
+    const { voteless, self, shards } = topology;
+    const [cut] = brokenLinks();
+    if ((shards > 1 && (cut !== undefined || voteless.has(self))) === this.isUnfit) return;
+    this.isUnfit = !this.isUnfit;
+    if (this.isUnfit && cut !== undefined)
+      log.warn(
+        { address: topology.members[cut].name },
+        'this node cannot reach a member that others reach: other replicas lead its shards meanwhile; check the network between the two',
       );
     tell();
   }

@@ -23,12 +23,12 @@ export class Absences {
   ) {}
 
   /**
-   * `Topology.membershipVersion` without the increments caused by long tasks of the main thread. The Paxos
+   * `Topology.versionOf` without the increments caused by long tasks of the main thread. The Paxos
    * registers can ignore those, because their ballots already stop an outdated leader. They must, because
    * verifying the keys of a large request is itself a long task, and would restart forever.
    */
-  get leaseVersion(): number {
-    return this.topology().membershipVersion - this.longTasks;
+  leaseVersion(slot: number): number {
+    return this.topology().versionOf(slot) - this.longTasks;
   }
 
   notice(elapsed: number): void {

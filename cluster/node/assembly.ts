@@ -7,7 +7,7 @@ import {
   LeasedReads,
   ReadBarrier,
   ReadJobs,
-  ReadLease,
+  ReadLeases,
   Registers,
   SerialNames,
   VoteRecovery,
@@ -290,6 +290,7 @@ export class Assembly {
       hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
+      brokenLinks: () => this.gossip.cutFrom(this.node.topology.self),
       ask: (peer, number) => this.gossip.probe(peer, number),
       factsOf: (member) => this.gossip.factsOf(member),
       tell: () => this.gossip.spread(),
@@ -359,7 +360,7 @@ export class Assembly {
       isLeased: (request) => this.leasedReads.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
-      leaseVersion: () => this.node.absences.leaseVersion,
+      leaseVersion: (group) => this.node.absences.leaseVersion(group),
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
       doubt: (slot) => this.voteRecovery.doubt(slot),
@@ -369,8 +370,8 @@ export class Assembly {
   private makeLeasedReads(): LeasedReads {
     const { nodeId, startNumber, settings } = this.inputs;
     const { coordinator, traffic } = this.node;
-    const lease = this.add(new ReadLease(this.context, this.registers, proposerName(nodeId, startNumber)));
-    const reads = new LeasedReads(this.context, lease, coordinator, settings, traffic);
+    const leases = this.add(new ReadLeases(this.context, this.registers, proposerName(nodeId, startNumber)));
+    const reads = new LeasedReads(this.context, leases, coordinator, settings, traffic);
     coordinator.readLeased = (request) => reads.serve(request);
     return reads;
   }

@@ -17,10 +17,11 @@ interface Place {
 }
 
 /**
- * Lets the nodes of an unsharded cluster take turns with large requests. Every node pays for every write, and
- * the leader builds every reply, so each ledger has room for the large requests of only one node.
+ * Lets the nodes of a cluster with shards take turns with large requests. Any node may pay for a write, or
+ * build a reply as a leader, so each ledger has room for the large requests of only one node.
  *
- * The leader keeps the line in memory. Only memory rests on a turn: after a failover two nodes may have one.
+ * The leader of the first shard keeps the line in memory. Only memory rests on a turn: after a failover two
+ * nodes may have one.
  */
 export class LargeTurns implements NodePart, ClusterTurn {
   isWanted = false;

@@ -5,7 +5,7 @@ import { jsonRow } from '../../storage/records/index.js';
 import { MEMORY_ROW, WHOLE } from '../consensus/index.js';
 import { MARKS_ROW, MEMBERS_ROW } from '../membership/index.js';
 import { NO_VOTES_YET, RING_VOTES_ROW } from '../rebalance/index.js';
-import { firstRing, type Member, promisesOf, type SavedRing, SLOTS, Topology } from '../ring/index.js';
+import { continuedBy, type Member, type SavedRing, SLOTS, Topology } from '../ring/index.js';
 import type { SavedFacts } from './saved-facts.js';
 
 export interface Survivor {
@@ -41,13 +41,7 @@ export function survivorOf(facts: SavedFacts, nodeId: string): Survivor | undefi
  */
 export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name: string, done: Done): void {
   const { self, facts } = survivor;
-  const { epoch, unsharded, replicas } = survivor.ring.ring;
-  const ring = {
-    ...firstRing([self], unsharded),
-    ...promisesOf(survivor.ring.ring),
-    epoch: epoch + 1,
-    ...(replicas && { replicas: [replicas[0], replicas[0]] as const }),
-  };
+  const ring = continuedBy(self, survivor.ring.ring);
   const saved: SavedRing = { ...survivor.ring, ring, cluster: name, members: [self] };
   const batch = engine.batch();
   batch.put(MEMBERS_ROW, jsonRow(saved));

@@ -29,7 +29,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
   // Keep the sharding mode while undecided proposals remain from a larger cluster. They must be settled in
   // the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;
-  const isUnsharded = sharding !== undefined || saved.searchIndexes.state.proposal.text !== '';
+  const hasIndexes = saved.searchIndexes.state.proposal.text !== '';
   return new Membership(
     () => ({
       ...{
@@ -49,7 +49,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
     }),
     inputs.busAddress,
     inputs.seeds,
-    mayChangeMode ? inModeAlone(saved.ring, isUnsharded) : saved.ring,
+    mayChangeMode ? inModeAlone(saved.ring, hasIndexes ? 'no' : settings.sharding) : saved.ring,
     { replicas, vnodes, databases, slotPrefixes },
     inputs.isNamed,
     settings.supportedLevel,
@@ -110,6 +110,7 @@ export class RingParts {
       ...context,
       control: this.control,
       uses: this.uses,
+      applicants: () => members.applicants,
       whoWants: (sharding) => {
         const names = [...membership.members, ...members.applicants].map(({ name }) => name);
         return names.filter((name) => membership.greetingOf(name)?.sharding === sharding);

@@ -1,6 +1,17 @@
 import type { Clock, Log } from '../environment.js';
-import { ClusterLevel, membersToBe, replicasToBe, type Sharding, type Topology } from '../ring/index.js';
+import {
+  ClusterLevel,
+  fittingShards,
+  type Member,
+  membersToBe,
+  type RingState,
+  replicasToBe,
+  type Sharding,
+  shardsFor,
+  type Topology,
+} from '../ring/index.js';
 import type { CrossSlotUses } from './cross-slot-uses.js';
+import { nextRingForShards } from './ring-changes.js';
 import type { RingControl } from './ring-control.js';
 
 /**
@@ -9,11 +20,15 @@ import type { RingControl } from './ring-control.js';
  */
 const FIRST_PAUSE_MS = 5000;
 const LONGEST_PAUSE_MS = 300_000;
+/** For this long after a ring change, waiting nodes go first, because a join deals the shards anyway. */
+const JOINS_FIRST_MS = 30_000;
 /** The maximum number of cross-slot uses that the refusal message lists. */
 const NAMED_USES = 3;
 
 const SHARDS_FIRST =
   'the cluster is switching to sharded mode to make room for this node, which then joins by itself';
+const SPLITS_FIRST =
+  'the cluster is splitting its shards to make room for this node, which then joins by itself';
 const OLD_MEMBERS =
   'a member runs a version before 0.23.0, so the sharded cluster syncs writes as appendfsync says, and only conditional writes, scripts and level SERIAL are linearizable: set appendfsync always, and use level SERIAL for queues and counters';
 
@@ -21,8 +36,10 @@ export interface AutoShardingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly log: Log;
-  readonly control: Pick<RingControl, 'regroup' | 'shardingObjection'>;
+  readonly control: Pick<RingControl, 'regroup' | 'cutIntoShards' | 'shardingObjection'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
+  /** Returns the connected nodes that are asking to join. */
+  readonly applicants: () => readonly Member[];
   /**
    * Returns the names of the members and joining nodes whose `sharding` setting has this value. It finds none
    * for `yes`, which nodes do not report.
@@ -31,7 +48,8 @@ export interface AutoShardingWorld {
 }
 
 /**
- * Shards an unsharded cluster when a joining node would make the members outnumber the replicas.
+ * Shards an unsharded cluster when a joining node would make the members outnumber the replicas, and keeps
+ * the number of shards in step with the number of members.
  *
  * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses. This
  * covers all uses up to the moment when clients are paused for the change.
@@ -43,6 +61,9 @@ export class AutoSharding {
   private pauseMs = FIRST_PAUSE_MS;
   private notBeforeMs = 0;
   private failure: string | null = null;
+  /** The last ring epoch whose shards needed no change. */
+  private fittingEpoch = 0;
+  private changedMs = 0;
 
   constructor(private readonly world: AutoShardingWorld) {}
 
@@ -62,7 +83,7 @@ export class AutoSharding {
     }
     const against = whoWants('no');
     if (against.length === 0) return null;
-    return `setting sharding is no on ${against.join(', ')}, and ${rule}: ringkv shard overrules the setting`;
+    return `setting sharding is no on ${against.join(', ')}, and ${rule}: ringkv shard --consensus overrules the setting`;
   }
 
   /**
@@ -83,7 +104,9 @@ export class AutoSharding {
   makeRoom(name: string): string | null {
     const { topology, clock } = this.world;
     const { ring } = topology();
-    if (!this.isFull || membersToBe(ring).some((member) => member.name === name)) return null;
+    if (membersToBe(ring).some((member) => member.name === name)) return null;
+    if (ring.shards !== undefined) return this.splitForNewcomers(ring);
+    if (!this.isFull) return null;
     const { objection } = this;
     if (objection !== null) return objection;
     if (ring.phase === 'stable' && !this.isAsking && clock.elapsed() >= this.notBeforeMs) this.begin(name);
@@ -92,9 +115,60 @@ export class AutoSharding {
       : `the cluster must switch to sharded mode to make room for this node, and retries by itself; the last attempt ended with: ${this.failure}`;
   }
 
-  ringChanged({ ring }: Topology): void {
+  ringChanged({ ring, shards }: Topology, before?: Topology): void {
+    this.changedMs = this.world.clock.elapsed();
     if (!ring.regrouping && !this.isAsking) this.isOwnChange = false;
-    if (!ring.unsharded) this.pauseMs = FIRST_PAUSE_MS;
+    if (before === undefined || (shards === before.shards && `${ring.table}` === `${before.ring.table}`))
+      return;
+    this.pauseMs = FIRST_PAUSE_MS;
+    this.notBeforeMs = 0;
+  }
+
+  /**
+   * On the first member, completes a change of the shards, or makes up for a split that could not precede a
+   * change of the members.
+   */
+  tick(_: number, elapsedMs: number): void {
+    const { ring, epoch, members, self } = this.world.topology();
+    if (ring.table === undefined || epoch === this.fittingEpoch || !this.mayCut) return;
+    if (ring.current[0].name !== members[self].name) return;
+    const rows = ring.table.length;
+    const isJoinDue = this.world.applicants().length > 0 && elapsedMs < this.changedMs + JOINS_FIRST_MS;
+    if (rows === ring.shards && isJoinDue) return;
+    const count = rows === ring.shards ? fittingShards(ring.current, this.replicas, rows) : rows;
+    if (nextRingForShards(ring, count, { replicas: this.replicas }) === null) this.fittingEpoch = epoch;
+    else this.cut(count);
+  }
+
+  /** A split needs all members. If it cannot begin, the newcomers join without it. */
+  private splitForNewcomers(ring: RingState): string | null {
+    const count = this.shardsWithNewcomers(ring);
+    if (this.mayCut && count > ring.shards!) this.cut(count);
+    return this.isAsking || ring.shardsToBe !== undefined ? SPLITS_FIRST : null;
+  }
+
+  private shardsWithNewcomers({ current, shards }: RingState): number {
+    return shardsFor([...current, ...this.world.applicants()], shards);
+  }
+
+  private get mayCut(): boolean {
+    const { ring, peers, alive, voteless, alone } = this.world.topology();
+    if (ring.phase !== 'stable' || this.isAsking || this.world.clock.elapsed() < this.notBeforeMs)
+      return false;
+    return !alone && voteless.size === 0 && peers.every((peer) => alive[peer] === 1);
+  }
+
+  private cut(count: number): void {
+    this.isAsking = true;
+    this.pause();
+    this.world.control.cutIntoShards(count, () => {
+      this.isAsking = false;
+    });
+  }
+
+  private pause(): void {
+    this.notBeforeMs = this.world.clock.elapsed() + this.pauseMs;
+    this.pauseMs = Math.min(2 * this.pauseMs, LONGEST_PAUSE_MS);
   }
 
   private get isFull(): boolean {
@@ -108,10 +182,11 @@ export class AutoSharding {
   }
 
   private begin(name: string): void {
-    const { control, clock, log } = this.world;
+    const { control, log } = this.world;
     this.isAsking = true;
     this.isOwnChange = true;
-    const keepsPromises = this.world.topology().clusterLevel >= ClusterLevel.SerialWrites;
+    const { clusterLevel, ring } = this.world.topology();
+    const keepsPromises = clusterLevel >= ClusterLevel.SerialWrites;
     const decided = (failure: string | null): void => {
       this.isAsking = false;
       this.failure = failure;
@@ -121,9 +196,9 @@ export class AutoSharding {
         'the cluster is switching to sharded mode to make room for a new node; once sharded, it refuses commands that need keys of several slots together',
       );
       if (!keepsPromises) log.warn({}, OLD_MEMBERS);
-      this.notBeforeMs = clock.elapsed() + this.pauseMs;
-      this.pauseMs = Math.min(2 * this.pauseMs, LONGEST_PAUSE_MS);
+      this.pause();
     };
-    control.regroup(false, decided, keepsPromises);
+    if (clusterLevel < ClusterLevel.Shards) control.regroup(false, decided, keepsPromises);
+    else control.cutIntoShards(this.shardsWithNewcomers(ring), decided);
   }
 }

@@ -1,6 +1,7 @@
 import {
   changed,
   changesReplicas,
+  dealt,
   everybody,
   type Member,
   membersToBe,
@@ -61,7 +62,7 @@ export function nextRingFor(ring: RingState, change: RingChange<Member>, founded
   // If the new target equals the original members, roll the change back.
   return ring.other !== null && isSame(plan.members, ring.current)
     ? rolledBack(ring)
-    : changed(ring, plan.members, goneBy(ring, change));
+    : dealt(changed(ring, plan.members, goneBy(ring, change))!, shape.replicas);
 }
 
 /** Computes the ring that starts sharding or unsharding the cluster. */
@@ -73,6 +74,7 @@ export function nextRingForMode(
 ): Outcome {
   const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
+  if (ring.shardsToBe !== undefined) return unsharded ? WAIT : null;
   if (ring.regrouping) return isSo ? WAIT : null;
   if (isSo) return null;
   const { length } = membersToBe(ring);
@@ -81,14 +83,32 @@ export function nextRingForMode(
   return regrouped(ring, serialWrites) ?? WAIT;
 }
 
+/**
+ * Computes the next ring on the way to `count` shards that are dealt fairly. The groups can change once all
+ * slots of each future shard have the same replicas. Otherwise slots move first.
+ */
+export function nextRingForShards(
+  ring: RingState,
+  count: number,
+  founded: Pick<RingShape, 'replicas'>,
+): Outcome {
+  const { phase, current, unsharded, shards, shardsToBe, table } = ring;
+  if (phase !== 'stable') return shardsToBe === count ? null : WAIT;
+  if (shards !== count && (unsharded || (table !== undefined && table.length <= count)))
+    return { ...regrouped(ring)!, shardsToBe: count };
+  const next = dealt(changed(ring, current)!, replicasToBe(ring, founded.replicas), count);
+  return JSON.stringify(next.otherTable) === JSON.stringify(table) ? null : next;
+}
+
 /** Computes the ring that starts changing the number of replicas. */
 export function nextRingForReplicas(ring: RingState, replicas: number, founded: RingShape): Outcome {
   const from = replicasToBe(ring, founded.replicas);
   if (replicas === from) return null;
   const { length } = membersToBe(ring);
   if (ring.unsharded && length > replicas)
-    return `every member of an unsharded cluster is a replica, and this one has ${length}: first let ${length - replicas} leave (ringkv leave), or shard the cluster (ringkv shard)`;
-  return resized(ring, from, replicas) ?? WAIT;
+    return `every member of an unsharded cluster is a replica, and this one has ${length}: first let ${length - replicas} leave (ringkv leave), or shard the cluster (ringkv shard --consensus)`;
+  const next = resized(ring, from, replicas);
+  return next === null ? WAIT : dealt(next, replicas);
 }
 
 /** Computes the ring that rolls back the change in progress. */

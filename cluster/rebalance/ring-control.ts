@@ -1,5 +1,6 @@
 import type { MemberFacts, State } from '../membership/index.js';
 import {
+  ClusterLevel,
   MAX_REPLICAS,
   type Member,
   membersToBe,
@@ -12,7 +13,14 @@ import {
   type Topology,
 } from '../ring/index.js';
 import { findMember } from './find-member.js';
-import { nextRingFor, nextRingForMode, nextRingForReplicas, undone } from './ring-changes.js';
+import {
+  nextRingFor,
+  nextRingForMode,
+  nextRingForReplicas,
+  nextRingForShards,
+  undone,
+  WAIT,
+} from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
 
 /**
@@ -28,6 +36,8 @@ export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in ti
 
 const BY_SETTING =
   'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
+
+const NO_SHARDS_YET = 'a member runs a version before 0.26.0, which knows no shards: upgrade all nodes first';
 
 const HAS_INDEXES =
   'the cluster has search indexes, and a sharded cluster cannot search: see FT._LIST and FT.DROPINDEX';
@@ -123,10 +133,31 @@ export class RingControl {
    * keys pause briefly.
    */
   regroup(unsharded: boolean, done: RingControlDone, serialWrites = false): void {
-    const { register, shape, topology } = this.world;
+    this.changeGroups((ring) => nextRingForMode(ring, unsharded, this.world.shape, serialWrites), done);
+  }
+
+  /**
+   * Starts giving the cluster `count` shards, each with one leader. If slots must move first, `AutoSharding`
+   * completes the change afterwards.
+   */
+  cutIntoShards(count: number, done: RingControlDone): void {
+    const { clusterLevel, epoch } = this.world.topology();
+    if (clusterLevel < ClusterLevel.Shards) return done(NO_SHARDS_YET, null);
+    // The count was chosen for the members of this epoch.
+    this.changeGroups(
+      (ring) =>
+        ring.epoch === epoch || ring.shardsToBe === count
+          ? nextRingForShards(ring, count, this.world.shape)
+          : WAIT,
+      done,
+    );
+  }
+
+  private changeGroups(nextOf: (ring: RingState) => RingState | string | null, done: RingControlDone): void {
+    const { register, topology } = this.world;
     register.change(
       (ring) => {
-        const next = nextRingForMode(ring, unsharded, shape, serialWrites);
+        const next = nextOf(ring);
         return next === null || typeof next === 'string'
           ? next
           : (this.shardingObjection ?? this.absentMemberError('changing the sharding') ?? next);

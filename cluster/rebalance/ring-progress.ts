@@ -47,15 +47,15 @@ export function rolesIn(ring: RingState): ReadonlyMap<string, Role> {
  * none.
  */
 export function changeText(ring: RingState): string {
+  if (ring.shardsToBe !== undefined && !ring.unsharded) return `changing to ${ring.shardsToBe} shards`;
   if (ring.regrouping) return ring.unsharded ? 'sharding' : 'unsharding';
   if (changesReplicas(ring)) {
     const [from, to] = ring.phase === 'clearing' ? ring.replicas!.toReversed() : ring.replicas!;
     return `replicas from ${from} to ${to}`;
   }
-  return [...rolesIn(ring)]
-    .filter(([, role]) => role !== 'member')
-    .map(([name, role]) => `${name} ${role}`)
-    .join(', ');
+  const roles = [...rolesIn(ring)].filter(([, role]) => role !== 'member');
+  if (roles.length > 0) return roles.map(([name, role]) => `${name} ${role}`).join(', ');
+  return ring.other !== null && `${ring.table}` !== `${ring.otherTable}` ? 'moving shards' : '';
 }
 
 /**

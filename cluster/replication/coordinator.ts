@@ -60,7 +60,7 @@ export class Coordinator extends Versioning {
   writing = 0;
   /** The total number of keys in the requests that this coordinator has started. */
   begun = 0;
-  /** Takes over a read that the leader of an unsharded cluster can answer alone, or returns false. */
+  /** Takes over a read that the leader of a shard can answer alone, or returns false. */
   readLeased: (request: Request) => boolean = () => false;
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
@@ -176,7 +176,7 @@ export class Coordinator extends Versioning {
 
   private agree(operation: Operation, topology: Topology): void {
     const { request } = operation;
-    const keepsLevel = topology.unsharded
+    const keepsLevel = topology.hasSteps
       ? request.isWrite || request.step
       : request.isWrite && topology.hasSerialWrites;
     const group = topology.unsharded ? ONLY_GROUP : request.keys.slot;
@@ -548,7 +548,7 @@ export class Coordinator extends Versioning {
 
 /**
  * Whether a linearizable request needs no consensus, because its slot has only one replica. Always false in
- * an unsharded cluster of several nodes.
+ * a cluster with shards and several nodes.
  */
 function isSingle({ keys }: Request, topology: Topology): boolean {
   if (topology.hasSteps) return false;

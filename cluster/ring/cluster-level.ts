@@ -69,6 +69,8 @@ export const ClusterLevel = {
   TrackedVersions: 16,
   /** From this level, a cluster that has sharded itself sends overwrites through its registers too. */
   SerialOverwrites: 16,
+  /** From this level, the ring may have a table of shards, each with one register (`shard-table.ts`). */
+  Shards: 16,
 } as const;
 
 /**

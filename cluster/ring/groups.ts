@@ -1,20 +1,22 @@
+import { ClusterLevel, type ClusterLevels } from './cluster-level.js';
 import { slotOf } from './slot.js';
 
 /**
  * The number of the single group of an unsharded cluster.
  *
- * A group is a set of slots that one linearizable operation may touch. They share their replicas, their
- * coordinator and their register. In a sharded cluster each slot is a group, and in an unsharded one all
- * slots form one group.
+ * A group is a range of slots that share their replicas, their coordinator and their register. An unsharded
+ * cluster has one group. In a sharded cluster each shard is a group, or each slot if the ring has no shards.
  *
  * A group has the number of its first slot, so tables indexed by slot also work for groups. Keys are always
  * stored under their own slot (`slotOf`), not under the group's number.
  */
 export const ONLY_GROUP = 0;
 
-/** Whether the key belongs to this group in at least one of the two modes, sharded and unsharded. */
+/** Whether the key belongs to this group with any number of groups. A group's width divides its number. */
 export function mayBeIn(group: number, key: string): boolean {
-  return group === ONLY_GROUP || slotOf(key) === group;
+  if (group === ONLY_GROUP) return true;
+  const widest = group & -group;
+  return (slotOf(key) & -widest) === group;
 }
 
 /** Returns the name of the cluster's mode, for messages to operators. */
@@ -23,18 +25,26 @@ export function modeName({ unsharded }: { readonly unsharded: boolean }): string
 }
 
 /** The values of the setting `sharding`. */
-export type Sharding = 'auto' | 'no' | 'yes';
+export type Sharding = 'auto' | 'no' | 'yes' | 'consensus';
 
 /** One of a new cluster's first nodes, with its `sharding` setting. A node with `yes` sends no value. */
 interface Founder {
   readonly busAddress: string;
   readonly sharding?: Sharding | undefined;
+  readonly levels?: ClusterLevels;
 }
 
 /** Returns whether a new cluster starts unsharded, or an error text if the founders' settings conflict. */
 export function beginsUnsharded(founders: readonly Founder[], replicas: number): boolean | string {
   const against = founders.find(({ sharding }) => sharding === 'no');
   const sharded = founders.find(({ sharding }) => sharding !== 'auto' && sharding !== 'no');
+  const withShards = founders.find(({ sharding }) => sharding === 'consensus');
+  const withQuorums = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
+  if (withShards !== undefined && withQuorums !== undefined)
+    return `sharding is consensus on ${withShards.busAddress}, but yes on ${withQuorums.busAddress}`;
+  const older = founders.find(({ levels }) => levels !== undefined && levels.supported < ClusterLevel.Shards);
+  if (withShards !== undefined && older !== undefined)
+    return `sharding is consensus on ${withShards.busAddress}, but ${older.busAddress} runs a version before 0.26.0`;
   if (against === undefined) return sharded === undefined && founders.length <= replicas;
   const no = `sharding is no on ${against.busAddress}`;
   if (sharded !== undefined) return `${no}, but ${sharded.busAddress} wants a sharded cluster`;

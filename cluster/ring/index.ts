@@ -38,18 +38,20 @@ export {
   advanced,
   changed,
   changesReplicas,
+  continuedBy,
+  dealt,
   everybody,
   firstRing,
   isJoint,
   MAX_REPLICAS,
   membersToBe,
   type Phase,
-  promisesOf,
   type RingState,
   regrouped,
   replicasToBe,
   resized,
   rolledBack,
+  withShards,
 } from './ring-state.js';
 export { isWeight } from './ring-tokens.js';
 export {
@@ -62,6 +64,7 @@ export {
   type SavedRing,
   shapeObjection,
 } from './saved-ring.js';
+export { fittingShards, shardsFor } from './shard-table.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
-export { leaderOf, servesLevel, spareVoters, votingTrouble } from './voters.js';
+export { leaderOf, servesLevel, shardLeaders, shardsLed, spareVoters, votingTrouble } from './voters.js';

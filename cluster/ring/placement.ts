@@ -2,7 +2,8 @@ import { SLOTS } from '../../storage/values/slots.js';
 import { ONLY_GROUP } from './groups.js';
 import { majority } from './levels.js';
 import type { Member } from './member.js';
-import { buildRing } from './ring.js';
+import { buildRing, LISTED } from './ring.js';
+import type { ShardTable } from './shard-table.js';
 
 /** The preference list that some slots share: their replicas and their fallbacks. */
 export interface ReplicaList {
@@ -68,6 +69,19 @@ export function placed(
       const order = Uint16Array.from(walk, (index) => numbers[index]);
       return replicaList(order, size, [size, size], [size, size]);
     },
+  );
+}
+
+/** The placement that a table of shards gives. `numbers` has this node's number for each of its members. */
+export function placedByTable(table: ShardTable, numbers: readonly number[]): Placement {
+  const lists = table.map((row, shard) => {
+    const fallbacks = numbers.slice(0, LISTED).map((_, i) => (shard + i) % numbers.length);
+    const order = Uint16Array.from(new Set([...row, ...fallbacks]), (index) => numbers[index]);
+    return replicaList(order, row.length, [row.length, row.length], [row.length, row.length]);
+  });
+  return gather(
+    (slot) => lists[Math.floor((slot * lists.length) / SLOTS)],
+    (list) => list,
   );
 }
 

@@ -1,5 +1,6 @@
-import { MAX_REPLICAS, modeOf, type Phase, promisesOf, type RingState } from './ring-state.js';
+import { MAX_REPLICAS, modeOf, type Phase, promisesOf, type RingState, tablesOf } from './ring-state.js';
 import { isWeight } from './ring-tokens.js';
+import { isShardCount, type ShardTable } from './shard-table.js';
 import type { Member } from './topology.js';
 
 const PHASES: readonly string[] = ['stable', 'copying', 'joint', 'sealed', 'clearing'] satisfies Phase[];
@@ -49,7 +50,27 @@ export function ringOf(value: unknown): RingState | undefined {
   if ([unsharded, regrouping, serialWrites].some((flag) => flag !== undefined && flag !== true))
     return undefined;
   if (replicas !== undefined && !areSides(replicas, phase)) return undefined;
-  return canonical({ ...value, epoch: epoch!, phase, current, other: other!, gone: lost });
+  const ring = { ...value, epoch: epoch!, phase, current, other: other!, gone: lost };
+  return hasValidShards(ring) ? canonical(ring) : undefined;
+}
+
+function hasValidShards(ring: RingState): boolean {
+  const { shards, shardsToBe, unsharded, current, other, table, otherTable } = ring;
+  if (![shards, shardsToBe].every((count) => count === undefined || isShardCount(count))) return false;
+  const suits = (one: unknown, members: readonly Member[] | null): boolean => {
+    if (one === undefined) return shards === undefined || members === null;
+    return !unsharded && isTable(one, members?.length ?? 0) && one.length <= (shards ?? one.length);
+  };
+  return suits(table, current) && suits(otherTable, other);
+}
+
+function isTable(value: unknown, members: number): value is ShardTable {
+  const isRow = (row: unknown): boolean =>
+    Array.isArray(row) &&
+    row.length > 0 &&
+    new Set(row).size === row.length &&
+    row.every((index) => Number.isInteger(index) && index >= 0 && index < members);
+  return Array.isArray(value) && isShardCount(value.length) && value.every(isRow);
 }
 
 /** Whether two rings are equal in all fields. */
@@ -78,7 +99,7 @@ function isMember(value: unknown): value is Member {
 
 /** Returns the ring with only the known fields, in a fixed order, so that equal rings have equal JSON. */
 function canonical(ring: RingState): RingState {
-  const { epoch, phase, current, other, gone, unsharded, regrouping, replicas } = ring;
+  const { epoch, phase, current, other, gone, unsharded, regrouping, shardsToBe, replicas } = ring;
   const members = { current: current.map(plain), other: other?.map(plain) ?? null, gone };
   return {
     epoch,
@@ -87,6 +108,8 @@ function canonical(ring: RingState): RingState {
     ...modeOf(unsharded),
     ...promisesOf(ring),
     ...(regrouping && { regrouping }),
+    ...(shardsToBe && { shardsToBe }),
+    ...tablesOf(ring.table, ring.otherTable),
     ...(replicas && { replicas }),
   };
 }

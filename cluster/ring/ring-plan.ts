@@ -3,6 +3,7 @@ import { buildRing } from './ring.js';
 import type { RingShape } from './ring-replicas.js';
 import { seatNewcomer } from './ring-seats.js';
 import { isWeight, LEAST_WEIGHT, MOST_WEIGHT, type RingMember } from './ring-tokens.js';
+import { recut, type ShardTable } from './shard-table.js';
 
 /**
  * A change of the members that an operator requests. `leave` and `remove` give the same ring, and differ only
@@ -60,14 +61,25 @@ export interface SlotShift {
   readonly loses: number;
 }
 
+/** Returns each slot's replicas as indexes into `members`. Without a table, the members' tokens decide. */
+export function replicasBySlot(
+  members: readonly RingMember[],
+  { replicas, vnodes }: RingShape,
+  table?: ShardTable,
+): readonly Iterable<number>[] {
+  return table === undefined ? buildRing(members, vnodes, replicas).preference : recut(table, SLOTS);
+}
+
 /** Returns the gains and losses of each node that is a member before or after the change, sorted by name. */
 export function slotShifts(
   before: readonly RingMember[],
   after: readonly RingMember[],
-  { replicas, vnodes }: RingShape,
+  shape: RingShape,
+  tableBefore?: ShardTable,
+  tableAfter?: ShardTable,
 ): SlotShift[] {
-  const was = buildRing(before, vnodes, replicas).preference;
-  const is = buildRing(after, vnodes, replicas).preference;
+  const was = replicasBySlot(before, shape, tableBefore);
+  const is = replicasBySlot(after, shape, tableAfter);
   const names = [...new Set([...before, ...after].map(({ name }) => name))].sort();
   const numbers = new Map(names.map((name, number) => [name, number]));
   const oldNumbers = before.map(({ name }) => numbers.get(name)!);

@@ -1,4 +1,5 @@
 import type { Member } from './member.js';
+import { deal, recut, type ShardTable } from './shard-table.js';
 
 /**
  * The phase of a ring change. Between two `stable` phases, slots move from the members A to the members B:
@@ -34,18 +35,28 @@ export interface RingState {
    * are formed without them.
    */
   readonly gone: readonly string[];
-  /** If set, all slots form one group (`groups.ts`). Otherwise each slot is its own group. */
+  /** If set, all slots form one group (`groups.ts`). */
   readonly unsharded?: true;
+  /** The number of shards, each of which is a group. In a sharded ring without it, each slot is a group. */
+  readonly shards?: number;
   /**
-   * Set if the cluster has sharded itself, and so keeps within each slot what it promised before: writes at
-   * a majority level are synced and linearizable. It means nothing while the ring is unsharded.
+   * Which of the `current` and of the `other` members hold which slots. Without a table, their tokens decide.
+   * A ring with `shards` always has tables, of at most that many rows.
+   */
+  readonly table?: ShardTable;
+  readonly otherTable?: ShardTable;
+  /**
+   * Set if the cluster has sharded itself or has `shards`, and so keeps within each slot what three nodes
+   * promise: writes at a majority level are synced and linearizable. It means nothing while the ring is
+   * unsharded.
    */
   readonly serialWrites?: true;
   /**
-   * Set in `joint` and `sealed` while the cluster switches between sharded and unsharded. The members stay
-   * the same.
+   * Set in `joint` and `sealed` while the groups change. The members stay the same. The ring then gets
+   * `shardsToBe` shards, or without that field switches between sharded and unsharded.
    */
   readonly regrouping?: true;
+  readonly shardsToBe?: number;
   /**
    * The number of replicas (N) for `current` and for `other`. The two differ only while N is changing. If the
    * field is missing, N has never changed and is the founders' setting, which all nodes share.
@@ -95,9 +106,47 @@ export function modeOf(unsharded: boolean | undefined): Pick<RingState, 'unshard
   return unsharded ? { unsharded } : {};
 }
 
-/** Returns the field that a later ring of the same cluster takes over, if the ring has it. */
-export function promisesOf({ serialWrites }: RingState): Pick<RingState, 'serialWrites'> {
-  return serialWrites ? { serialWrites } : {};
+/** Returns the fields that a later ring of the same cluster takes over, if the ring has them. */
+export function promisesOf({ serialWrites, shards }: RingState): Pick<RingState, 'serialWrites' | 'shards'> {
+  return { ...(serialWrites && { serialWrites }), ...(shards && { shards }) };
+}
+
+export function tablesOf(
+  table?: ShardTable,
+  otherTable?: ShardTable,
+): Pick<RingState, 'table' | 'otherTable'> {
+  return { ...(table && { table }), ...(otherTable && { otherTable }) };
+}
+
+/** Gives shards to a stable ring whose members have no data yet, or all of it. */
+export function withShards(ring: RingState, shards: number, replicas: number): RingState {
+  return { ...ring, serialWrites: true, shards, table: deal(ring.current, replicas, shards) };
+}
+
+/** Returns the next ring of a cluster that goes on with one member, and with the same groups. */
+export function continuedBy(member: Member, ring: RingState): RingState {
+  const { epoch, unsharded, replicas, shards } = ring;
+  const next: RingState = {
+    ...firstRing([member], unsharded),
+    ...promisesOf(ring),
+    epoch: epoch + 1,
+    ...(replicas && { replicas: [replicas[0], replicas[0]] }),
+  };
+  return shards === undefined ? next : withShards(next, shards, 1);
+}
+
+/**
+ * Deals `count` shards to the future members of a ring in `copying`. By default the count stays, and a ring
+ * without a table gets none.
+ */
+export function dealt(
+  ring: RingState,
+  replicas: number,
+  count = (ring.otherTable ?? ring.table)?.length,
+): RingState {
+  const { current, other, table } = ring;
+  if (count === undefined) return ring;
+  return { ...ring, otherTable: deal(other!, replicas, count, table && { members: current, table }) };
 }
 
 /**
@@ -119,8 +168,7 @@ export function advanced(ring: RingState): RingState | null {
   const epoch = ring.epoch + 1;
   if (phase === 'copying') return { ...ring, epoch, phase: 'joint' };
   if (phase === 'joint') return { ...ring, epoch, phase: 'sealed' };
-  const unsharded = ring.regrouping ? !ring.unsharded : ring.unsharded;
-  const mode = unsharded ? modeOf(true) : promisesOf(ring);
+  const mode = modeAfter(ring);
   if (phase === 'sealed') {
     const swapped = replicas && { replicas: [replicas[1], replicas[0]] as const };
     return { epoch, phase: 'clearing', current: other!, other: current, gone: [], ...mode, ...swapped };
@@ -130,13 +178,25 @@ export function advanced(ring: RingState): RingState | null {
   return { epoch, phase: 'stable', current, other: null, gone: [], ...mode, ...settled };
 }
 
+/** Returns the fields for the groups and tables of the ring that follows a `sealed` or `clearing` one. */
+function modeAfter(ring: RingState): Partial<RingState> {
+  const { phase, current, table, otherTable, shardsToBe: shards } = ring;
+  if (shards !== undefined) {
+    // Each member of an unsharded ring holds all slots.
+    const cut = table === undefined ? deal(current, current.length, shards) : recut(table, shards);
+    return { serialWrites: true, shards, ...tablesOf(cut, cut) };
+  }
+  if (ring.regrouping ? !ring.unsharded : ring.unsharded) return modeOf(true);
+  return { ...promisesOf(ring), ...(phase === 'sealed' ? tablesOf(otherTable, table) : tablesOf(table)) };
+}
+
 /**
  * Returns the ring that rolls the current change back. Returns null if there is no change, or it has reached
  * `clearing`.
  */
 export function rolledBack(ring: RingState): RingState | null {
   if (ring.phase === 'stable' || ring.phase === 'clearing') return null;
-  const { regrouping: _, ...kept } = ring;
+  const { regrouping: _, shardsToBe: __, ...kept } = ring;
   return { ...kept, epoch: ring.epoch + 1, phase: 'clearing', gone: [] };
 }
 
@@ -157,7 +217,15 @@ export function regrouped(ring: RingState, serialWrites = false): RingState | nu
   if (ring.phase !== 'stable') return null;
   const { serialWrites: _, ...plain } = ring;
   const promised = ring.unsharded ? { ...plain, ...(serialWrites && { serialWrites }) } : ring;
-  return { ...promised, epoch: ring.epoch + 1, phase: 'joint', other: ring.current, regrouping: true };
+  const tables = tablesOf(ring.table, ring.table);
+  return {
+    ...promised,
+    ...tables,
+    epoch: ring.epoch + 1,
+    phase: 'joint',
+    other: ring.current,
+    regrouping: true,
+  };
 }
 
 /** Whether both the old and the new members serve as replicas in this phase. */

@@ -1,8 +1,10 @@
 import { fnv1a } from '../../storage/values/writers.js';
 import { UNNAMED_CLUSTER_LEVEL } from './cluster-level.js';
+import type { Sharding } from './groups.js';
 import { ringOf } from './ring-json.js';
 import type { RingShape } from './ring-replicas.js';
-import { everybody, firstRing, modeOf, type RingState } from './ring-state.js';
+import { everybody, firstRing, type RingState, withShards } from './ring-state.js';
+import { shardsFor } from './shard-table.js';
 import type { Member } from './topology.js';
 
 /**
@@ -95,10 +97,12 @@ export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'ra
  * Returns the saved ring in the given mode if it is stable and has one member, and otherwise unchanged. A
  * cluster that grows from this node inherits the mode.
  */
-export function inModeAlone(saved: SavedRing, unsharded: boolean): SavedRing {
-  const { unsharded: _, serialWrites: __, ...ring } = saved.ring;
-  if (ring.phase !== 'stable' || ring.current.length > 1) return saved;
-  return { ...saved, ring: { ...ring, ...modeOf(unsharded) } };
+export function inModeAlone(saved: SavedRing, sharding: Sharding): SavedRing {
+  const { epoch, phase, current, replicas } = saved.ring;
+  if (phase !== 'stable' || current.length > 1) return saved;
+  const isUnsharded = sharding === 'auto' || sharding === 'no';
+  const ring = { ...firstRing(current, isUnsharded), epoch, ...(replicas && { replicas }) };
+  return { ...saved, ring: sharding === 'consensus' ? withShards(ring, shardsFor(current), 1) : ring };
 }
 
 function fixed(name: string, given: number | string, kept: number | string): string {

@@ -163,7 +163,7 @@ it('the next ring knows at once that too few disks take writes', () => {
   const members = membersOf(3);
   const before = new Topology(members, 0, 3, 8, false, { ...firstRing(members), unsharded: true });
   for (const peer of before.peers) before.setAlive(peer, true);
-  before.failingDisks = 2;
+  before.failingDisks = [1, 2];
   const next = new Topology(members, 0, 3, 8, false, before.ring, before);
-  expect([before, next].map(lacksWriters)).toEqual([true, true]);
+  expect([before, next].map((topology) => lacksWriters(topology, 0))).toEqual([true, true]);
 });

@@ -1,6 +1,5 @@
 import { SLOTS } from '../../storage/values/slots.js';
 import { NEWEST_CLUSTER_LEVEL } from './cluster-level.js';
-import { ONLY_GROUP } from './groups.js';
 import { type Level, replicasNeeded } from './levels.js';
 import { inLine } from './line.js';
 import type { Member } from './member.js';
@@ -10,6 +9,7 @@ import {
   onBothSides,
   type Placement,
   placed,
+  placedByTable,
   type ReplicaList,
   type Sample,
   samePlaces,
@@ -18,6 +18,7 @@ import {
 import { Priorities } from './priorities.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
 import { everybody, firstRing, isJoint, type RingState, replicasOf, staying } from './ring-state.js';
+import type { ShardTable } from './shard-table.js';
 
 export type { Fallback, Member, ReplicaSet };
 
@@ -82,6 +83,10 @@ export class Topology {
   readonly alone: boolean;
   /** True if all slots form one group (see `groups.ts`). */
   readonly unsharded: boolean;
+  /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has a register of its own. */
+  readonly shards: number;
+  /** The number of slots in a group. */
+  readonly groupWidth: number;
   /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
   readonly sloppy: boolean;
   /**
@@ -96,8 +101,8 @@ export class Topology {
    */
   readonly slow: Uint8Array;
   anySlow = false;
-  /** The number of live members whose disks refuse writes. `SlowMembers` keeps it current. */
-  failingDisks = 0;
+  /** The live members whose disks refuse writes. `SlowMembers` keeps the list current. */
+  failingDisks: readonly number[] = [];
   /**
    * The slow members that have themselves reported that they cannot work. They are chosen as coordinators
    * only after all other slow members.
@@ -122,6 +127,8 @@ export class Topology {
    * verified again, because another node may have coordinated them meanwhile.
    */
   membershipVersion = 1;
+  /** For each list of the placement, how often `membershipVersion` rose for members that it does not have. */
+  private readonly unconcerned: number[];
   /**
    * The cluster level, which says which features all members support (`cluster-level.ts`). `Members` keeps it
    * current.
@@ -155,13 +162,18 @@ export class Topology {
     this.numbers = numbers;
     this.unsharded = ring.unsharded === true;
     this.factors = replicasOf(ring, founded);
-    const place = (list: readonly Member[], replicas: number): Placement =>
+    this.shards = this.unsharded ? 1 : (ring.shards ?? 0);
+    this.groupWidth = this.shards === 0 ? 1 : SLOTS / this.shards;
+    const numberOf = ({ name }: Member): number => numbers.get(name)!;
+    const place = (list: readonly Member[], replicas: number, table?: ShardTable): Placement =>
+      (table && placedByTable(table, list.map(numberOf))) ??
       (before?.unsharded === this.unsharded ? before.placementOf(list, replicas) : null) ??
-      placed(list, replicas, vnodes, ({ name }) => numbers.get(name)!, this.unsharded);
-    this.current = place(ring.current, this.factors[0]);
-    this.other = ring.other === null ? null : place(ring.other, this.factors[1]);
+      placed(list, replicas, vnodes, numberOf, this.unsharded);
+    this.current = place(ring.current, this.factors[0], ring.table);
+    this.other = ring.other === null ? null : place(ring.other, this.factors[1], ring.otherTable);
     this.gone = new Set(ring.gone.map((name) => numbers.get(name)!));
     this.placement = isJoint(ring) ? joined(this.current, this.other!, this.gone) : this.current;
+    this.unconcerned = this.placement.lists.map(() => 0);
     this.n = Math.max(...this.placement.lists.map(({ replicas }) => replicas.length));
     this.inRing = new Uint8Array(members.length);
     for (const { name } of everybody(ring)) this.inRing[numbers.get(name)!] = 1;
@@ -219,16 +231,16 @@ export class Topology {
   }
 
   groupOf(slot: number): number {
-    return this.unsharded ? ONLY_GROUP : slot;
+    return slot & -this.groupWidth;
   }
 
   /**
-   * Whether the cluster is unsharded and has several members. Writes that need at least a majority then go
-   * through its single consensus register as steps: requests that can be resent and are still applied only
+   * Whether the cluster has shards and several members. Writes that need at least a majority then go
+   * through their shard's register as steps: requests that can be resent and are still applied only
    * once (`rpc/steps.ts`). This holds even with one replica, for the clients of a joining node.
    */
   get hasSteps(): boolean {
-    return this.unsharded && !this.alone;
+    return this.shards > 0 && !this.alone;
   }
 
   /** Whether the cluster is sharded, and keeps the promises of `RingState.serialWrites`. */
@@ -396,8 +408,20 @@ export class Topology {
   setAlive(member: number, alive: boolean): void {
     if (member === this.self || this.inRing[member] !== 1 || this.alive[member] === (alive ? 1 : 0)) return;
     this.alive[member] = alive ? 1 : 0;
+    this.membersChanged([member]);
+  }
+
+  private membersChanged(members: readonly number[]): void {
     this.membershipVersion++;
+    if (this.shards > 1)
+      for (const [index, { replicas }] of this.placement.lists.entries())
+        if (!members.some((member) => replicas.includes(member))) this.unconcerned[index]++;
     this.refresh();
+  }
+
+  /** Like `membershipVersion`, but members that do not hold the slot's shard leave it unchanged. */
+  versionOf(slot: number): number {
+    return this.membershipVersion - this.unconcerned[this.placement.listOf[slot]];
   }
 
   /**
@@ -407,13 +431,13 @@ export class Topology {
   setSlow(members: ReadonlySet<number>, unable: readonly number[] = []): boolean {
     const slow = this.slow.map((_, member) => (members.has(member) ? this.inRing[member] : 0));
     const isSame = (member: number): boolean => unable.includes(member) === this.unable.includes(member);
-    if (slow.every((isSlow, member) => isSlow === this.slow[member] && isSame(member))) return false;
+    const changed = [...slow.keys()].filter((one) => slow[one] !== this.slow[one] || !isSame(one));
+    if (changed.length === 0) return false;
     this.unable = unable;
     this.slow.set(slow);
     this.anySlow = slow.includes(1);
-    this.membershipVersion++;
+    this.membersChanged(changed);
     this.slowSince = this.membershipVersion;
-    this.refresh();
     return true;
   }
 
@@ -562,8 +586,10 @@ export class Topology {
    */
   private placementOf(members: readonly Member[], replicas: number): Placement | null {
     const { ring, current, other, factors } = this;
-    if (replicas === factors[0] && samePlaces(members, ring.current)) return current;
-    return replicas === factors[1] && samePlaces(members, ring.other ?? []) ? other : null;
+    if (!ring.table && replicas === factors[0] && samePlaces(members, ring.current)) return current;
+    return !ring.otherTable && replicas === factors[1] && samePlaces(members, ring.other ?? [])
+      ? other
+      : null;
   }
 
   private refresh(): void {

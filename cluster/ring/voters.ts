@@ -20,7 +20,7 @@ export function servesLevel(topology: Topology, level: Level): boolean {
   for (const { slot, count } of topology.samples) {
     const needed = topology.needed(slot, level, QUORUM);
     const majority = topology.majorityOf(slot);
-    const needsVotes = topology.hasSteps || (topology.hasSerialWrites && !topology.hasSloppyMajorities);
+    const needsVotes = topology.hasSerialWrites ? !topology.hasSloppyMajorities : topology.hasSteps;
     const lacksVotes = needsVotes && needed >= majority && liveVoters(topology, slot) < majority;
     if (!lacksVotes && topology.reachable(slot, needed) >= needed) served += count;
   }
@@ -44,6 +44,23 @@ export function leaderOf(topology: Topology): number {
   if (topology.alone) return topology.self;
   if (!topology.unsharded || spareVoters(topology) < 0) return NOBODY;
   return topology.firstLiveReplica(ONLY_GROUP, topology.voteless);
+}
+
+/** Returns the leader of each shard, or `NOBODY` for a shard that has no majority. */
+export function shardLeaders(topology: Topology): number[] {
+  return Array.from({ length: topology.shards }, (_, shard) => {
+    if (topology.alone) return topology.self;
+    const slot = shard * topology.groupWidth;
+    if (liveVoters(topology, slot) < topology.majorityOf(slot)) return NOBODY;
+    return topology.firstLiveReplica(slot, topology.voteless);
+  });
+}
+
+/** Returns how many shards each member leads, by member number. */
+export function shardsLed(topology: Topology): number[] {
+  const counts = topology.members.map(() => 0);
+  for (const leader of shardLeaders(topology)) if (leader !== NOBODY) counts[leader]++;
+  return counts;
 }
 
 /**

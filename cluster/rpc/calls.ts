@@ -157,6 +157,10 @@ export class Calls {
       out.u32(step.floor);
       out.u8(step.isRetry ? 1 : 0);
       if (step.isOfSlot) out.u8(step.isLone ? 2 : 1);
+      else if ((step.shards ?? 1) > 1) {
+        out.u8(0);
+        out.u16(step.shards!);
+      }
     }
     if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
   };
@@ -354,5 +358,6 @@ function readStep(body: FrameReader): StepId {
   const [replyLog, number, after, floor] = [body.f64(), body.u32(), body.u32(), body.u32()];
   const isRetry = body.u8() === 1;
   const kind = body.left > 0 ? body.u8() : 0;
-  return { replyLog, number, after, floor, isRetry, isOfSlot: kind > 0, isLone: kind === 2 };
+  const shards = body.left > 0 ? body.u16() : 1;
+  return { replyLog, number, after, floor, isRetry, isOfSlot: kind > 0, isLone: kind === 2, shards };
 }

@@ -44,6 +44,8 @@ export abstract class ForwardedRequest {
   isStep = false;
   /** True if the step goes to its slot's own register in a sharded cluster (see `StepId`). */
   isOfSlot = false;
+  /** The number of shards by which the step was routed. */
+  shards = 1;
   /**
    * True for a plain write of several keys that uses the slot's register to be atomic. Only the coordinator
    * of the slot's plain writes may lead it, because another leader would race with those writes.
@@ -83,7 +85,8 @@ export abstract class ForwardedRequest {
   client: { readonly hasLeft: boolean } | null = null;
 
   constructor(
-    readonly slot: number,
+    /** The slot of the request's keys, or for a step the number of their group. */
+    public slot: number,
     /**
      * Whether the request is safe to retry. `yes`: it is idempotent. `reads`: it changes nothing. `no`: it
      * must not be retried once its coordinator may have started it.
@@ -95,6 +98,24 @@ export abstract class ForwardedRequest {
      */
     readonly serial = false,
   ) {}
+
+  /**
+   * Called before each attempt at a step. If the groups have changed, and no earlier attempt can have been
+   * applied, the step starts anew in the group that has its keys.
+   */
+  followGroups(topology: Topology): void {
+    if (this.doubtful || !topology.hasSteps || (!this.isOfSlot && this.shards === topology.shards)) return;
+    this.window?.end(this.number);
+    this.window = null;
+    this.passedBy = undefined;
+    this.isOfSlot = false;
+    this.shards = topology.shards;
+    this.slot = topology.groupOf(this.keySlot);
+  }
+
+  protected get keySlot(): number {
+    return this.slot;
+  }
 
   lose(): void {
     this.wasLost = true;

@@ -256,6 +256,7 @@ export class Forwarder {
 
   private attempt(request: ForwardedRequest): void {
     if (request.fallsApart(this.topology())) return;
+    if (request.isStep) request.followGroups(this.topology());
     const owner = this.ownerOf(request);
     if (request.isStep && this.needsReplyLog(request, owner)) return this.attemptStep(request, owner);
     const { laneEntry } = request;
@@ -304,7 +305,8 @@ export class Forwarder {
     if (request.doubtful && !this.mayRetry(request)) return this.fail(request, CALL_FAILURES.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
     // Reads that bypass the register are not ordered by a reply log, so they must be sent one at a time.
-    const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
+    const goesAlone =
+      window === null || (request.repeatable === 'reads' && lacksWriters(this.topology(), request.slot));
     if (
       laneEntry?.lane.admits(laneEntry, owner, goesAlone ? -1 - laneEntry.place : window.replyLog) === false
     )
@@ -319,7 +321,7 @@ export class Forwarder {
   }
 
   private windowOf({ window, isOfSlot, slot }: ForwardedRequest): StepWindow {
-    return window ?? this.windows.open(isOfSlot ? slot : null, this.elapsedMs());
+    return window ?? this.windows.open(slot, isOfSlot, this.elapsedMs());
   }
 
   private idOf(request: ForwardedRequest, window: StepWindow): StepId {
@@ -327,7 +329,7 @@ export class Forwarder {
       request.window = window;
       request.number = window.take();
     }
-    const { laneEntry, number, doubtful, isOfSlot } = request;
+    const { laneEntry, number, doubtful, isOfSlot, shards } = request;
     const after = laneEntry?.lane.lastStep ?? 0;
     if (laneEntry !== null) laneEntry.step = number;
     const { replyLog, floor } = window;
@@ -335,8 +337,9 @@ export class Forwarder {
     // A lost read also counts as a retry if its connection has written: its original reply may be in the
     // reply log.
     const isRetry =
-      doubtful || (request.wasLost && laneEntry?.lane.hasWrites === true && lacksWriters(this.topology()));
-    return { replyLog, number, after, floor, isRetry, isOfSlot, isLone };
+      doubtful ||
+      (request.wasLost && laneEntry?.lane.hasWrites === true && lacksWriters(this.topology(), request.slot));
+    return { replyLog, number, after, floor, isRetry, isOfSlot, isLone, shards };
   }
 
   private sendTo(owner: PeerId, request: ForwardedRequest, id?: StepId): void {
@@ -496,8 +499,9 @@ export class Forwarder {
     });
   }
 
-  private hasSteps({ isOfSlot, slot }: ForwardedRequest): boolean {
-    return isOfSlot ? hasSlotSteps(this.topology(), slot) : this.topology().hasSteps;
+  private hasSteps({ isOfSlot, slot, shards }: ForwardedRequest): boolean {
+    const topology = this.topology();
+    return isOfSlot ? hasSlotSteps(topology, slot) : topology.hasSteps && topology.shards === shards;
   }
 
   private fail(request: ForwardedRequest, failure: Failure): void {

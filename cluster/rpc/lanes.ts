@@ -142,9 +142,9 @@ export class Lanes {
    */
   private first: Lane | undefined;
 
-  /** Whether the connection has an unanswered step of an unsharded cluster. */
-  get hasSteps(): boolean {
-    return this.first?.isEmpty === false;
+  /** Whether the connection has an unanswered step in this shard. */
+  hasSteps(group: number): boolean {
+    return (group === ONLY_GROUP ? this.first : this.bySlot?.get(group))?.isEmpty === false;
   }
 
   enter(slot: number): LaneEntry {

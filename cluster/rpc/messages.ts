@@ -41,7 +41,7 @@ export const Message = {
   /**
    * request:u32 sent:u32 budget:u32 payload -- Forwards a command to its coordinator (`calls.ts`). The server
    * layer encodes the payload. A step (`steps.ts`) adds replyLog:f64 number:u32 after:u32 floor:u32
-   * isRetry:u8, and in a sharded cluster kind:u8 (1: in order, 2: lone).
+   * isRetry:u8, and in a sharded cluster kind:u8 (1: in order, 2: lone, 0: of a shard, with shards:u16).
    */
   Forward: 9,
   /**
@@ -334,7 +334,10 @@ export const Message = {
    * the receiver's vote completes a majority.
    */
   LeaderVote: 85,
-  /** epoch:u32 number:f64 proposer -- Asks a voter for a read lease (`consensus/read-lease/`). */
+  /**
+   * epoch:u32 number:f64 proposer [group:u16] -- Asks a voter for a read lease (`consensus/read-lease/`). The
+   * group is left out if it is 0.
+   */
   LeaseAsk: 105,
   /** The same fields -- Grants that request. A refusal is not answered. */
   LeaseGrant: 106,

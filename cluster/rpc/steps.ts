@@ -1,4 +1,4 @@
-import { ONLY_GROUP, type Topology } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 
 /**
  * Identifies a *step*: a request for a register that is safe to retry. The proposal that applies a step also
@@ -26,24 +26,30 @@ export interface StepId {
    * step. Used only with `isOfSlot`.
    */
   readonly isLone?: boolean;
+  /**
+   * The number of shards that the sender knew, 1 by default. With another number the step's keys have another
+   * reply log, so the step must not run.
+   */
+  readonly shards?: number;
 }
 
 /**
- * Whether the slot has its own register that accepts steps. That requires a sharded cluster and more than one
- * replica.
+ * Whether the slot has its own register that accepts steps. That requires a cluster without shards and more
+ * than one replica.
  */
 export function hasSlotSteps(topology: Topology, slot: number): boolean {
-  return !topology.unsharded && topology.sizeOf(slot) > 1;
+  return topology.shards === 0 && topology.sizeOf(slot) > 1;
 }
 
 /**
- * Whether an unsharded cluster has a majority of live replicas, but no majority of live replicas with a
+ * Whether a shard has a majority of live replicas, but no majority of live replicas with a
  * working disk. Reads then bypass the register.
  */
-export function lacksWriters(topology: Topology): boolean {
-  if (!topology.unsharded || topology.failingDisks === 0) return false;
-  const [live, needed] = [topology.liveReplicas(ONLY_GROUP), topology.majorityOf(ONLY_GROUP)];
-  return live >= needed && live - topology.failingDisks < needed;
+export function lacksWriters(topology: Topology, group: number): boolean {
+  if (topology.shards === 0 || topology.failingDisks.length === 0) return false;
+  const [live, needed] = [topology.liveReplicas(group), topology.majorityOf(group)];
+  const failing = topology.replicas(group).filter((replica) => topology.failingDisks.includes(replica));
+  return live >= needed && live - failing.length < needed;
 }
 
 /** A step as the leader sees it: its id, and callbacks for its outcome. */
@@ -138,22 +144,23 @@ export class StepWindow {
 }
 
 /**
- * The reply logs that accept a sender's new steps. Each slot has its own, so a stuck slot does not make other
- * slots' logs grow.
+ * The reply logs that accept a sender's new steps. Each group has its own, so a stuck group does not make
+ * other groups' logs grow.
  */
 export class StepWindows {
-  /** The current reply log of each slot. The key null is for the single register of an unsharded cluster. */
-  private readonly windows = new Map<number | null, StepWindow>();
+  private readonly ofSlots = new Map<number, StepWindow>();
+  private readonly ofShards = new Map<number, StepWindow>();
 
   /** `chance` returns a uniform random number in [0, 1). */
   constructor(private readonly chance: () => number) {}
 
-  open(slot: number | null, now: number): StepWindow {
-    let window = this.windows.get(slot);
+  open(group: number, isOfSlot: boolean, now: number): StepWindow {
+    const windows = isOfSlot ? this.ofSlots : this.ofShards;
+    let window = windows.get(group);
     if (!window?.isOpen(now)) {
-      const untilMs = now + (slot === null ? REPLY_LOG_OPEN_MS : SLOT_REPLY_LOG_OPEN_MS);
+      const untilMs = now + (isOfSlot ? SLOT_REPLY_LOG_OPEN_MS : REPLY_LOG_OPEN_MS);
       window = new StepWindow(1 + Math.floor(this.chance() * 2 ** 52), untilMs);
-      this.windows.set(slot, window);
+      windows.set(group, window);
     }
     return window;
   }

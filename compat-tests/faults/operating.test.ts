@@ -25,6 +25,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'Reporting a vulnerability',
     'Logs',
     'Prometheus',
+    'Shards and leaders',
     'Monitors for Redis',
     'What to watch',
     'Memory',
@@ -171,7 +172,7 @@ withCluster(
       );
       const [check, shard, unshard] = await machines.carryOut(blocksOf('Sharding'));
       expect(check.text).toMatch(/^no client has sent a command/);
-      expect(shard.text).toMatch(/the cluster is sharded\n$/);
+      expect(shard.text).toMatch(/the cluster is sharded, with one leader for each shard\n$/);
       expect(unshard.text).toMatch(/the cluster is unsharded\n$/);
     });
 
@@ -313,6 +314,9 @@ withCluster(
     });
 
     procedure(['Where writes come in'], 'one node becomes preferred, and ceases to be', async () => {
+      // The failed join has left shards, whose leaders follow no traffic.
+      for (const change of ['unshard', 'shard'])
+        await machines.run(FIRST, `ringkv ${change} --host ${FIRST}`);
       const busy = await machines.connect(FIRST);
       const isPreferred = async (): Promise<boolean> =>
         (await busy.figure('preferred_coordinator', 'ringkv')) === 1;
@@ -324,6 +328,11 @@ withCluster(
       await until(async () => !(await isPreferred()));
       await setOnAll('handover-min-writes', '100');
       busy.close();
+    });
+
+    procedure(['Shards'], 'a cluster with quorum writes gets them', async () => {
+      await machines.run(FIRST, `ringkv shard --consensus --host ${FIRST}`);
+      expect(await machines.command(FIRST, 'INFO', 'ringkv')).toContain('ring_shards:8\r\n');
     });
 
     procedure(['Settings that all nodes share'], 'all stop, and start with others', async () => {

@@ -57,6 +57,7 @@ interface Options {
   readonly search?: true;
   readonly leases?: true;
   readonly growth?: true;
+  readonly shards?: true;
   readonly refills?: true;
   readonly plain?: true;
   readonly unsharded?: true;
@@ -102,6 +103,7 @@ const options = new Command('simulate')
   .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
+  .option('--shards', 'the same, while three nodes grow to twelve and shrink again: dear seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')

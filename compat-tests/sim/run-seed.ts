@@ -1,7 +1,7 @@
-import { grownPlan } from './growth/grown-plan.js';
+import { grownPlan, swingingPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
-import { type Report, simulate } from './simulation.js';
+import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
 
@@ -33,6 +33,8 @@ export interface RunOptions extends SwarmOptions {
   readonly leases?: true;
   /** The same for `grownPlan`. */
   readonly growth?: true;
+  /** The same for `swingingPlan`. */
+  readonly shards?: true;
   /** The same for `Growth`. */
   readonly refills?: true;
   /** The key whose timeline is recorded. */
@@ -104,10 +106,14 @@ function runGrowth(seed: number): SeedResult {
   };
 }
 
+function planOf(options: RunOptions): Plan {
+  if (options.shards) return swingingPlan(options.seed);
+  return options.growth ? grownPlan(options.seed) : swarmPlan(options);
+}
+
 function run(options: RunOptions, traced: string | undefined): { report: Report } | { error: Error } {
   try {
-    const plan = options.growth ? grownPlan(options.seed) : swarmPlan(options);
-    return { report: simulate({ ...plan, traced }) };
+    return { report: simulate({ ...planOf(options), traced }) };
   } catch (error) {
     return { error: error as Error };
   }

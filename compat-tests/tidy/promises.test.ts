@@ -17,7 +17,7 @@ const PROMISES = {
   'is atomic for every client': 'faults/unsharded',
   "If any node dies, the others' clients notice only a pause": 'faults/node-death faults/rolling-restart',
   'A fourth node shards the cluster': 'faults/sharding faults/growing',
-  'other nodes stand in for dead ones': 'faults/node-death',
+  'Each slot keeps the promises above': 'faults/grown-cluster',
   'both sides of a partition take writes': 'siblings faults/merges',
   'are linearizable in every cluster': 'cas faults/serial faults/serial-faults faults/serial-lock',
   'makes other clients wait, not fail': 'faults/heavy-commands',

@@ -74,7 +74,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   // The page runs in browsers, so it cannot import code that needs Node.js.
   [
     /^server\/tools\/page\//,
-    /^(server\/tools\/page\/|server\/protocol\/formats\/units\.ts$|server\/tools\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
+    /^(server\/tools\/page\/|server\/protocol\/formats\/units\.ts$|server\/tools\/plan\/|cluster\/ring\/(ring[\w-]*|shard-table|slot)\.ts$|preact$)/,
   ],
   [
     /^server\/tools\/http\//,

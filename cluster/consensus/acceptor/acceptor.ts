@@ -81,7 +81,7 @@ export class Acceptor {
     private readonly remembersAll: (slot: number) => boolean,
     fetchFrom: FetchFrom,
     /** Calls `send` when a promise to this proposer may leave the acceptor (`read-lease/grants.ts`). */
-    private readonly beforePromise = (_proposer: string, send: () => void): void => send(),
+    private readonly beforePromise = (_slot: number, _proposer: string, send: () => void): void => send(),
   ) {
     this.bases = new ProposalBases(store, held, fetchFrom);
   }
@@ -150,7 +150,7 @@ export class Acceptor {
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
     promised.ballot = ballot;
-    const answer = (vote: Vote): void => this.beforePromise(ballot.proposer, () => done(vote));
+    const answer = (vote: Vote): void => this.beforePromise(slot, ballot.proposer, () => done(vote));
     if (compareBallots(promised.safe, ballot) >= 0) return answer({ vote: 'yes', promised: ballot });
     this.persist(slot, promised, promised.checking(answer));
   }

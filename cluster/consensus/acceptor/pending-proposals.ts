@@ -4,6 +4,7 @@ import {
   type Certainty,
   CRC_BYTES,
   checked,
+  INTERNAL_DB,
   loadAll,
   type RecordEntry,
   type RecordStore,
@@ -92,6 +93,22 @@ export class PendingProposals {
   get isAnyOpen(): boolean {
     for (const list of this.bySlot.values()) if (list.some(isOpen)) return true;
     return false;
+  }
+
+  /** Calls `run` once the open proposals with clients' keys are decided, or with false after a timeout. */
+  whenDecided(run: (isDecided: boolean) => void): void {
+    let [left, areAll] = [1, true];
+    const count = (isDecided: boolean): void => {
+      areAll &&= isDecided;
+      if (--left === 0) run(areAll);
+    };
+    for (const list of this.bySlot.values()) {
+      const last = list.findLast(({ open, entries }) => open && entries.some(({ db }) => db !== INTERNAL_DB));
+      if (last === undefined) continue;
+      left++;
+      this.readers.add(last.entries.at(-1)!, count);
+    }
+    count(true);
   }
 
   forEach(visit: (held: Pending) => void): void {

@@ -162,7 +162,7 @@ export class LeaderReads implements NodePart {
 
   private get hasMajority(): boolean {
     const { topology } = this.world.node;
-    return servesLevel(topology, QUORUM) && !lacksWriters(topology);
+    return servesLevel(topology, QUORUM) && !lacksWriters(topology, ONLY_GROUP);
   }
 
   private failureOf(asking: Asking, elapsedMs: number): string | null {

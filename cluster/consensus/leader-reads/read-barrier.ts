@@ -34,7 +34,7 @@ export class ReadBarrier {
   }
 
   get hasLongScript(): boolean {
-    return this.node.topology.hasSteps && this.registers.groupLeader.hasLongScript;
+    return this.node.topology.hasSteps && this.registers.groupLeader(ONLY_GROUP).hasLongScript;
   }
 
   /** If the check fails on the `leader`, that node sets out to win a majority and to catch up. */
@@ -43,7 +43,7 @@ export class ReadBarrier {
     if (alone) return this.registers.whenCurrent(done);
     const lease = this.steadyLease();
     if (lease === 0) {
-      if (hasSteps && this.leader === self) this.registers.groupLeader.becomeSteady(true);
+      if (hasSteps && this.leader === self) this.registers.groupLeader(ONLY_GROUP).becomeSteady(true);
       return done(false);
     }
     const results: boolean[] = [];
@@ -62,7 +62,7 @@ export class ReadBarrier {
   }
 
   private steadyLease(): number {
-    return this.node.topology.hasSteps ? this.registers.groupLeader.steadyLease : 0;
+    return this.node.topology.hasSteps ? this.registers.groupLeader(ONLY_GROUP).steadyLease : 0;
   }
 
   private confirmLead(lease: number, done: Checked): void {
@@ -76,7 +76,7 @@ export class ReadBarrier {
       left = isConfirmed ? 0 : left - 1;
       if (left > 0) return;
       // A leader without writes learns in no other way that it was deposed.
-      if (!isConfirmed && this.steadyLease() === lease) this.registers.groupLeader.doubtLease();
+      if (!isConfirmed && this.steadyLease() === lease) this.registers.groupLeader(ONLY_GROUP).doubtLease();
       done(isConfirmed);
     };
     for (const peer of asked)

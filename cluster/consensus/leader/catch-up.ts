@@ -40,13 +40,13 @@ export class CatchUp {
       this.failedCommits = world.store.counters.failedCommits;
       this.compared.clear();
     }
-    const { alive, self, unsharded } = world.topology();
+    const { alive, self } = world.topology();
     const peers = [...promised].filter((one) => one !== self && alive[one] === 1 && !this.compared.has(one));
     if (peers.length === 0) return;
     const peer = peers[Math.floor(world.random.next() * peers.length)];
     this.isComparing = true;
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
-    world.repairWith(peer, unsharded ? null : this.group, (failure) => {
+    world.repairWith(peer, this.group, (failure) => {
       this.isComparing = false;
       if (failure !== null) return;
       // Searches wait for the catch-up, which a ring change repeats in each phase and with several peers.

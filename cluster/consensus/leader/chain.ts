@@ -9,7 +9,7 @@ import { pinInternal } from './internal-keys.js';
 const MAX_CONTEXT = 32;
 
 /**
- * Every proposal of an unsharded cluster writes the *chain key*, an empty internal key stored as `head N`. So
+ * Every proposal of a shard writes the *chain key*, an empty internal key stored as `head N`. So
  * any two proposals conflict, and a chosen one makes an orphan of every proposal that it has not seen
  * (`pending-proposals.ts`). Keys that were only read then need not be rewritten.
  *
@@ -25,12 +25,12 @@ export class Chain {
   readonly entries: RecordEntry[];
   private readonly generation: number;
 
-  constructor(store: RecordStore) {
-    this.root = pinInternal(store, 'root');
+  constructor(store: RecordStore, group: number) {
+    this.root = pinInternal(store, group, 'root');
     this.generation = Number(visible(this.root.record ?? null, 0, store.writers)?.payload ?? 0);
-    this.entries = [this.root, pinInternal(store, `head ${this.generation}`)];
+    this.entries = [this.root, pinInternal(store, group, `head ${this.generation}`)];
     if ((this.entries[1].record?.context.length ?? 0) >= MAX_CONTEXT)
-      this.entries.push(pinInternal(store, `head ${this.generation + 1}`));
+      this.entries.push(pinInternal(store, group, `head ${this.generation + 1}`));
   }
 
   /** Adds the write of the chain key to the batch. */

@@ -62,7 +62,7 @@ describe('a proposal that was chosen', () => {
   });
 
   it('is announced with the next proposal only while rounds follow each other closely', () => {
-    Object.assign(topology, { unsharded: true });
+    Object.assign(topology, { shards: 1 });
     for (const startedMs of [0, 0.5, 5]) commitNotifier.chosen(round([0, 1, 2], [], 5, startedMs));
     expect(log.filter((line) => line.endsWith('1'))).toEqual(['settled 1', 'patient 1', 'settled 1']);
   });

@@ -38,7 +38,7 @@ interface Told {
  * Tells a slot's other replicas which proposals were chosen. A replica that has accepted a proposal needs
  * only this notice; if the notice is lost, it finds out the outcome as after any lost round
  * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, because the client may read from
- * them next. While an unsharded cluster's rounds follow each other closely, the notice shares a frame with
+ * them next. While a shard's rounds follow each other closely, the notice shares a frame with
  * the next proposal, which spares the replicas one of three wake-ups.
  *
  * If a replica is down, fails or is late, the records go to all replicas as an ordinary replicated write,
@@ -76,7 +76,7 @@ export class CommitNotifier {
   chosen({ id, proposal, bytes, yes, failed, time }: Round): boolean {
     const { world, slot } = this;
     const told = otherReplicas(world.topology(), slot);
-    const isNextNear = world.topology().unsharded && time.startedMs - this.chosenMs < PATIENT_MS / 2;
+    const isNextNear = world.topology().hasSteps && time.startedMs - this.chosenMs < PATIENT_MS / 2;
     this.chosenMs = world.elapsedMs();
     // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
     // the proposal would start a round to learn its outcome.

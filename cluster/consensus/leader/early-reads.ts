@@ -4,7 +4,7 @@ import { GroupBatch } from './group-batch.js';
 import { PreparePhase } from './prepare-phase.js';
 import type { Ask } from './rounds.js';
 
-// Reads of an unsharded cluster wait for no disk, as with Raft's ReadIndex (Ongaro 2014, section 6.4). They
+// Reads of a shard wait for no disk, as with Raft's ReadIndex (Ongaro 2014, section 6.4). They
 // run on the chosen records, also while a round is under way, and are answered once a majority has shown that
 // this node still led after they ran.
 

@@ -12,8 +12,8 @@ import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from '.
 const ROUND_BYTES_PER_MS = 25_000;
 
 /**
- * A batch that runs its tasks in queue order. An unsharded cluster uses it for all operations, and a sharded
- * one for steps that need ordering (`SlotStepBatch`).
+ * A batch that runs its tasks in queue order. A shard uses it for all operations, and a slot's register
+ * for steps that need ordering (`SlotStepBatch`).
  *
  * Guarantee: a step runs only after the previous step of its connection.
  */

@@ -1,7 +1,6 @@
 import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
-import { ONLY_GROUP } from '../../ring/index.js';
 import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
 import { highestHlc } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
@@ -36,7 +35,7 @@ const READERS_ELECT_MS = 5000;
 const UNRIVALLED_ELECT_MS = 1000;
 
 /**
- * Leads the single register of an unsharded cluster. Operations run in order of arrival. Every proposal
+ * Leads the register of one shard. Operations run in order of arrival. Every proposal
  * writes the chain key (`chain.ts`). A batch that writes nothing is answered once a majority has confirmed
  * the lease.
  */
@@ -70,21 +69,21 @@ export class GroupLeader extends Leader {
    * records of newer tasks; under load there are always more.
    */
   private hasFetched = false;
-  /** The last time (`Clock.elapsed`) at which `advance` found this node to be the cluster's coordinator. */
+  /** The last time (`Clock.elapsed`) at which `advance` found this node to be the shard's coordinator. */
   private ledMs = Number.NEGATIVE_INFINITY;
   /** When readers last made this node run for the lead, and whether they wait for its first proposal. */
   private electedMs = Number.NEGATIVE_INFINITY;
   private isLinkWanted = false;
 
-  constructor(world: LeaderHost) {
-    super(ONLY_GROUP, world);
-    this.leaseCheck = new LeaseCheck(ONLY_GROUP, world, {
+  constructor(group: number, world: LeaderHost) {
+    super(group, world);
+    this.leaseCheck = new LeaseCheck(group, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.confirmed(ask),
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
-    this.lagging = new LaggingKeys(world, () => this.wake());
+    this.lagging = new LaggingKeys(group, world, () => this.wake());
   }
 
   override get waiting(): number {
@@ -115,11 +114,11 @@ export class GroupLeader extends Leader {
   becomeSteady(isNeeded = false): void {
     const { world } = this;
     const isStalled = isNeeded && this.hasLongScript && !this.busy && !this.inherited.any;
-    const seesAll = world.topology().liveReplicas(ONLY_GROUP) === world.topology().sizeOf(ONLY_GROUP);
+    const seesAll = world.topology().liveReplicas(this.slot) === world.topology().sizeOf(this.slot);
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
-    if (!this.hasOwnPromise || !isMajority(world.topology(), ONLY_GROUP, this.promised)) {
-      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology())) return;
+    if (!this.hasOwnPromise || !isMajority(world.topology(), this.slot, this.promised)) {
+      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.slot)) return;
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
       this.endLease();
@@ -130,11 +129,13 @@ export class GroupLeader extends Leader {
   }
 
   private get hasOwnPromise(): boolean {
-    return this.world.acceptor.follows(ONLY_GROUP, this.world.proposer);
+    return this.world.acceptor.follows(this.slot, this.world.proposer);
   }
 
   private get isSteady(): boolean {
-    return this.isLinked && !this.inherited.any && this.world.leaseVersion() === this.membershipVersion;
+    return (
+      this.isLinked && !this.inherited.any && this.world.leaseVersion(this.slot) === this.membershipVersion
+    );
   }
 
   private get isLinked(): boolean {
@@ -154,11 +155,11 @@ export class GroupLeader extends Leader {
 
   override advance(): void {
     const { world } = this;
-    if (world.topology().firstLive[ONLY_GROUP] === world.topology().self) this.ledMs = world.elapsedMs();
+    if (world.topology().firstLive[this.slot] === world.topology().self) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
-    if (lacksWriters(world.topology())) {
+    if (lacksWriters(world.topology(), this.slot)) {
       this.doubts.returnSteps(world);
       this.giveBack(({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry);
     }
@@ -178,7 +179,7 @@ export class GroupLeader extends Leader {
     if (!this.isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this))
       return;
     const tasks = this.queue.first();
-    const replyLogEntries = pinReplyLogs(world.store, tasks);
+    const replyLogEntries = pinReplyLogs(world.store, tasks, this.slot);
     const batch = new ReadBatch(world, tasks, {
       replyLogs,
       replyLogEntries,
@@ -237,10 +238,7 @@ export class GroupLeader extends Leader {
 
   private confirmed({ answers }: Ask): void {
     assert(this.isLinked, 'a leader answers nothing before one of its own proposals is chosen');
-    assert(
-      isMajority(this.world.topology(), ONLY_GROUP, answers),
-      'a majority confirms the lease for a read',
-    );
+    assert(isMajority(this.world.topology(), this.slot, answers), 'a majority confirms the lease for a read');
     const tasks = this.takeConfirming(this.beforeCheck);
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
@@ -294,7 +292,7 @@ export class GroupLeader extends Leader {
     this.leaseCheck.peerDown(peer);
   }
 
-  /** The leader of an unsharded cluster always catches up, as soon as its first proposal is chosen. */
+  /** The leader of a shard always catches up, as soon as its first proposal is chosen. */
   protected missed(): void {
     if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
   }
@@ -318,8 +316,8 @@ export class GroupLeader extends Leader {
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const chain = new Chain(world.store);
-    const replyLogEntries = pinReplyLogs(world.store, first);
+    const chain = new Chain(world.store, this.slot);
+    const replyLogEntries = pinReplyLogs(world.store, first, this.slot);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
     // Decide this first: a fetch of missing records may lose the lease before it returns.

@@ -20,19 +20,19 @@ export class HeldKeys {
   ) {}
 
   /**
-   * Whether the task must wait because one of these keys is held. In a sharded cluster a read of an unstable
+   * Whether the task must wait because one of these keys is held. In a slot's register a read of an unstable
    * key waits too, because the leader would propose that key's record again.
    */
   blocks(task: Task, entries: readonly RecordEntry[]): boolean {
     const { world } = this;
     const hold = world.currentHold();
     if (hold === null || hold === task.operation.hold) return false;
-    const { unsharded } = world.topology();
-    const writes = unsharded ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
+    const { hasSteps } = world.topology();
+    const writes = hasSteps ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
     const now = world.now();
     const isBlocked = entries.some(
       (entry) =>
-        stateOf(entry).held && (writes || hold.hides(entry, now) || (!unsharded && stateOf(entry).unstable)),
+        stateOf(entry).held && (writes || hold.hides(entry, now) || (!hasSteps && stateOf(entry).unstable)),
     );
     if (isBlocked) this.await(hold);
     return isBlocked;

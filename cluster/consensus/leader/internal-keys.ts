@@ -2,15 +2,14 @@ import { INTERNAL_DB, type RecordEntry, type RecordStore } from '../../../storag
 import { ONLY_GROUP, tagOf } from '../../ring/index.js';
 import type { Task } from '../task.js';
 
-/**
- * A hash tag that maps to slot 0. The register of an unsharded cluster also has the number 0, so its internal
- * keys stay with the same register when the cluster becomes sharded.
- */
-const TAG = '{06S}';
+/** A hash tag that maps to slot 0. Data folders have the internal keys of the first shard under it. */
+const FIRST_TAG = '{06S}';
 
-/** Pins and returns the cache entry of an internal key of an unsharded cluster's register. */
-export function pinInternal(store: RecordStore, name: string): RecordEntry {
-  return store.pin(INTERNAL_DB, ONLY_GROUP, TAG + name);
+/**
+ * Pins and returns the cache entry of an internal key of a shard's register, which lies in its first slot.
+ */
+export function pinInternal(store: RecordStore, group: number, name: string): RecordEntry {
+  return store.pin(INTERNAL_DB, group, (group === ONLY_GROUP ? FIRST_TAG : tagOf(group)) + name);
 }
 
 /** The cache entries of reply logs, by log id, and of long replies, by key. */
@@ -24,11 +23,8 @@ export function answerKey(replyLog: RecordEntry, step: number): string {
   return `${replyLog.key} answer ${step}`;
 }
 
-/**
- * Pins the reply logs that the tasks use, and the long replies that they need. `slot` is given only in a
- * sharded cluster.
- */
-export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], slot?: number): ReplyLogEntries {
+/** Pins the reply logs that the tasks use in this group, and the long replies that they need. */
+export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], group: number): ReplyLogEntries {
   const entries: ReplyLogEntries = new Map();
   for (const { operation, needsAnswer } of tasks) {
     const id = operation.request.step?.id;
@@ -36,8 +32,9 @@ export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], slot?: 
     let replyLog = entries.get(id.replyLog);
     if (replyLog === undefined) {
       const key = `journal ${id.replyLog}`;
-      replyLog =
-        slot === undefined ? pinInternal(store, key) : store.pin(INTERNAL_DB, slot, tagOf(slot) + key);
+      replyLog = id.isOfSlot
+        ? store.pin(INTERNAL_DB, group, tagOf(group) + key)
+        : pinInternal(store, group, key);
       entries.set(id.replyLog, replyLog);
     }
     if (!needsAnswer) continue;

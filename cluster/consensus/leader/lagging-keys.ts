@@ -1,6 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { isHuge } from '../../replication/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { ClusterLevel } from '../../ring/index.js';
 import type { Proposal } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
@@ -21,7 +21,7 @@ export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal):
 }
 
 /**
- * Keeps huge collections out of the rounds of an unsharded cluster while a needed voter copies them.
+ * Keeps huge collections out of the rounds of a shard while a needed voter copies them.
  *
  * A proposal carries only the change of such a collection, so a replica that is behind cannot vote on it.
  * With all replicas up, a majority has every collection. Otherwise the leader first has a majority catch up
@@ -34,6 +34,7 @@ export class LaggingKeys {
   private readonly checked = new WeakMap<RecordEntry, number>();
 
   constructor(
+    private readonly group: number,
     private readonly world: LeaderWorld,
     /** Called whenever a copy ends. */
     private readonly ended: () => void,
@@ -53,7 +54,8 @@ export class LaggingKeys {
    */
   readonly delays = (entry: RecordEntry): boolean => {
     if (this.copying.has(entry)) return true;
-    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.leaseVersion()) return false;
+    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.leaseVersion(this.group))
+      return false;
     if (this.isMajorityThin) this.share(entry);
     return this.copying.has(entry);
   };
@@ -68,7 +70,7 @@ export class LaggingKeys {
   private get isMajorityThin(): boolean {
     const topology = this.world.topology();
     if (topology.clusterLevel < ClusterLevel.UrgentCopies) return false;
-    return topology.missesReplica(ONLY_GROUP) || topology.anyFilling || topology.unable.length > 1;
+    return topology.missesReplica(this.group) || topology.anyFilling || topology.unable.length > 1;
   }
 
   /**
@@ -77,11 +79,11 @@ export class LaggingKeys {
    */
   private share(entry: RecordEntry): void {
     const topology = this.world.topology();
-    const peers = otherReplicas(topology, ONLY_GROUP);
-    let needed = topology.majorityOf(ONLY_GROUP) - 1;
+    const peers = otherReplicas(topology, this.group);
+    let needed = topology.majorityOf(this.group) - 1;
     let unanswered = peers.length;
     if (needed === 0 || unanswered < needed) return;
-    this.checked.set(entry, this.world.leaseVersion());
+    this.checked.set(entry, this.world.leaseVersion(this.group));
     this.begin(entry);
     const answered = (hasIt: boolean): void => {
       if (needed === 0) return;

@@ -19,7 +19,7 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
    * A counter that rises whenever other nodes may have coordinated plain (non-Paxos) writes, for example
    * while this process was paused (see `Absences`).
    */
-  leaseVersion(): number;
+  leaseVersion(group: number): number;
   /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
@@ -33,8 +33,8 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   currentHold(): Hold | null;
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
-  /** Synchronizes this node's rows of a slot (null for all) with the peer's. `failure` is null on success. */
-  repairWith(peer: number, slot: number | null, done: (failure: string | null) => void): void;
+  /** Synchronizes this node's rows of a group with the peer's. `failure` is null on success. */
+  repairWith(peer: number, group: number, done: (failure: string | null) => void): void;
 }
 
 /** The state and the side effects that all leaders on a node share. `registers.ts` implements it. */

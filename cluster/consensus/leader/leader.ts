@@ -175,10 +175,10 @@ export abstract class Leader {
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
-    if (this.world.leaseVersion() !== this.membershipVersion) {
+    if (this.world.leaseVersion(this.slot) !== this.membershipVersion) {
       // Other nodes may have coordinated plain writes. A new lease number makes the leader read every key
       // from a majority again.
-      this.membershipVersion = this.world.leaseVersion();
+      this.membershipVersion = this.world.leaseVersion(this.slot);
       if (this.lease !== 0) this.lease = this.world.takeLease();
     }
     if (this.lease === 0) return this.askFor(entriesOf(this.queue.first()));
@@ -236,7 +236,7 @@ export abstract class Leader {
       this.lease = world.takeLease();
       this.knownKeys.begin();
       this.backoff.won(world.elapsedMs());
-      this.membershipVersion = world.leaseVersion();
+      this.membershipVersion = world.leaseVersion(this.slot);
       this.senders.reset();
     } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
@@ -502,7 +502,7 @@ export abstract class Leader {
     this.lose(NO_BALLOT);
   }
 
-  /** Stops this leader for good, because the cluster has switched between sharded and unsharded. */
+  /** Stops this leader for good, because the number of groups has changed. */
   retire(): void {
     this.replicasChanged();
     this.handOn(NOT_REPLICA);

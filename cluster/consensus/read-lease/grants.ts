@@ -2,7 +2,7 @@ import type { Clock } from '../../environment.js';
 import { READ_LEASE_MS } from '../../paxos/index.js';
 
 /**
- * A voter's side of the read lease.
+ * A voter's side of one shard's read lease.
  *
  * Promise: for `READ_LEASE_MS` after a grant, no other proposer gets a promise from this node, unless the
  * grant is given back. The promise is only sent later, which Paxos allows for any message.
@@ -15,8 +15,11 @@ export class Grants {
   private earlierUntilMs: number;
   private readonly waiting: (() => void)[] = [];
 
-  constructor(private readonly clock: Pick<Clock, 'elapsed' | 'setTimer'>) {
-    this.earlierUntilMs = clock.elapsed() + READ_LEASE_MS;
+  constructor(
+    private readonly clock: Pick<Clock, 'elapsed' | 'setTimer'>,
+    startedMs: number,
+  ) {
+    this.earlierUntilMs = startedMs + READ_LEASE_MS;
   }
 
   /** Grants a proposer's request with this number. */

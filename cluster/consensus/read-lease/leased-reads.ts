@@ -13,6 +13,7 @@ import { ALL, DEFAULT, type Level, ONLY_GROUP } from '../../ring/index.js';
 import { stateOf } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import type { ReadLease } from './read-lease.js';
+import type { ReadLeases } from './read-leases.js';
 
 /** A read that has waited this long for this node's disk asks the other replicas instead, in ms. */
 const SLOW_DISK_MS = 50;
@@ -37,7 +38,7 @@ export class LeasedReads implements NodePart {
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'clock' | 'topology'>,
-    private readonly lease: ReadLease,
+    private readonly leases: ReadLeases,
     private readonly coordinator: Coordinator,
     private readonly settings: LeaseSettings,
     private readonly traffic: { count(slot: number): void; countRead(): void },
@@ -45,7 +46,7 @@ export class LeasedReads implements NodePart {
 
   /** Whether a step that has only read may be answered without asking a majority. */
   covers(request: Request): boolean {
-    const isCovered = this.suits(request) && this.lease.isHeld();
+    const isCovered = this.leaseFor(request)?.isHeld() === true;
     if (isCovered) this.coordinator.counters.leasedReads++;
     return isCovered;
   }
@@ -55,10 +56,11 @@ export class LeasedReads implements NodePart {
    * that would be a step is answered at once or not at all, so it keeps its place in its pipeline.
    */
   serve(request: Request): boolean {
-    if (request.readAtOnce === undefined || !this.suits(request)) return false;
+    const lease = this.leaseFor(request);
+    if (request.readAtOnce === undefined || lease === undefined) return false;
     const { keys, serial } = request;
     if (!serial && request !== this.resumed) this.traffic.countRead();
-    if (!this.lease.isHeld()) return false;
+    if (!lease.isHeld()) return false;
     if (keys.count > 1 || request.mayBuildLongReply?.(false)) return this.serveAsOperation(request);
     const record = this.recordFor(request, keys.at(0));
     if (record === undefined) return !serial && request !== this.resumed && this.loadFor(request);
@@ -75,11 +77,18 @@ export class LeasedReads implements NodePart {
     }
   }
 
-  private suits(request: Request): boolean {
-    if (!this.lease.isPossible || request.isPlainRead !== true || !this.settings.readLease()) return false;
+  /** Returns the lease that can cover the request, or undefined if none can. */
+  private leaseFor(request: Request): ReadLease | undefined {
     const topology = this.context.topology();
-    const level = request.readLevel === DEFAULT ? this.settings.readQuorum() : request.readLevel;
-    return level !== ALL && topology.needed(ONLY_GROUP, level, level) === topology.majorityOf(ONLY_GROUP);
+    const { keys, readLevel } = request;
+    if (!topology.hasSteps || request.isPlainRead !== true || !this.settings.readLease()) return undefined;
+    if (!topology.unsharded && (keys.count === 0 || !keys.inOneSlot)) return undefined;
+    const group = topology.unsharded ? ONLY_GROUP : topology.groupOf(keys.slot);
+    const level = readLevel === DEFAULT ? this.settings.readQuorum() : readLevel;
+    if (level === ALL || topology.needed(group, level, level) !== topology.majorityOf(group))
+      return undefined;
+    const lease = this.leases.of(group);
+    return lease.isPossible ? lease : undefined;
   }
 
   private serveAsOperation(request: Request): boolean {

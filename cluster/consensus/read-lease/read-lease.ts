@@ -1,7 +1,7 @@
-import type { NodeContext, NodePart } from '../../node-part.js';
+import type { NodeContext } from '../../node-part.js';
 import { READ_LEASE_MS } from '../../paxos/index.js';
 import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
-import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
+import { Message, type PeerId } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
 
@@ -23,26 +23,30 @@ interface Asked {
 }
 
 /**
- * Lets the leader of an unsharded cluster read without asking (Gray and Cheriton 1989), and answers the
+ * Lets the leader of a shard read without asking (Gray and Cheriton 1989), and answers the
  * requests of other leaders.
  *
  * Promise: while the lease `isHeld`, no other leader has the promises of a majority. That majority would
  * include this node, which then stops reading, or a voter that holds its promise back (`grants.ts`).
  */
-export class ReadLease implements NodePart {
-  readonly messages = [Message.LeaseAsk, Message.LeaseGrant, Message.LeaseReturn];
+export class ReadLease {
   /** The requests that are young enough to be of use, oldest first. */
   private asked: Asked[] = [];
   private granted: Asked | undefined;
   private lastNumber = 0;
   private renewedMs = Number.NEGATIVE_INFINITY;
+  /** True if a read has come since the last request for a grant. */
+  private isUsed = false;
 
   constructor(
+    private readonly group: number,
     private readonly context: Pick<NodeContext, 'clock' | 'topology' | 'transport'>,
-    private readonly registers: Pick<Registers, 'acceptor' | 'grants' | 'groupLeader'>,
+    private readonly registers: Pick<Registers, 'acceptor' | 'grantsOf' | 'groupLeader'>,
     private readonly proposer: string,
+    /** Calls `renew` on the leases of all shards, so that their requests share one frame. */
+    private readonly renewAll: () => void,
   ) {
-    registers.grants.onPromise = () => this.tick();
+    registers.grantsOf(group).onPromise = () => this.tick();
   }
 
   /**
@@ -51,7 +55,8 @@ export class ReadLease implements NodePart {
    */
   get isPossible(): boolean {
     const topology = this.context.topology();
-    if (!topology.hasSteps || topology.sizeOf(ONLY_GROUP) % 2 === 0) return false;
+    if (!topology.hasSteps || topology.sizeOf(this.group) % 2 === 0) return false;
+    if (topology.groupOf(this.group) !== this.group) return false;
     return topology.ring.phase === 'stable' && topology.clusterLevel >= ClusterLevel.ReadLease;
   }
 
@@ -62,9 +67,10 @@ export class ReadLease implements NodePart {
   isHeld(): boolean {
     if (!this.leads) return false;
     const { granted } = this;
-    const lease = this.registers.groupLeader.steadyLease;
+    const lease = this.registers.groupLeader(this.group).steadyLease;
     const elapsedMs = this.context.clock.elapsed();
-    if (elapsedMs - this.renewedMs >= RENEW_MS) this.renew(lease, elapsedMs);
+    this.isUsed = true;
+    if (elapsedMs - this.renewedMs >= RENEW_MS) this.renewAll();
     return granted?.lease === lease && this.ageOf(granted, elapsedMs) < USED_MS;
   }
 
@@ -75,12 +81,16 @@ export class ReadLease implements NodePart {
 
   private get leads(): boolean {
     const { firstLive, self } = this.context.topology();
-    return firstLive[ONLY_GROUP] === self && this.isPossible;
+    return firstLive[this.group] === self && this.isPossible;
   }
 
-  private renew(lease: number, elapsedMs: number): void {
+  renew(): void {
+    if (!this.isUsed || !this.leads) return;
+    const lease = this.registers.groupLeader(this.group).steadyLease;
+    const elapsedMs = this.context.clock.elapsed();
+    this.isUsed = false;
     this.renewedMs = elapsedMs;
-    if (lease === 0) return this.registers.groupLeader.becomeSteady();
+    if (lease === 0) return this.registers.groupLeader(this.group).becomeSteady();
     const { clock, topology } = this.context;
     const voters = new Set([topology().self]);
     this.asked = this.asked.filter((one) => elapsedMs - one.elapsedMs < USED_MS);
@@ -91,36 +101,37 @@ export class ReadLease implements NodePart {
   /** Gives a lease back that this node cannot use any more, so that the next leader need not wait. */
   tick(): void {
     const last = this.asked.at(-1);
-    if (last === undefined || (this.leads && this.registers.groupLeader.steadyLease === last.lease)) return;
+    if (
+      last === undefined ||
+      (this.leads && this.registers.groupLeader(this.group).steadyLease === last.lease)
+    )
+      return;
     this.asked = [];
     this.granted = undefined;
     this.tellVoters(Message.LeaseReturn);
   }
 
-  onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
-    const [epoch, number, proposer] = [body.u32(), body.f64(), body.latin1()];
-    if (!body.finished) return false;
-    if (type === Message.LeaseReturn) this.registers.grants.givenBack(proposer, number);
-    else if (epoch !== this.context.topology().epoch) return true;
+  onMessage(type: number, peer: PeerId, epoch: number, number: number, proposer: string): void {
+    if (type === Message.LeaseReturn) this.registers.grantsOf(this.group).givenBack(proposer, number);
+    else if (epoch !== this.context.topology().epoch) return;
     else if (type === Message.LeaseAsk) this.vote(peer, proposer, number);
     else if (proposer === this.proposer) this.count(peer, number);
-    return true;
   }
 
   private vote(peer: PeerId, proposer: string, number: number): void {
-    if (!this.registers.acceptor.follows(ONLY_GROUP, proposer)) return;
-    this.registers.grants.grant(proposer, number);
+    if (!this.registers.acceptor.follows(this.group, proposer)) return;
+    this.registers.grantsOf(this.group).grant(proposer, number);
     this.send(peer, Message.LeaseGrant, number, proposer);
   }
 
   private count(voter: PeerId, number: number): void {
     const asked = this.asked.find((one) => one.number === number);
     if (asked === undefined || number < (this.granted?.number ?? 0)) return;
-    if (isMajority(this.context.topology(), ONLY_GROUP, asked.voters.add(voter))) this.granted = asked;
+    if (isMajority(this.context.topology(), this.group, asked.voters.add(voter))) this.granted = asked;
   }
 
   private tellVoters(type: number): void {
-    for (const peer of otherReplicas(this.context.topology(), ONLY_GROUP))
+    for (const peer of otherReplicas(this.context.topology(), this.group))
       this.send(peer, type, this.lastNumber, this.proposer);
   }
 
@@ -132,6 +143,7 @@ export class ReadLease implements NodePart {
     out.u32(this.context.topology().epoch);
     out.f64(number);
     out.latin1(proposer);
+    if (this.group !== ONLY_GROUP) out.u16(this.group);
     out.end();
   }
 }

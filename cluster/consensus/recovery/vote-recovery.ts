@@ -131,14 +131,12 @@ export class VoteRecovery {
       // Discard earlier requests: their replies may show the state from before the old rounds ended.
       for (const teller of this.tellers.values()) teller.askAnew();
     }
-    const { alive, isReplica } = this.options.topology();
+    const { alive } = this.options.topology();
     for (const { takeOver } of this.wanted) if (alive[takeOver.peer] === 1) takeOver.tick(elapsedMs);
     this.endWanted();
     if (this.complete || this.isSaving) return;
     const peers = this.peers();
-    // A node without peers has nothing to recover, but only if it replicates some slot. Otherwise it may just
-    // not have heard of the current ring yet.
-    if (this.isNew() || (peers.length === 0 && isReplica.includes(1))) this.ready = [];
+    if (this.isNew() || (peers.length === 0 && this.trustsRing())) this.ready = [];
     if (this.ready !== undefined) return this.becomeWhole(this.ready);
     for (const peer of peers) {
       if (alive[peer] === 0) continue;
@@ -274,6 +272,17 @@ export class VoteRecovery {
     }
     this.regained = regained;
     if (isAll) this.becomeWhole([]);
+  }
+
+  /**
+   * Whether a node that shares no slot with a peer has nothing to recover. If it replicates no slot at all,
+   * it may just not have heard of the current ring yet. A table of shards may also leave a member without
+   * any.
+   */
+  private trustsRing(): boolean {
+    const { isReplica, ring, peers, alive } = this.options.topology();
+    if (isReplica.includes(1)) return true;
+    return ring.table !== undefined && this.mayTakeOver && peers.every((peer) => alive[peer] === 1);
   }
 
   /** Whether this node is joining with a blank disk, and so has never voted. */

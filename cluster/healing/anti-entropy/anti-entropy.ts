@@ -72,6 +72,8 @@ interface Order {
   readonly peer: PeerId;
   /** The slot to repair, or null for all slots shared with the peer. */
   readonly slot: number | null;
+  /** If set, this many slots from `slot` on are repaired. */
+  readonly width?: number;
   readonly done: ((failure: string | null) => void)[];
   /** The earliest time at which this repair may start, by `Clock.elapsed`. */
   notBefore: number;
@@ -189,11 +191,13 @@ export class AntiEntropy {
   }
 
   /**
-   * Repairs one slot, or all that are shared, with one peer. Returns false if too many repairs are queued.
+   * Repairs one group, or all shared slots, with one peer. Returns false if too many repairs are queued.
    */
-  repairWith(peer: PeerId, done: (failure: string | null) => void, slot: number | null = null): boolean {
+  repairWith(peer: PeerId, done: (failure: string | null) => void, group: number | null = null): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;
-    this.order(peer, slot, done);
+    const { unsharded, groupWidth } = this.context.topology();
+    if (group === null || unsharded) this.order(peer, null, done);
+    else this.order(peer, group, done, groupWidth);
     this.begin();
     return true;
   }
@@ -374,10 +378,12 @@ export class AntiEntropy {
 
   // --- scheduling ---
 
-  private order(peer: PeerId, slot: number | null, done: (failure: string | null) => void): void {
-    const waiting = this.orders.find((order) => order.peer === peer && order.slot === slot);
+  private order(peer: PeerId, slot: number | null, done: (failure: string | null) => void, width = 1): void {
+    const waiting = this.orders.find(
+      (order) => order.peer === peer && order.slot === slot && order.width === width,
+    );
     if (waiting !== undefined) waiting.done.push(done);
-    else this.orders.push({ peer, slot, done: [done], notBefore: 0, tries: 0 });
+    else this.orders.push({ peer, slot, width, done: [done], notBefore: 0, tries: 0 });
   }
 
   private begin(): void {
@@ -407,10 +413,16 @@ export class AntiEntropy {
   }
 
   private run(order: Order): void {
-    const { peer, slot } = order;
+    const { peer, slot, width = 1 } = order;
     const repair = this.peerRepair(peer);
     if (this.context.topology().alive[peer] === 0) return this.over(order, 'the peer is down');
-    const plan: SessionPlan = { slots: slot === null ? null : [slot], isStream: false, way: 'both' };
+    const range = slot !== null && width > 1 ? ([slot, slot + width] as const) : undefined;
+    const plan: SessionPlan = {
+      slots: slot === null || range ? null : [slot],
+      range,
+      isStream: false,
+      way: 'both',
+    };
     const session = this.newSession(peer, plan, (failure, refused) => {
       this.session = undefined;
       this.onSessionEnd(order, repair, failure, refused);

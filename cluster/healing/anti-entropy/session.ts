@@ -60,6 +60,8 @@ export type Way = 'both' | 'pull' | 'push';
 export interface SessionPlan {
   /** The slots to repair, or null for all slots that both nodes replicate. */
   readonly slots: readonly number[] | null;
+  /** Limits a comparison of the shared slots to these. */
+  readonly range?: readonly [first: number, end: number] | undefined;
   /**
    * True if the slots are moving between nodes. `stream-throttle` then limits the session, and counts both
    * sent and received bytes.
@@ -278,7 +280,8 @@ export class Session {
 
   private allCompared(differing: readonly number[]): void {
     this.progress.slotsCompared = this.shared.count;
-    this.repairSlots(differing);
+    const { range } = this.plan;
+    this.repairSlots(range ? differing.filter((slot) => slot >= range[0] && slot < range[1]) : differing);
   }
 
   /**

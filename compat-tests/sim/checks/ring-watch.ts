@@ -57,6 +57,8 @@ export class RingWatch {
   private checkStep(from: RingState | undefined, to: RingState | undefined): void {
     if (from === undefined || to === undefined) return;
     const allowed = [advanced(from), rolledBack(from), regrouped(from), changed(from, to.other ?? [])];
+    if (to.shardsToBe !== undefined && from.phase === 'stable')
+      allowed.push({ ...regrouped(from)!, shardsToBe: to.shardsToBe });
     if (to.replicas !== undefined)
       allowed.push(resized(from, (from.replicas ?? to.replicas)[0], to.replicas[1]));
     if (!allowed.some((one) => one !== null && ringText(one) === ringText(to)))
@@ -72,8 +74,10 @@ export function ringText(ring: RingState): string {
   const { epoch, phase, current, other, unsharded, regrouping, replicas } = ring;
   const sides = other === null ? membersText(current) : `${membersText(current)} | ${membersText(other)}`;
   const mode = `${unsharded ? ', unsharded' : ''}${regrouping ? ', regrouping' : ''}`;
+  const shards =
+    (ring.shards ?? ring.shardsToBe) ? `, shards ${ring.shards ?? ''}>${ring.shardsToBe ?? ''}` : '';
   const n = replicas === undefined ? '' : `, N ${replicas.join(' | ')}`;
-  return `epoch ${epoch}, ${phase}${mode}${n}: ${sides}`;
+  return `epoch ${epoch}, ${phase}${mode}${shards}${n}: ${sides}`;
 }
 
 function membersText(members: readonly Member[]): string {

@@ -104,13 +104,15 @@ export class ClientLink {
       .map((command) => command.join(' '))
       .join('; ')
       .replace(/\s+/g, ' ');
-    const isSharded = !this.instance!.node.topology.unsharded;
+    const { unsharded, shards } = this.instance!.node.topology;
     return node.world.service.sent({
       address: node.address,
       text: `${level} ${text.slice(0, SHOWN_LENGTH)}`,
       needsAll: level === 'ALL',
       isPlain:
-        text.includes('KV.AT ONE') || (isSharded && (level !== 'SERIAL' || commands.some(lacksReplyLog))),
+        text.includes('KV.AT ONE') ||
+        (shards === 0 && level !== 'SERIAL') ||
+        (!unsharded && commands.some(lacksReplyLog)),
       mayBlock: BLOCKING.test(text),
     });
   }

@@ -6,6 +6,7 @@ import { type Fault, later, runningNode } from './fault.js';
 
 /** No node joins once the simulation has this many machines. */
 const MOST_MEMBERS = 8;
+const WIDEST_SWING = 12;
 const NEW_MACHINE_MS = 10_000;
 const WEIGHTS = [1, 2, 3];
 
@@ -73,6 +74,41 @@ export const modeChange: Fault = {
       () => {},
     );
     return true;
+  },
+};
+
+/** The operator gives the cluster shards, or splits or merges those that it has. */
+export const shardsChange: Fault = {
+  name: 'shards cut anew',
+  strike(world) {
+    const node = runningNode(world);
+    if (node?.instance?.node.ready !== true) return false;
+    const count = world.random.pick([2, 8, 32]);
+    node.serve(
+      ({ assembly }, _, served) => {
+        served({ failure: null, dots: [], sights: [] });
+        assembly.control.cutIntoShards(count, () => {});
+      },
+      () => {},
+    );
+    return true;
+  },
+};
+
+/** The number of members doubles up to `WIDEST_SWING`, and then halves. */
+export const sizeSwing: Fault = {
+  name: 'size swings',
+  strike(world) {
+    const { operator, nodes, gone, leastMembers } = world;
+    const { length } = nodes;
+    if (!operator.idle) return false;
+    if (gone.length === 0 && length < WIDEST_SWING)
+      for (let i = 0; i < length; i++)
+        operator.wants({ what: 'join', node: world.addNode({ seeds: world.someMembers() }) });
+    else
+      for (const node of settled(world).slice(Math.max(leastMembers, length / 2)))
+        operator.wants({ what: 'leave', node });
+    return !operator.idle;
   },
 };
 

@@ -1,5 +1,5 @@
 // Cuts between the four nodes of a cluster that has grown.
-import type { Sharding } from '../../../cluster/ring/index.js';
+import { type Sharding, slotOf, tagOf } from '../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimWorld } from '../world/sim-world.js';
 
@@ -12,15 +12,24 @@ export function grow(world: SimWorld, count: number, supportedLevel?: number): v
   if (!world.runUntil(() => world.settled, JOINS_WITHIN_MS)) throw new Error('the new nodes do not join');
 }
 
+/** Gives each slot a register, as a cluster of the versions 0.23 to 0.25 did when it sharded itself. */
+export function shardBySlot(world: SimWorld): void {
+  world.runFor(NOTICED_MS);
+  world.nodes[0].instance!.assembly.control.regroup(false, () => {}, true);
+  world.runUntil(() => world.settled && !world.rings.latest!.unsharded);
+}
+
 export function grown(scene = new ThreeNodes(1, { sloppy: 'default' }), supportedLevel?: number): ThreeNodes {
   grow(scene.world, 1, supportedLevel);
   return scene;
 }
 
 /** Two replicas cannot reach each other, so each coordinates the slot with the help of the third. */
-export function brokenLink(seed: number, sharding: Sharding): readonly string[] {
-  const scene = grown(new ThreeNodes(seed, { sharding, sloppy: 'default' }));
+export function brokenLink(seed: number, sharding: Sharding, isBySlot = false): readonly string[] {
+  const scene = new ThreeNodes(seed, { sharding, sloppy: 'default' });
   const { world } = scene;
+  if (isBySlot) shardBySlot(world);
+  grow(world, 1);
   const [a, b] = world.replicasOf('k');
   world.network.cutBoth(a.address, b.address);
   world.runFor(NOTICED_MS);
@@ -80,6 +89,7 @@ export function unconnectedReplicas(seed: number): readonly string[] {
   scene.expect('SET', reply(), 'OK');
   leader.crash();
   world.runFor(NOTICED_MS);
-  scene.expect('GET', scene.ask(outsider, 'GET k').split(' ')[0], 'NOQUORUM');
+  for (const line of ['GET k', `MGET k ${tagOf(slotOf('k') + 1)}`])
+    scene.expect(line, scene.ask(outsider, line).split(' ')[0], 'NOQUORUM');
   return scene.violations;
 }

@@ -3,11 +3,13 @@ import { MODE_CHANGES, RACK_FAULTS, RING_CHANGES, SLOT_CUTS } from '../faults/al
 import type { Plan } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { SimRandom } from '../world/sim-random.js';
-import { grow } from './cut-scenes.js';
+import { grow, shardBySlot } from './cut-scenes.js';
 
 const SECONDS = 7;
 /** Share of the seeds in which the cluster grows under the faults, and not before them. */
 const GROWING_CHANCE = 0.25;
+/** Share of the seeds whose cluster has a register for each slot, and may get shards during the run. */
+const BY_SLOT_CHANCE = 0.15;
 const FURTHER_CHANGES_CHANCE = 0.15;
 
 /**
@@ -24,12 +26,18 @@ export function grownPlan(seed: number): Plan {
   );
   const isGrowing = random.chance(GROWING_CHANCE);
   const members = random.pick([4, 4, 4, 4, 5, 6]);
-  const changes = random.chance(FURTHER_CHANGES_CHANCE) ? [...RING_CHANGES.keys()] : ['node joins'];
+  const changes = random.chance(FURTHER_CHANGES_CHANCE)
+    ? [...RING_CHANGES.keys(), 'shards cut anew', 'shards cut anew']
+    : ['node joins'];
+  const isBySlot = new SimRandom(`by slot ${seed}`).chance(BY_SLOT_CHANCE);
   const { everyMs, length } = plan.troubles!;
   return {
     ...plan,
     nodes: 3,
-    formed: isGrowing ? undefined : (world) => grow(world, members - 3),
+    formed: (world) => {
+      if (isBySlot) shardBySlot(world);
+      if (!isGrowing) grow(world, members - 3);
+    },
     troubles: {
       faults: [...usual, ...SLOT_CUTS.keys(), ...changes],
       // Frequent faults make leaders distrust their records, which hides what a lasting cut does.
@@ -46,7 +54,27 @@ export function grownPlan(seed: number): Plan {
       writeQuorum: QUORUM,
       tearsAtPages: true,
     },
-    steps: { ...steps, clients: steps.clients + members, kinds: ['numbers', 'numbers', random.pick(kinds)], usages: ['one slot'] },
+    steps: {
+      ...steps,
+      clients: steps.clients + members,
+      kinds: ['numbers', 'numbers', random.pick(kinds)],
+      usages: ['one slot'],
+    },
     ringChanges: { leastMembers: 3, mostMembers: members, racks: 0 },
+  };
+}
+
+/**
+ * The same clients and faults, while the cluster goes from 3 nodes to 6, 12, 6 and 3, one step in a round.
+ */
+export function swingingPlan(seed: number): Plan {
+  const plan = grownPlan(seed);
+  const faults = plan.troubles!.faults.filter((name) => !RING_CHANGES.has(name));
+  return {
+    ...plan,
+    formed: undefined,
+    rounds: 4,
+    seconds: 4 * SECONDS,
+    troubles: { ...plan.troubles!, faults: [...faults, 'size swings'], first: 'size swings' },
   };
 }

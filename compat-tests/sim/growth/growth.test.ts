@@ -19,6 +19,10 @@ it.each(andIfLong([1, 2], [3, 4, 5]))(
   },
 );
 
+it('a cluster that has sharded itself by slot loses no SET to a broken link', () => {
+  expect(brokenLink(1, 'auto', true)).toEqual([]);
+});
+
 it.each([1, 3])('a start after a crash finds the right counts and trees, on %i nodes', (nodes) => {
   for (const seed of [1, 2, 3]) expect(crashedSummaries(seed, nodes)).toEqual([]);
 });

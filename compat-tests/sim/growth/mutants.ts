@@ -149,12 +149,12 @@ export const growthMutants: readonly Mutant[] = [
     'a cluster shards itself as an operator would',
     (seed) => new Growth(seed).violations,
     () =>
-      replace<RingControl, unknown[], void>(
+      replace<RingControl, Parameters<RingControl['cutIntoShards']>, void>(
         RingControl.prototype,
-        'regroup',
-        (original) =>
-          function (unsharded, done) {
-            original.call(this, unsharded, done);
+        'cutIntoShards',
+        () =>
+          function (_, done) {
+            this.regroup(false, done);
           },
       ),
   ),

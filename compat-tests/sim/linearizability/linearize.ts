@@ -22,7 +22,7 @@ const LAST_SHOWN = 8;
  * - Among equal operations with unknown outcomes, the earliest is placed first.
  * - An operation with an unknown outcome that no client can have observed is left out.
  */
-export function linearize(history: History, mostTries = MOST_TRIES): Verdict {
+export function linearize(history: Pick<History, 'keys' | 'events'>, mostTries = MOST_TRIES): Verdict {
   return new Search(history).run(mostTries);
 }
 
@@ -76,7 +76,7 @@ class Search {
   private deepest = -1;
   private why = '';
 
-  constructor(private readonly history: History) {
+  constructor(private readonly history: Pick<History, 'keys' | 'events'>) {
     const { events } = history;
     this.state = history.keys.map(() => NOTHING);
     let last: Place | undefined;

@@ -3,6 +3,7 @@ import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { searchMutants } from '../search/mutants.js';
+import { shardMutants } from '../shards/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -62,6 +63,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     groupMutants,
     leaseMutants,
     growthMutants,
+    shardMutants,
     evictionMutants,
     userMutants,
     searchMutants,

@@ -5,6 +5,7 @@ import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { searchMutants } from '../search/mutants.js';
+import { shardMutants } from '../shards/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -67,6 +68,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...groupMutants,
       ...leaseMutants,
       ...growthMutants,
+      ...shardMutants,
       ...longScriptMutants,
       ...replicasMutants,
       ...searchMutants,

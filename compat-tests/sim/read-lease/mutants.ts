@@ -98,7 +98,7 @@ export const leaseMutants: readonly Mutant[] = [
     replace(LeasedReads.prototype, 'isFinal', () => () => true),
   ),
   inScene('read lease: out of order', 'a read passes the steps of its connection', readBehindWrite, () =>
-    replaceGetter(Lanes.prototype, 'hasSteps', () => false),
+    replace(Lanes.prototype, 'hasSteps', () => () => false),
   ),
   inScene('read lease: not given back', 'a handover waits for the lease', handoverWithoutWait, () =>
     replace(Grants.prototype, 'givenBack', () => () => {}),

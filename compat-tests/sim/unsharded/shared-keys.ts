@@ -154,6 +154,13 @@ export class SharedKeys {
       return [`${name}: two increments got the reply ${counted}`];
     const popped = givenTwice(events, 'pop', ({ answer }) => answer!.reply);
     if (popped !== undefined) return [`${name}: ${popped} was popped twice`];
+    // A client's steps nearly always keep their order, even where that is not promised. A search that demands
+    // it is far shorter, and any order that it finds is valid.
+    const ordered = events.map((one) => ({
+      ...one,
+      answer: one.answer && { ...one.answer, connection: one.client },
+    }));
+    if (linearize({ keys: this.history.keys, events: ordered }).kind === 'linearizable') return [];
     const verdict = linearize(this.history, MOST_TRIES);
     if (verdict.kind === 'anomaly') return [`${name} is not linearizable: ${verdict.why}`];
     if (verdict.kind === 'linearizable') return [];

@@ -4,7 +4,6 @@ import {
   FAULTS,
   FORWARD_FAULTS,
   HANDOVER_FAULTS,
-  SLOT_CUTS,
   LOG_FAULTS,
   MODE_CHANGES,
   OUTAGE_FAULTS,
@@ -13,6 +12,7 @@ import {
   RING_STEP_FAULTS,
   ROUND_FAULTS,
   SICKNESS_FAULTS,
+  SLOT_CUTS,
 } from '../faults/all.js';
 import type { Fault } from '../faults/fault.js';
 import type { SimWorld } from './sim-world.js';

@@ -1,6 +1,8 @@
 image: REGISTRY/ringkv:VERSION
 
 # Each pod needs a machine of its own. Before you lower the number, let the last pods leave: see docs/deploying.md.
+# A new release of more nodes than replicas (3) gets `sharding: consensus`, if the image's tag is 0.26 or later.
+# If a pod that you add later waits to join, see `ringkv shard --check`, and then run `ringkv shard --consensus`.
 nodes: 3
 
 # The name of the Service for apps. The pods, and the Service that names them, are called after the release.

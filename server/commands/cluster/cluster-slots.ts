@@ -8,7 +8,7 @@ export const clusterSlots = topologyRow(
     name: 'cluster|slots',
     since: '3.0.0',
     summary: 'Lists ranges of slots with their nodes',
-    note: "In a sharded cluster the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range",
+    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In other sharded clusters the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range",
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {
@@ -51,6 +51,7 @@ export const clusterShards = topologyRow(
     name: 'cluster|shards',
     since: '7.0.0',
     summary: 'Lists shards with their slots and nodes',
+    note: 'Each node is listed as one shard, with all slots of which it is the master',
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {

@@ -15,9 +15,9 @@ export interface SlotRange {
 }
 
 /**
- * The assignment of slots to nodes, as shown to cluster clients. In a sharded cluster adjacent slots rarely
- * share their replicas, so there are thousands of ranges. The map and its replies are therefore cached until
- * the topology or its `membershipVersion` changes.
+ * The assignment of slots to nodes, as shown to cluster clients. Where tokens place the slots, adjacent ones
+ * rarely share their replicas, so there are thousands of ranges. The map and its replies are therefore cached
+ * until the topology or its `membershipVersion` changes.
  */
 class SlotMap {
   readonly epoch: number;

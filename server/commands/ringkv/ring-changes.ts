@@ -9,7 +9,7 @@ import {
   type RingControlDone,
   WAIT,
 } from '../../../cluster/rebalance/index.js';
-import { modeName } from '../../../cluster/ring/index.js';
+import { modeName, shardsFor } from '../../../cluster/ring/index.js';
 import { Errors, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { prefixesFor } from '../../services/sharding/index.js';
@@ -100,20 +100,24 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Make the cluster sharded, so that it can have more members than replicas. CHECK only tells what clients have done that would be refused then',
-  syntax: 'KV.SHARD [CHECK]',
+    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused then',
+  syntax: 'KV.SHARD [CONSENSUS | CHECK]',
   run(call) {
     const { argv, reply, server } = call;
     if (argv.length === 2 && argv[1].toUpperCase() === 'CHECK') return check(call);
-    if (argv.length > 1) return reply.error('ERR syntax error');
+    const hasShards = argv.length === 2 && argv[1].toUpperCase() === 'CONSENSUS';
+    if (argv.length > 1 && !hasShards) return reply.error('ERR syntax error');
     const commands = [...new Set(server.crossSlot.uses.all.map(({ command }) => command))].join(', ');
     const refused =
       commands === ''
         ? null
         : `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
-    change(call, (control, _, done) =>
-      control.regroup(false, (failure, note) => done(failure, note ?? refused)),
-    );
+    change(call, (control, _, done) => {
+      const begun: typeof done = (failure, note) => done(failure, note ?? refused);
+      if (!hasShards) return control.regroup(false, begun);
+      const { current, table } = control.ring()!;
+      control.cutIntoShards(table?.length ?? shardsFor(current), begun);
+    });
   },
 };
 

@@ -5,6 +5,7 @@ import {
   leaderOf,
   modeName,
   SLOTS,
+  shardsLed,
   spareVoters,
   type Topology,
   votingTrouble,
@@ -15,9 +16,9 @@ import { NO_KEYS } from '../../services/table/index.js';
 
 /**
  * `KV.RING` replies with the ring's state, the progress of a ring change, and one map per member with its
- * slots, load and remaining work. `KV.RING VOTES` adds the leader and the members that cannot vote.
- * `KV.RING SLOTS` replies with `[first, last, [replica addresses in order of preference]]` for each range of
- * slots.
+ * slots, load and remaining work. `KV.RING VOTES` adds the leader, the shards and the members that cannot
+ * vote. `KV.RING SLOTS` replies with `[first, last, [replica addresses in order of preference]]` for each
+ * range of slots.
  */
 const ring: ServerCommandSpec = {
   name: 'kv.ring',
@@ -69,7 +70,7 @@ function writeRing(
       ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
       ...(objection !== null && { 'join-objection': objection }),
     },
-    withVotes ? 8 : 4,
+    withVotes ? 11 : 4,
   );
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
@@ -96,7 +97,10 @@ function writeRing(
   reply.bulk(modeName(topology));
   reply.bulk('replicas');
   reply.integer(topology.factors[0]);
-  if (withVotes) writeVotes(reply, topology, views);
+  if (withVotes) {
+    writeVotes(reply, topology, views);
+    writeShards(reply, topology, inRing);
+  }
 }
 
 function writeVotes(reply: ReplyWriter, topology: Topology, views: readonly MemberView[]): void {
@@ -111,6 +115,23 @@ function writeVotes(reply: ReplyWriter, topology: Topology, views: readonly Memb
   reply.bulk('cannot-vote');
   reply.array(voteless.size);
   for (const number of voteless) reply.bulk(members[number].busAddress);
+}
+
+function writeShards(reply: ReplyWriter, topology: Topology, inRing: readonly number[]): void {
+  const led = shardsLed(topology);
+  reply.bulk('shards');
+  reply.integer(topology.shards);
+  reply.bulk('shards-to-be');
+  reply.integer(shardsToBe(topology));
+  reply.bulk('shards-led');
+  writeMap(reply, Object.fromEntries(inRing.map((one) => [topology.members[one].busAddress, led[one]])));
+}
+
+/** Returns the number of shards that the cluster is heading for, which may take two ring changes. */
+function shardsToBe({ ring, shards }: Topology): number {
+  if (ring.regrouping) return ring.shardsToBe ?? (ring.unsharded ? 0 : 1);
+  const table = ring.phase === 'clearing' ? ring.table : (ring.otherTable ?? ring.table);
+  return table?.length ?? shards;
 }
 
 function figuresOf(figures: RingFigures): Record<string, string | number> {

@@ -289,8 +289,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
    * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
    */
   private declineIfLong(bytes: number, valueBytes: number): void {
-    const { server, row, keys, serial } = this;
-    if (serial || !row.readsParts || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
+    const { server, isWrite, keys, serial } = this;
+    if (serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
     // An older node would pass the refusal on to its client.
     if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
     throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);

@@ -6,7 +6,7 @@ import { ExecHost } from './exec-host.js';
 import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
-import { becomesStep, ForwardedRead, measure, route } from './router.js';
+import { becomesStep, ForwardedRead, goesToFallbacks, measure, route, suitsOneSlot } from './router.js';
 import { track } from './tracked-calls.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
@@ -93,7 +93,9 @@ export class Executor extends ExecHost {
     if (isWrite) this.server.hotReads.written(keys);
     else if (keys.count === 1 && !call.serial) {
       if (this.server.hotReads.on && this.answerFromHotCache(call)) return true;
-      if (becomesStep(this.node, call, true)) call.askLeader = this.askLeader;
+      const { topology } = this.node;
+      const hasLeader = topology.unsharded || !goesToFallbacks(topology, keys.slot);
+      if (becomesStep(this.node, call, true) && hasLeader) call.askLeader = this.askLeader;
     }
     track(call);
     return false;
@@ -115,13 +117,11 @@ export class Executor extends ExecHost {
     });
   }
 
-  /**
-   * Whether the call goes through the register of an unsharded cluster. This works before the call's keys are
-   * added.
-   */
+  /** Whether the call goes through the register of a shard. This works before the call's keys are added. */
   isStep(call: CommandCall): boolean {
     const { row, argv, db, client } = call;
     if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
+    if (!this.node.topology.unsharded && !suitsOneSlot(this.node.topology, call)) return false;
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.

@@ -351,12 +351,12 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   /**
    * Whether a large collection may be moved to another key without copying. That needs a single node, or the
-   * register of an unsharded cluster: otherwise other nodes may write the target meanwhile, and the move
+   * register of a shard: otherwise other nodes may write the target meanwhile, and the move
    * would drop their elements. Streams are excluded, because their merge rules do not support moves.
    */
   private mayInherit({ type }: LargeVersion): boolean {
     const topology = this.server.topology()!;
-    const isOrdered = topology.alone || (topology.unsharded && this.operation!.request.serial);
+    const isOrdered = topology.alone || (topology.hasSteps && this.operation!.request.serial);
     return isOrdered && type !== STREAM && hasChunks(this.server);
   }
 

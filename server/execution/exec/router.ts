@@ -40,8 +40,16 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   else if (!topology.unsharded && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
   // Linearizable requests always use the forwarder, which can retry on another leader.
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
-  else if (request.isWrite || lanes?.hasSteps || !coordinator.readLeased(request))
+  else if (
+    request.isWrite ||
+    lanes?.hasSteps(topology.groupOf(firstSlot(request))) ||
+    !coordinator.readLeased(request)
+  )
     forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+}
+
+function firstSlot({ keys }: Routable): number {
+  return keys.count === 0 ? ONLY_GROUP : keys.slot;
 }
 
 /**
@@ -132,10 +140,10 @@ export function promoteIfJoint(node: Node, request: Routable): void {
 }
 
 /**
- * Whether an unsharded cluster sends a request through its register although the request need not be
+ * Whether a cluster with shards sends a request through a register although the request need not be
  * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
  * level only if `isTogether`: the read must be consistent with other keys or commands. See
- * `promoteInSlot` for a cluster that has sharded itself.
+ * `promoteInSlot` for a cluster that has sharded itself without shards.
  */
 export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
   const { hasSteps, hasSerialWrites } = topology;
@@ -149,23 +157,33 @@ export function becomesStep({ topology, coordinator }: Node, request: Leveled, i
  */
 export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
   if (!call.isWrite || call.serial || !node.ready || !node.topology.hasSerialWrites) return;
-  const { row, argv, db } = call;
-  if (!row.fetchesKeys || row.spec.readsAs?.(argv) || !becomesStep(node, call)) return;
-  const refs = row.keysOf(argv, db);
-  if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return;
-  const slot = slotOf(refs[0].key);
-  if ((call.overwrites || call.isStaged) && goesToFallbacks(node.topology, slot)) return;
-  if (row.oneKey || refs.every(({ key }) => slotOf(key) === slot)) call.promote();
+  if (call.row.fetchesKeys && becomesStep(node, call) && suitsOneSlot(node.topology, call)) call.promote();
 }
 
-/** Whether overwrites of the slot do without its register, because it lacks a majority and `sloppy` is set. */
+/** Whether a sharded cluster can run the call as one step. This works before the call's keys are added. */
+export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
+  const { row, argv, db, serial } = call;
+  // A script or SORT that only reads may go on to keys of other slots.
+  if (row.reaches && !serial && (!row.isWrite || row.spec.readsAs?.(argv))) return false;
+  const mayFallBack =
+    topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.isStaged);
+  if (row.oneKey && !mayFallBack) return true;
+  const refs = row.keysOf(argv, db);
+  if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return false;
+  const slot = slotOf(refs[0].key);
+  return !(mayFallBack && goesToFallbacks(topology, slot)) && refs.every(({ key }) => slotOf(key) === slot);
+}
+
+/**
+ * Whether overwrites of the slot do without its register, because it lacks a majority and `sloppy` is set.
+ */
 export function goesToFallbacks(topology: Topology, slot: number): boolean {
   return topology.hasSloppyMajorities && topology.liveReplicas(slot) < topology.majorityOf(slot);
 }
 
 /** Whether these keys can be written in one atomic operation. */
 export function inOneGroup(topology: Topology, keys: readonly string[]): boolean {
-  return topology.alone || new Set(keys.map((key) => topology.groupOf(slotOf(key)))).size === 1;
+  return topology.alone || topology.unsharded || new Set(keys.map((key) => slotOf(key))).size === 1;
 }
 
 /** A request that the forwarder is taking to its coordinator. */
@@ -176,9 +194,14 @@ export class Forwarded extends ForwardedRequest {
     isFollowed = false,
   ) {
     const { serial, keys, repeatable, wholeAnswer } = request;
-    const isStep = serial && host.node.topology.hasSteps;
-    super(isStep ? ONLY_GROUP : keys.slot, repeatable, serial);
-    this.isOfSlot = serial && !isStep && !request.isKeyless && (isFollowed || repeatable !== 'reads');
+    const { topology } = host.node;
+    // In a sharded cluster, a request without declared keys or a joint read may go on in another slot.
+    const staysInShard = topology.unsharded || !(request.isKeyless || request.isJoint);
+    const isStep = serial && topology.hasSteps && staysInShard;
+    super(isStep ? topology.groupOf(firstSlot(request)) : keys.slot, repeatable, serial);
+    this.shards = topology.shards;
+    this.isOfSlot =
+      serial && !topology.hasSteps && !request.isKeyless && (isFollowed || repeatable !== 'reads');
     this.isJointWrite = request.isJoint && request.isWrite;
     this.isStep = (isStep || this.isOfSlot) && wholeAnswer !== undefined;
     if (request.popsFor === null) return;
@@ -187,6 +210,10 @@ export class Forwarded extends ForwardedRequest {
     this.awaitsOutcome = request.isWrite && serial && !request.isJoint;
     this.client = request.popsFor;
     request.forwardedPop = this;
+  }
+
+  protected override get keySlot(): number {
+    return firstSlot(this.request);
   }
 
   payload(): Payload {

@@ -108,7 +108,7 @@ export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay
     const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
     const isSloppy =
       goesToFallbacks(executor.node.topology, keys.slot) && input.queued.every(readsOrOverwrites);
-    if (unsharded || !(run.isTrial || isSloppy))
+    if (unsharded || (run.isWrite && !run.isTrial && !isSloppy))
       run.serial ||= becomesStep(executor.node, { ...input.settings, isWrite }, true);
   }
   // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
@@ -157,13 +157,17 @@ function readHere({ node }: ExecHost, call: CommandCall): void {
 
 /**
  * Whether a plain read that may need only a part of a large value must be forwarded, because this node is
- * no replica of the key or is still catching up. Reading here would transfer the whole value.
+ * no replica of the key or is still catching up. Reading here would transfer the whole value. A quorum read
+ * of another node's shard is forwarded too, because its leader can answer alone.
  */
-function mustForwardRead({ node, server }: ExecHost, { row, keys, serial }: CommandCall): boolean {
+function mustForwardRead({ node, server }: ExecHost, call: CommandCall): boolean {
+  const { row, keys, serial, isWrite } = call;
+  const { topology, replica, coordinator } = node;
+  const isOfOthers = topology.shards > 1 && keys.count === 1 && topology.isReplica[keys.slot] === 0;
+  if (isOfOthers && !serial && !isWrite && coordinator.aboveMajority(call, keys.slot) === 0) return true;
   // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
   const needsReplica = row.readsParts || (server.memory.uses.areCounted && row.spec.name === 'object|freq');
   if (!needsReplica || serial || !keys.inOneSlot) return false;
-  const { topology, replica } = node;
   return !topology.answersAlone(keys.slot) || replica.bases.copies.isBehind(keys.at(0).key);
 }
 

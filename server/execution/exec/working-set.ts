@@ -171,7 +171,7 @@ export class WorkingSet {
     const textBytes = ((values + this.loaded!.names) * count) / Math.max(places.length, SMALL_STEP_KEYS);
     // A slot's register proposes the keys that were read too. A command with very many keys may write them
     // all.
-    const isAll = more > SMALL_STEP_KEYS || (serial && !this.server.topology()!.unsharded);
+    const isAll = more > SMALL_STEP_KEYS || (serial && this.server.topology()!.shards === 0);
     const proposed = isAll ? count : serial ? (overlay?.size ?? 0) : 0;
     this.ofKeys = stepBytes(count, textBytes, proposed);
     const tooMany = this.keysRefusal(serial, count, this.ofKeys);

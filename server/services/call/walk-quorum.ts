@@ -1,5 +1,4 @@
-import { DEFAULT, ONLY_GROUP, parseLevel } from '../../../cluster/ring/index.js';
-import { SLOTS } from '../../../storage/values/index.js';
+import { DEFAULT, parseLevel } from '../../../cluster/ring/index.js';
 import type { Keyspace } from './keyspace.js';
 import type { ServerCall } from './server-call.js';
 
@@ -29,7 +28,7 @@ export function walksOf(call: ServerCall): Walks {
 
 /**
  * Returns the error for a walk of one slot or of all, or null if enough replicas are up. No level needs more
- * than a majority. A cluster that an operator has sharded needs one replica, as does a READONLY client.
+ * than a majority. A cluster with quorum writes needs one replica, as does a READONLY client.
  */
 function refusalOf({ server, client, readLevel }: ServerCall, onlySlot?: number): string | null {
   const topology = server.topology();
@@ -37,8 +36,7 @@ function refusalOf({ server, client, readLevel }: ServerCall, onlySlot?: number)
   if (topology.peers.every((peer) => topology.alive[peer] === 1)) return null;
   if (client.readonlyMode && readLevel === DEFAULT) return null;
   const byDefault = parseLevel(server.settings.values.readQuorum)!;
-  const only = topology.unsharded ? ONLY_GROUP : onlySlot;
-  for (let slot = only ?? 0; slot <= (only ?? SLOTS - 1); slot++) {
+  for (const { slot } of onlySlot === undefined ? topology.samples : [{ slot: onlySlot }]) {
     const live = topology.liveReplicas(slot);
     if (live < topology.majorityOf(slot) && live < topology.needed(slot, readLevel, byDefault))
       return `NOQUORUM only ${live} of ${topology.sizeOf(slot)} replicas can be reached, so the keys may be outdated: ask another node, or read at level ONE; nothing was read`;

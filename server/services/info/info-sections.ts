@@ -10,7 +10,7 @@ import type {
 } from '../../../cluster/healing/index.js';
 import type { Node } from '../../../cluster/node/index.js';
 import { Kind } from '../../../cluster/pubsub/index.js';
-import { modeName } from '../../../cluster/ring/index.js';
+import { modeName, shardsLed } from '../../../cluster/ring/index.js';
 import type { Counters } from '../../../cluster/transport/index.js';
 import type { SiblingWatch } from '../../../cluster/versions/index.js';
 import type { StorageEngine } from '../../../storage/engine/index.js';
@@ -258,12 +258,15 @@ function cluster({ server }: InfoSources): InfoFields {
 function ring({ server, repair, pace }: InfoSources): InfoFields {
   const figures = server.ringFigures();
   if (figures === null) return { ring_phase: 'forming' };
+  const topology = server.topology()!;
   return {
     ring_epoch: figures.epoch,
     ring_phase: figures.phase,
-    ring_cluster_level: server.topology()!.clusterLevel,
-    ring_mode: modeName(server.topology()!),
-    ring_replicas: server.topology()!.factors[0],
+    ring_cluster_level: topology.clusterLevel,
+    ring_mode: modeName(topology),
+    ring_replicas: topology.factors[0],
+    ring_shards: topology.shards,
+    ring_shards_led: shardsLed(topology)[topology.self],
     ring_cross_slot_uses: server.crossSlot.uses.all.length,
     ring_change: figures.change,
     ring_slots_left: figures.left,

@@ -14,7 +14,7 @@ function member(name: string, more: Partial<MemberView> = {}): MemberView {
   return {
     ...{ id: name, address: `${name}:6379`, bus: `${name}:16379`, rack: '', weight: 1, state: 'up' },
     ...{ filling: false, slow: false, role: 'member', clockOffBy: 0, version: '1', share: 0.25 },
-    ...{ keys: 1, diskBytes: 1, report: REPORT },
+    ...{ keys: 1, shardsLed: 0, diskBytes: 1, report: REPORT },
     ...more,
   };
 }
@@ -43,7 +43,7 @@ function cluster(members: readonly MemberView[], ring: Partial<ClusterView['ring
     },
     ring: {
       ...{ ...stable, bytesPerSecond: 0, secondsLeft: null, waitingFor: [], withoutMajority: 0 },
-      ...{ current: [], other: null },
+      ...{ current: [], other: null, shardLeaders: [] },
       ...ring,
     },
     repair: { running: false, slotsLeft: 0, slotsTotal: 0, failing: [] },
@@ -119,6 +119,15 @@ describe('advice', () => {
     };
     const titles = adviceOn(cluster(four({ state: 'down' }), moving)).map(({ title }) => title);
     expect(titles).toEqual(['d:6379 is down', 'The ring change is waiting for d:6379', 'Slots are moving']);
+  });
+
+  it.each([
+    ['sharding', []],
+    ['unsharding', []],
+    ['changing to 16 shards', []],
+    ['moving shards', ['Slots are moving']],
+  ])('says whether slots move while the ring is %s', (change, titles) => {
+    expect(adviceOn(cluster(four({}), { phase: 'joint', change })).map(({ title }) => title)).toEqual(titles);
   });
 
   it('quotes any node name as one shell word', () => {

@@ -94,12 +94,15 @@ const closed: Rule = ({ ring: { joinObjection } }) => {
   return { gravity: 'warning', title: 'No node can join', text: `The ${joinObjection}.`, commands: [] };
 };
 
+/** Matches the ring changes that only regroup the slots, and move none. */
+const REGROUPING = /^(sharding|unsharding|changing to \d+ shards)$/;
+
 const moving: Rule = ({ ring }) => {
-  if (ring.phase === 'stable' || ring.change.endsWith('sharding')) return undefined;
+  if (ring.phase === 'stable' || REGROUPING.test(ring.change)) return undefined;
   return {
     gravity: 'info',
     title: 'Slots are moving',
-    text: `${ring.change}. Clients are served meanwhile, and nothing has to be done.`,
+    text: `Under way: ${ring.change}. Clients are served meanwhile, and nothing has to be done.`,
     commands: [],
   };
 };

@@ -1,3 +1,4 @@
+import { shardLeaders } from '../../../cluster/ring/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
@@ -71,7 +72,7 @@ export class ClusterOverview {
   private ringOf(all: RingView): ClusterView['ring'] {
     const { members, replicas: _, ...view } = all;
     const topology = this.server.topology()!;
-    const { current, other } = topology.ring;
+    const { current, other, table } = topology.ring;
     const plain = ({ name, tokens, rack, weight }: (typeof current)[number]) => ({
       name,
       tokens,
@@ -89,6 +90,10 @@ export class ClusterOverview {
       withoutMajority: withoutMajority(topology),
       current: current.map(plain),
       other: other?.map(plain) ?? null,
+      ...(table && { table }),
+      shardLeaders: shardLeaders(topology).map((leader) =>
+        calledIn(all, topology.members[leader]?.name ?? ''),
+      ),
     };
   }
 
@@ -100,6 +105,7 @@ export class ClusterOverview {
       ...{ id, address, bus, rack, state, filling, role, clockOffBy, version },
       slow: number !== undefined && topology.slow[number] === 1,
       weight: Number(row.weight),
+      shardsLed: row.shardsLed ?? 0,
       share: Number((Number(row.percent) / 100).toFixed(3)),
       keys: row.keys < 0 ? null : row.keys,
       diskBytes: row.diskBytes < 0 ? null : row.diskBytes,

@@ -229,6 +229,14 @@ const FROM_INFO: readonly Source[] = [
   ],
   ['ringkv_ring_epoch', 'gauge', 'Ring', 'ring_epoch', 'Version of the ring.'],
   [
+    'ringkv_ring_shards',
+    'gauge',
+    'Ring',
+    'ring_shards',
+    'Shards of the cluster: 1 if it is unsharded, 0 if each slot has its own leader.',
+  ],
+  ['ringkv_ring_shards_led', 'gauge', 'Ring', 'ring_shards_led', 'Shards that this node leads.'],
+  [
     'ringkv_ring_slots_left',
     'gauge',
     'Ring',

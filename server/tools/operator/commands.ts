@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import {
   backUpTo,
   checkSharding,
+  cutIntoShards,
   exportAll,
   leave,
   type OperatorOptions,
@@ -56,12 +57,17 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     'make the cluster sharded: it can then have more members than replicas, but the keys of a script or transaction must share a slot',
   )
     .option(
+      '--consensus',
+      'recommended: give the cluster a few shards for each node, in which writes are synced and linearizable; if it is sharded without them, most data moves',
+    )
+    .option(
       '--check',
       'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
     )
-    .action((options) =>
-      options.check ? checkSharding(optionsOf(options)) : setMode(optionsOf(options), 'sharded'),
-    );
+    .action((options) => {
+      if (options.check) return checkSharding(optionsOf(options));
+      return options.consensus ? cutIntoShards(optionsOf(options)) : setMode(optionsOf(options), 'sharded');
+    });
   change(
     'unshard',
     'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',

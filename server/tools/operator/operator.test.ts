@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { leave, type OperatorOptions, remove, rollBack } from './operator.js';
+import { cutIntoShards, leave, type OperatorOptions, remove, rollBack } from './operator.js';
 
 /** A reply in RESP2; a text is a status or an error. */
 type Told = string | number | readonly Told[];
@@ -90,4 +90,29 @@ it('a request is repeated if the ring does not show its outcome', async () => {
   });
   await rollBack(asking(port));
   expect(printed).toMatch(/ringkv: ERR no change of the ring is under way\nexit 1$/);
+});
+
+// Each pair has `shards` and `shards-to-be`: at first, and after each request.
+it.each([
+  ['cuts an unsharded cluster', '1,1 4,4', /^the cluster is sharded.*\nexit 0$/],
+  ['waits for the move and for the switch', '0,0 0,4 4,4', /most of the data moves.*is sharded.*exit 0$/s],
+  ['tells that the cut was rolled back', '1,1 1,1', /the change was rolled back.*\nexit 1$/],
+  ['tells that the move was rolled back', '0,0 0,0', /the change was rolled back.*\nexit 1$/],
+  ['tells that the switch was rolled back', '0,0 0,4 0,4', /the slots have moved, but.*\nexit 1$/],
+])('ringkv shard --consensus %s', async (_, pairs, expected) => {
+  const rings = pairs.split(' ').map((pair) => pair.split(',').map(Number));
+  const port = await node((command) => {
+    const [shards, toBe] = rings[0];
+    if (command === 'KV.RING')
+      return ['epoch', 5, 'phase', 'stable', 'members', [A, B], 'shards', shards, 'shards-to-be', toBe];
+    rings.shift();
+    return 'OK';
+  });
+  await cutIntoShards(asking(port));
+  expect(printed).toMatch(expected);
+});
+
+it('ringkv shard --consensus asks for an upgrade of a node that knows no shards', async () => {
+  await cutIntoShards(asking(await node(() => LEFT)));
+  expect(printed).toMatch(/upgrade all nodes first\nexit 1$/);
 });

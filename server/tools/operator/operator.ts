@@ -5,7 +5,7 @@ import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
-import type { RingView } from './ring-view.js';
+import { hasShards, type RingView } from './ring-view.js';
 import { SHARDING_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
@@ -16,6 +16,8 @@ import { ringText, statusText, toleranceText } from './tables.js';
 const EXIT_WOULD_REFUSE = 3;
 
 const TAKEN_BACK = 'an operator rolled the change back';
+const MOST_DATA_MOVES =
+  'slots first move to the nodes of their shards: with more nodes than replicas, most of the data moves, and the disks need room for old and new copies. Clients are served meanwhile, and `ringkv rollback` cancels the move';
 
 /** The options of an operator command: the node to contact, the output format, and whether to wait. */
 export interface OperatorOptions extends NodeAddress {
@@ -42,6 +44,10 @@ interface Wanted {
    * still be rolled back.
    */
   readonly effect?: (view: RingView) => string;
+  /** A text to print before the change is requested. */
+  readonly warning?: string;
+  /** Returns the second change, if the request takes two and the ring shows that the first has succeeded. */
+  readonly next?: (view: RingView) => Wanted | undefined;
 }
 
 /** Runs `ringkv status`. */
@@ -117,6 +123,35 @@ export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded')
     isOver: (view) => view.mode === mode && view.phase !== 'clearing',
     undone: 'the change was rolled back, since a member was down or took too long; try again',
   }));
+}
+
+/** Runs `ringkv shard --consensus`. */
+export function cutIntoShards(options: OperatorOptions): Promise<void> {
+  const cut: Wanted = {
+    command: ['KV.SHARD', 'CONSENSUS'],
+    title: 'the cluster is sharded, with one leader for each shard',
+    holds: hasShards,
+    isOver: (view) => hasShards(view) && view.phase !== 'clearing',
+    undone:
+      'the change was rolled back, by an operator or since a member was down or took too long; try again',
+  };
+  const afterMove: Wanted = {
+    ...cut,
+    undone:
+      'the slots have moved, but the switch to shards was rolled back; the cluster tries it again by itself while all nodes are up',
+  };
+  return change(options, ({ shards, shardsToBe, members }) => {
+    if (shards === undefined)
+      throw new Error(
+        'this node runs a version before 0.26.0, which knows no shards: upgrade all nodes first',
+      );
+    return {
+      ...cut,
+      ...(shardsToBe === 0 && members.length > 1 && { warning: MOST_DATA_MOVES }),
+      // The cluster also begins the second change by itself, but only a request learns what prevents it.
+      next: (view) => (view.shards === 0 && view.shardsToBe !== 0 ? afterMove : undefined),
+    };
+  });
 }
 
 /** Runs `ringkv shard --check`, which lists the commands seen so far that a sharded cluster would refuse. */
@@ -221,26 +256,31 @@ async function show(options: OperatorOptions, text: (view: RingView) => string):
 async function change(options: OperatorOptions, wanted: (view: RingView) => Wanted): Promise<void> {
   await told(async () => {
     const watch = new RingWatch(options);
-    const progress = progressTo(process.stdout, options.json);
-    const { command, title, holds, isOver, effect, undone = TAKEN_BACK } = wanted(await watch.look());
-    let isSo = false;
-    while (!isSo && !(await ask(options, command))) {
-      if (!options.json)
-        say(
-          'another change of the ring is under way: this command waits for it to finish, and then continues',
-        );
-      // The running change may have been the requested one. Do not repeat it then: a node that has left
-      // cannot be contacted.
-      isSo = holds?.(await watch.untilStable(progress)) === true;
-    }
-    if (effect !== undefined && !options.json) say(effect(await watch.look()));
-    if (options.wait && !isSo) {
-      const view = await watch.untilStable(progress, isOver);
-      if (holds?.(view) === false) throw new Error(`the change did not take effect: ${undone}`);
-    }
+    const request = wanted(await watch.look());
+    await carryOut(options, watch, request);
     watch.close();
-    if (!options.json) say(options.wait ? title : 'the change has begun: see `ringkv status`');
+    if (!options.json) say(options.wait ? request.title : 'the change has begun: see `ringkv status`');
   });
+}
+
+async function carryOut(options: OperatorOptions, watch: RingWatch, wanted: Wanted): Promise<void> {
+  const { command, holds, isOver, effect, warning, next, undone = TAKEN_BACK } = wanted;
+  const progress = progressTo(process.stdout, options.json);
+  if (warning !== undefined && !options.json) say(warning);
+  let isSo = false;
+  while (!isSo && !(await ask(options, command))) {
+    if (!options.json)
+      say('another change of the ring is under way: this command waits for it to finish, and then continues');
+    // The running change may have been the requested one. Do not repeat it then: a node that has left
+    // cannot be contacted.
+    isSo = holds?.(await watch.untilStable(progress)) === true;
+  }
+  if (effect !== undefined && !options.json) say(effect(await watch.look()));
+  if (!options.wait || isSo) return;
+  const view = await watch.untilStable(progress, isOver);
+  const second = next?.(view);
+  if (second !== undefined) await carryOut(options, watch, second);
+  else if (holds?.(view) === false) throw new Error(`the change did not take effect: ${undone}`);
 }
 
 /**

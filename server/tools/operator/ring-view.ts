@@ -18,6 +18,8 @@ export interface MemberRow {
   readonly filling: boolean;
   /** False if the member cannot vote in Paxos, as when its new or restored disk has not caught up. */
   readonly votes?: boolean;
+  /** The number of shards that the member leads. Undefined if the queried node is too old to report it. */
+  readonly shardsLed?: number;
   readonly role: string;
   readonly slots: number;
   /** The member's share of all slot replicas in the cluster, in percent. */
@@ -43,7 +45,7 @@ export interface RingView {
   readonly phase: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
-  /** Set if the cluster has sharded itself, and keeps its promises within each slot. */
+  /** Set if the cluster has shards or has sharded itself, and keeps its promises within each slot. */
   readonly serialWrites?: true;
   /**
    * The number of replicas of each key (N). A new value appears when its ring change enters the `clearing`
@@ -73,6 +75,13 @@ export interface RingView {
   readonly canLose?: number;
   /** A message that names the nodes that cannot vote, with advice. It is empty if all can vote. */
   readonly votingTrouble?: string;
+  /**
+   * The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. Undefined if
+   * the node is too old to report it.
+   */
+  readonly shards?: number;
+  /** The number of shards that the cluster is heading for. */
+  readonly shardsToBe?: number;
   readonly members: readonly MemberRow[];
 }
 
@@ -81,6 +90,7 @@ export function ringView(reply: Reply): RingView {
   const number = (name: string): number => Number(fields.get(name));
   const seconds = number('seconds-left');
   const voteless = (fields.get('cannot-vote') as readonly string[]) ?? [];
+  const led = fieldsOf(fields.get('shards-led') ?? []);
   return {
     epoch: number('epoch'),
     phase: String(fields.get('phase')),
@@ -100,11 +110,17 @@ export function ringView(reply: Reply): RingView {
       canLose: number('can-lose'),
       votingTrouble: String(fields.get('voting-trouble')),
     }),
-    members: ((fields.get('members') as readonly Reply[]) ?? []).map((row) => memberRow(row, voteless)),
+    ...(fields.has('shards') && { shards: number('shards'), shardsToBe: number('shards-to-be') }),
+    members: ((fields.get('members') as readonly Reply[]) ?? []).map((row) => memberRow(row, voteless, led)),
   };
 }
 
-function memberRow(reply: Reply, voteless: readonly string[]): MemberRow {
+/** Whether the cluster is cut into several shards, each with one leader. */
+export function hasShards({ shards = 0 }: RingView): boolean {
+  return shards > 1;
+}
+
+function memberRow(reply: Reply, voteless: readonly string[], led: ReadonlyMap<string, Reply>): MemberRow {
   const fields = fieldsOf(reply);
   const number = (name: string): number => Number(fields.get(name));
   const text = (name: string): string => String(fields.get(name));
@@ -118,6 +134,7 @@ function memberRow(reply: Reply, voteless: readonly string[]): MemberRow {
     clockOffBy: Number(fields.get('clock-off-by') ?? 0),
     filling: number('filling') === 1,
     votes: !voteless.includes(text('bus')),
+    ...(led.has(text('bus')) && { shardsLed: Number(led.get(text('bus'))) }),
     role: text('role'),
     slots: number('slots'),
     percent: text('percent'),

@@ -2,10 +2,11 @@ import type { Reply } from './node-link.js';
 import { fieldsOf } from './ring-view.js';
 import { columns, promisesText } from './tables.js';
 
-/** What `ringkv shard` changes besides the commands that it makes the cluster refuse. */
+/** What a plain `ringkv shard` changes besides the commands that it makes the cluster refuse. */
 export const SHARDING_WEAKENS = [
-  `After \`ringkv shard\`, writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
+  `After a plain \`ringkv shard\`, writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
   'While a coordinator changes, two INCRs may get one number, and two LPOPs one element. Level SERIAL prevents this.',
+  `Recommended: \`ringkv shard --consensus\`, after which they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
 ].join('\n');
 
 /** The reply of KV.SHARD CHECK. */
@@ -51,7 +52,7 @@ export function shardCheckText({ mode, refused, complete, slotPrefixes, objectio
     ...columns(['command', 'key names', 'slot prefix that helps'], rows),
     ...(complete ? [] : ['(the list is full: more commands may be affected)']),
     '',
-    'Keys with a common {hash tag} are in one slot. Change your applications to use such tags, then run `ringkv shard`.',
+    'Keys with a common {hash tag} are in one slot. Change your applications to use such tags, then run `ringkv shard --consensus`.',
   ];
   if (slotPrefixes !== '')
     lines.push(

@@ -88,6 +88,27 @@ describe('ringkv status', () => {
     expect(statusText({ ...STABLE, replicas, members }).split('\n')[1]).toBe(line);
   });
 
+  it('tells the number of shards, and how many each node leads', () => {
+    const view = { ...STABLE, shards: 4, canLose: 1, members: [{ ...ROW, shardsLed: 4 }] };
+    expect(statusText(view).split('\n')).toEqual([
+      '1 of 1 nodes up, ring 4 (stable), sharded',
+      '4 shards, each with one leader; the cluster can lose 1 more node',
+      '',
+      'node      clients  bus  rack  state       leads  part     share       keys    disk  version',
+      'cafe0123  a:1      a:2  r1    up (asked)      4  member  50.0 %  1,234,567  5.0 MB  0.2.0',
+    ]);
+  });
+
+  it.each([
+    [{ serialWrites: true, shards: 0, shardsToBe: 0 }, true],
+    [{ serialWrites: true, shards: 0, shardsToBe: 4 }, false],
+    [{ serialWrites: true, shards: 4, shardsToBe: 4 }, false],
+    [{ serialWrites: true }, false],
+    [{ shards: 0, shardsToBe: 0 }, false],
+  ] as const)('recommends shards to %j: %s', (some, does) => {
+    expect(statusText({ ...STABLE, ...some }).includes('ringkv shard --consensus')).toBe(does);
+  });
+
   it('names the nodes whose disks are still filling', () => {
     const text = statusText({ ...STABLE, members: [{ ...ROW, filling: true }] });
     expect(text).toContain('  up, filling (asked)  member');

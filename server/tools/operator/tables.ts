@@ -1,5 +1,5 @@
 import { size, time } from '../../protocol/formats/index.js';
-import type { MemberRow, RingView } from './ring-view.js';
+import { hasShards, type MemberRow, type RingView } from './ring-view.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 const BAR_WIDTH = 24;
@@ -16,13 +16,27 @@ export function statusText(view: RingView): string {
     one.bus,
     one.rack,
     stateOf(one),
+    ...(hasShards(view) ? [String(one.shardsLed)] : []),
     one.role,
     `${one.percent} %`,
     count(one.keys),
     size(one.diskBytes),
     one.version || '?',
   ]);
-  const head = ['node', 'clients', 'bus', 'rack', 'state', 'part', 'share', 'keys', 'disk', 'version'];
+  const leads = hasShards(view) ? ['leads'] : [];
+  const head = [
+    'node',
+    'clients',
+    'bus',
+    'rack',
+    'state',
+    ...leads,
+    'part',
+    'share',
+    'keys',
+    'disk',
+    'version',
+  ];
   return [
     `${up} of ${view.members.length} nodes up, ring ${view.epoch} (${view.phase}), ${view.mode}`,
     ...changeLines(view),
@@ -30,6 +44,7 @@ export function statusText(view: RingView): string {
     ...copiesLines(view),
     ...serviceLines(view),
     ...(view.members.length > 1 && view.replicas !== 1 ? [`writes at QUORUM: ${promisesText(view)}`] : []),
+    ...shardAdvice(view),
     '',
     ...columns(head, rows),
   ].join('\n');
@@ -44,14 +59,30 @@ function copiesLines({ replicas, members }: RingView): string[] {
   return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
 }
 
-function serviceLines({ leader, canLose, votingTrouble }: RingView): string[] {
+function serviceLines(view: RingView): string[] {
+  const { canLose, votingTrouble } = view;
   if (canLose === undefined) return [];
   const nodes = `${Math.abs(canLose)} more ${Math.abs(canLose) === 1 ? 'node' : 'nodes'}`;
   const line =
     canLose < 0
       ? `no majority: requests fail until ${nodes} can vote. If most machines are lost for good, see ringkv force-new-cluster`
-      : `${leader ? `leader ${leader}` : 'each slot has its own leader'}; the cluster can lose ${nodes}`;
+      : `${leadersText(view)}; the cluster can lose ${nodes}`;
   return votingTrouble ? [line, votingTrouble] : [line];
+}
+
+function leadersText(view: RingView): string {
+  if (hasShards(view)) return `${view.shards} shards, each with one leader`;
+  return view.leader ? `leader ${view.leader}` : 'each slot has its own leader';
+}
+
+/** A cluster with quorum writes gets no advice, because its operator has chosen them. */
+function shardAdvice({ shards, shardsToBe, serialWrites }: RingView): string[] {
+  if (shards !== 0 || shardsToBe === 1) return [];
+  if (shardsToBe)
+    return [`the cluster gets ${shardsToBe} shards once the slots have moved and all nodes are up`];
+  return serialWrites
+    ? ['a few shards keep these promises with less work: see ringkv shard --consensus']
+    : [];
 }
 
 function stateOf({ state, clockOffBy, filling, votes = true, self }: MemberRow): string {
@@ -153,9 +184,10 @@ const NUMBERS: readonly string[] = ['weight', 'slots', 'share', 'keys', 'disk', 
 
 export function columns(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i].length)));
+  const isNumber = head.map((title) => title === 'leads' || NUMBERS.includes(title));
   const line = (cells: readonly string[]): string =>
     cells
-      .map((cell, i) => (NUMBERS.includes(head[i]) ? cell.padStart(widths[i]) : cell.padEnd(widths[i])))
+      .map((cell, i) => (isNumber[i] ? cell.padStart(widths[i]) : cell.padEnd(widths[i])))
       .join('  ')
       .trimEnd();
   return [line(head), ...rows.map(line)];

@@ -1,4 +1,5 @@
 import type { RingMember } from '../../../cluster/ring/ring-tokens.js';
+import type { ShardTable } from '../../../cluster/ring/shard-table.js';
 
 /**
  * The response of `/cluster`, which the status page shows. Times are in ms and sizes in bytes, unless a name
@@ -76,6 +77,12 @@ export interface RingChangeView {
    */
   readonly current: readonly RingMember[];
   readonly other: readonly RingMember[] | null;
+  /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. */
+  readonly shards?: number;
+  /** Each shard's replicas, as indexes into `current`. A sharded ring without it places slots by tokens. */
+  readonly table?: ShardTable;
+  /** The leader of each shard. It is empty for a shard that has no majority. */
+  readonly shardLeaders: readonly string[];
 }
 
 export interface MemberView {
@@ -98,6 +105,7 @@ export interface MemberView {
   readonly version: string;
   /** The member's fraction of all slot replicas in the cluster, from 0 to 1. */
   readonly share: number;
+  readonly shardsLed: number;
   /** The member's key count. Null if the member did not report it. */
   readonly keys: number | null;
   readonly diskBytes: number | null;

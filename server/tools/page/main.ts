@@ -1,6 +1,7 @@
 import { h, type JSX, render } from 'preact';
 import { charts } from './charts.js';
 import { hotKeys } from './hot-keys.js';
+import { layoutOf } from './layout.js';
 import { follow, type Live } from './live.js';
 import { memberTable } from './members.js';
 import { planner } from './planner.js';
@@ -22,6 +23,7 @@ function page({ view, looks, failure }: Live): JSX.Element {
   if (view === undefined) return h('main', {}, [lost || h('p', { class: 'quiet' }, 'Asking the cluster …')]);
   if (location.hash === PLAN) return h('main', {}, [lost, planner(draw), whatIf(view, draw)]);
   const { members, ring, vnodes } = view;
+  const layout = { ...layoutOf(view), leaders: ring.shardLeaders };
   const up = members.filter(({ state }) => state === 'up').length;
   const index = members.findIndex(({ bus }) => bus === picked);
   const pick = (next: number): void => {
@@ -32,10 +34,10 @@ function page({ view, looks, failure }: Live): JSX.Element {
     lost,
     status(view),
     h('div', { class: 'overview' }, [
-      ringDrawing(members, ring.current, vnodes, index, [`${up} of ${members.length}`, 'nodes up']),
+      ringDrawing(members, layout, vnodes, index, [`${up} of ${members.length}`, 'nodes up']),
       h('div', { class: 'charts' }, charts(looks)),
     ]),
-    memberTable(members, index, pick),
+    memberTable(members, ring.shardLeaders.length, index, pick),
     h('div', { class: 'pair' }, [underWay(view, looks), hotKeys(view.hotKeys)]),
   ]);
 }

@@ -11,6 +11,7 @@ const COLUMNS = ['State', 'Share', 'Keys', 'Disk', 'Requests/s', 'p99 read', 'p9
  */
 export function memberTable(
   members: readonly MemberView[],
+  shards: number,
   picked: number,
   pick: (index: number) => void,
 ): JSX.Element {
@@ -29,7 +30,7 @@ export function memberTable(
         h(
           'tr',
           { key: member.id, role: 'row', class: picked === index ? 'picked' : '' },
-          cellsOf(member, index, picked, pick),
+          cellsOf(member, shards, index, picked, pick),
         ),
       ),
     ),
@@ -38,11 +39,12 @@ export function memberTable(
 
 function cellsOf(
   member: MemberView,
+  shards: number,
   index: number,
   picked: number,
   pick: (index: number) => void,
 ): JSX.Element[] {
-  const { address, rack, share, keys, diskBytes, report } = member;
+  const { address, rack, share, shardsLed, keys, diskBytes, report } = member;
   const isPicked = picked === index;
   const name = h(
     'button',
@@ -66,6 +68,7 @@ function cellsOf(
     h('th', { scope: 'row', role: 'rowheader' }, [
       name,
       rack !== '' && h('small', {}, `rack ${visible(rack)}`),
+      shards > 1 && h('small', {}, `leads ${shardsLed} of ${shards} shards`),
     ]),
     ...[stateOf(member), ...numbers].map((text, i) =>
       h(

@@ -1,12 +1,8 @@
-import { buildRing, type Ring, type RingMember } from '../../../cluster/ring/ring.js';
 import { slotPlace } from '../../../cluster/ring/ring-places.js';
-import { type SlotShift, slotShifts } from '../../../cluster/ring/ring-plan.js';
-import { slotOf } from '../../../cluster/ring/slot.js';
-
-export interface RingShape {
-  readonly replicas: number;
-  readonly vnodes: number;
-}
+import { replicasBySlot, type SlotShift, slotShifts } from '../../../cluster/ring/ring-plan.js';
+import type { RingShape } from '../../../cluster/ring/ring-replicas.js';
+import { SLOTS, slotOf } from '../../../cluster/ring/slot.js';
+import type { Layout } from './layout.js';
 
 /** The effect of a membership change on the placement of all slots, and of single keys. */
 export interface RingChange {
@@ -25,30 +21,26 @@ let workedOut: RingChange | undefined;
  * Computes the effect of a membership change. The last result is cached, because the page is redrawn every
  * second.
  */
-export function ringChange(
-  before: readonly RingMember[],
-  after: readonly RingMember[],
-  shape: RingShape,
-): RingChange {
+export function ringChange(before: Layout, after: Layout, shape: RingShape): RingChange {
   const key = JSON.stringify([before, after, shape]);
   if (workedOut === undefined || key !== workedOutFor) workedOut = workOut(before, after, shape);
   workedOutFor = key;
   return workedOut;
 }
 
-function workOut(before: readonly RingMember[], after: readonly RingMember[], shape: RingShape): RingChange {
-  const { replicas, vnodes } = shape;
-  const [was, is] = [before, after].map((members) => buildRing(members, vnodes, replicas));
-  const holders = (ring: Ring, members: readonly RingMember[], slot: number): string[] =>
-    Array.from(ring.preference[slot], (member) => members[member].name);
+function workOut(before: Layout, after: Layout, shape: RingShape): RingChange {
+  const [was, is] = [before, after].map(({ members, table }) => {
+    const replicas = replicasBySlot(members, shape, table);
+    return (slot: number): string[] => Array.from(replicas[slot], (member) => members[member].name);
+  });
   return {
-    shifts: slotShifts(before, after, shape),
+    shifts: slotShifts(before.members, after.members, shape, before.table, after.table),
     follow: (key) => {
       const slot = slotOf(String.fromCharCode(...new TextEncoder().encode(key)));
       return {
-        before: holders(was, before, slot),
-        after: holders(is, after, slot),
-        at: slotPlace(slot) / 2 ** 32,
+        before: was(slot),
+        after: is(slot),
+        at: after.table === undefined ? slotPlace(slot) / 2 ** 32 : slot / SLOTS,
       };
     },
   };

@@ -2,13 +2,15 @@ import { h, type JSX } from 'preact';
 import { buildRing, type RingMember } from '../../../cluster/ring/ring.js';
 import { slotPlace, slotsByPlace } from '../../../cluster/ring/ring-places.js';
 import type { MemberView } from './cluster-view.js';
+import type { Layout } from './layout.js';
 import { percent } from './words.js';
 
 const CENTRE = 160;
 /** The outer and inner radius of the outer band, which shows each member's share of the data. */
 const OUTER = [154, 118] as const;
 /**
- * The outer and inner radius of the inner band, which shows the first replica at each position of the ring.
+ * The outer and inner radius of the inner band, which shows the leader of each shard, or else the first
+ * replica at each position of the ring.
  */
 const INNER = [108, 98] as const;
 const MARKED = (INNER[0] + INNER[1]) / 2;
@@ -31,13 +33,16 @@ export interface Mark {
   readonly stands: 'out' | 'back';
 }
 
+/** A layout to draw. Without `leaders`, which has an address for each shard, the first replicas lead. */
+type Drawn = Layout & { readonly leaders?: readonly string[] };
+
 /**
  * Draws each member's share of the data and its positions on the ring. `picked` is the index of the
  * highlighted member, or -1 for none.
  */
 export function ringDrawing(
   members: readonly RingPart[],
-  ring: readonly RingMember[],
+  layout: Drawn,
   vnodes: number,
   picked: number,
   middle: readonly [number: string, unit: string],
@@ -67,7 +72,7 @@ export function ringDrawing(
     'svg',
     { class: 'ring', viewBox: '0 0 320 320', role: 'img', 'aria-label': `The ring: ${label}` },
     [
-      ...placesOf(members, ring, vnodes).map((d, index) =>
+      ...innerBand(members, layout, vnodes).map((d, index) =>
         h('path', { class: `${colourOf(index)}${faded(index)}`, d }),
       ),
       ...shares,
@@ -78,6 +83,25 @@ export function ringDrawing(
       h('text', { class: 'unit', x: CENTRE, y: CENTRE + 22 }, middle[1]),
     ],
   );
+}
+
+/** Returns an SVG path for each member. A shard without a leader leaves a gap. */
+function innerBand(
+  parts: readonly RingPart[],
+  { members, table, leaders = [] }: Drawn,
+  vnodes: number,
+): string[] {
+  if (table === undefined) return placesOf(parts, members, vnodes);
+  const owners =
+    leaders.length > 0
+      ? leaders.map((leader) => parts.findIndex(({ address }) => address === leader))
+      : table.map(([first]) => parts.findIndex(({ bus }) => bus === members[first].name));
+  const width = 1 / owners.length;
+  const margin = Math.min(GAP, width / 4) / 2;
+  const paths: string[][] = parts.map(() => []);
+  for (const [shard, owner] of owners.entries())
+    paths[owner]?.push(arc(shard * width + margin, (shard + 1) * width - margin, ...INNER));
+  return paths.map((path) => path.join(''));
 }
 
 let drawnFor = '';

@@ -4,6 +4,7 @@ import { planChange, type SlotShift } from '../../../cluster/ring/ring-plan.js';
 import { setSlotPrefixes } from '../../../cluster/ring/slot.js';
 import type { ClusterView } from './cluster-view.js';
 import { followedKeys, keyMarks } from './followed-keys.js';
+import { type Layout, layoutOf, withMembers } from './layout.js';
 import { ringChange } from './ring-change.js';
 import { colourOf, ringDrawing } from './ring-drawing.js';
 import { percent, size, visible } from './words.js';
@@ -13,8 +14,8 @@ import { percent, size, visible } from './words.js';
  */
 const MOST = 100;
 
-/** The member list as the user has edited it. Undefined means that the cluster's real members are shown. */
-let tried: readonly RingMember[] | undefined;
+/** The ring as the user has edited it. Undefined means that the cluster's real ring is shown. */
+let tried: Layout | undefined;
 let added = 0;
 
 /**
@@ -22,11 +23,13 @@ let added = 0;
  * code as the nodes, and does not change the cluster.
  */
 export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
-  const { replicas, vnodes, ring, slotPrefixes } = view;
+  const { replicas, vnodes, slotPrefixes } = view;
   const shape = { replicas, vnodes };
-  const members = tried ?? ring.current;
+  const real = layoutOf(view);
+  const layout = tried ?? real;
+  const { members } = layout;
   const put = (next: readonly RingMember[] | undefined): void => {
-    tried = next;
+    tried = next && withMembers(layout, next, shape);
     draw();
   };
   const add = (): void => {
@@ -36,7 +39,7 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
   };
   const remove = (name: string): void => put(members.filter((member) => member.name !== name));
   setSlotPrefixes(slotPrefixes);
-  const change = ringChange(ring.current, members, shape);
+  const change = ringChange(real, layout, shape);
   const names = namesOf(view, members);
   const shifts = names.map((name) => change.shifts.find((one) => one.name === name)!);
   const copies = shifts.reduce((sum, one) => sum + one.copies, 0);
@@ -59,14 +62,14 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
     h('div', { class: 'overview' }, [
       ringDrawing(
         parts,
-        members,
+        layout,
         vnodes,
         -1,
         [String(members.length), members.length === 1 ? 'node' : 'nodes'],
         keyMarks(change),
       ),
       h('div', {}, [
-        h('p', { class: 'moved', role: 'status' }, movedText(view, moved / copies)),
+        h('p', { class: 'moved', role: 'status' }, movedText(view, moved / copies), shardsText(real, layout)),
         h(
           'ul',
           {},
@@ -124,6 +127,12 @@ function movedText({ members }: ClusterView, share: number): string {
   if (share === 0) return 'Nothing moves.';
   const bytes = members.reduce((sum, { diskBytes }) => sum + (diskBytes ?? 0), 0);
   return `${percent(share)} of all copies move: about ${size(Math.round(bytes * share))}.`;
+}
+
+function shardsText(before: Layout, after: Layout): string {
+  const [was, is] = [before, after].map(({ table }) => table?.length ?? 0);
+  if (was === is || is < 2) return '';
+  return was < 2 ? ` The cluster is cut into ${is} shards.` : ` The ${was} shards become ${is}.`;
 }
 
 const calledIn = ({ members }: ClusterView, name: string): string =>

@@ -16,6 +16,13 @@
 {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
 {{- $_ := set $settings ($setting | upper | replace "-" "_") $value }}
 {{- end }}
+{{- /* A new cluster of more nodes than replicas is founded with shards. Images before 0.26.0 refuse that setting. */}}
+{{- $version := regexFind ":v?[0-9][.][0-9]+[^/]*$" .Values.image | regexFind "[0-9]+[.][0-9]+" | default "0.0" }}
+{{- $shards := gt (int .Values.nodes) (get $settings "REPLICAS" | default "3" | int) }}
+{{- if or $installed .Release.IsUpgrade }}{{ $shards = toJson $set | contains `"RINGKV_SHARDING","value":"consensus"` }}{{ end }}
+{{- if and $shards (semverCompare ">=0.26" $version) (not (hasKey $settings "SHARDING")) }}
+{{- $_ := set $settings "SHARDING" "consensus" }}
+{{- end }}
 {{- $httpPort := get $settings "HTTP_PORT" | default "8080" }}
 {{- $probe := printf "port: %s%s" $httpPort (ternary ", scheme: HTTPS" "" (get $settings "HTTP_TLS" | lower | eq "yes")) }}
 {{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}

@@ -229,7 +229,7 @@ export class ExecRun extends AtomicRun {
   /** Whether a plain run of this node's client can be sent to the leader of an unsharded cluster instead. */
   private get mayBecomeStep(): boolean {
     const { topology } = this.executor.node;
-    if (!topology.hasSteps || this.incoming !== undefined) return false;
+    if (!topology.unsharded || topology.alone || this.incoming !== undefined) return false;
     return topology.liveReplicas(ONLY_GROUP) >= topology.majorityOf(ONLY_GROUP);
   }
 
@@ -248,7 +248,7 @@ export class ExecRun extends AtomicRun {
     if (this.operation!.mayWait ? this.step === undefined : this.input.call === undefined) return false;
     const topology = this.executor.server.topology();
     if (topology === null || topology.clusterLevel < ClusterLevel.OutgrownSteps) return false;
-    return (topology.alone || topology.unsharded) && !this.isTrial && !this.isTried && !this.needs.hasRoom;
+    return (topology.alone || topology.hasSteps) && !this.isTrial && !this.isTried && !this.needs.hasRoom;
   }
 
   get outgrowsStep(): boolean {

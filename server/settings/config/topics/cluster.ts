@@ -38,9 +38,9 @@ export const CLUSTER = {
     },
   ),
   sharding: row(
-    oneOf('auto', 'no', 'yes'),
+    oneOf('auto', 'no', 'yes', 'consensus'),
     'auto',
-    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client. yes = sharded. no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes.',
+    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client. consensus = sharded, and each shard keeps the promises of three nodes. yes = sharded, with quorum writes. no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes or consensus.',
   ),
   vnodes: row(
     integer(1, 4096),

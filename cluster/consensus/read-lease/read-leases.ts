@@ -1,0 +1,42 @@
+import type { NodeContext, NodePart } from '../../node-part.js';
+import { ONLY_GROUP, SLOTS } from '../../ring/index.js';
+import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
+import type { Registers } from '../registers.js';
+import { ReadLease } from './read-lease.js';
+
+/** Keeps a `ReadLease` for each shard that has been read, and passes messages and ticks on to them. */
+export class ReadLeases implements NodePart {
+  readonly messages = [Message.LeaseAsk, Message.LeaseGrant, Message.LeaseReturn];
+  private readonly leases = new Map<number, ReadLease>();
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'clock' | 'topology' | 'transport'>,
+    private readonly registers: Registers,
+    private readonly proposer: string,
+  ) {}
+
+  of(group: number): ReadLease {
+    let lease = this.leases.get(group);
+    if (lease === undefined) {
+      lease = new ReadLease(group, this.context, this.registers, this.proposer, this.renewAll);
+      this.leases.set(group, lease);
+    }
+    return lease;
+  }
+
+  private readonly renewAll = (): void => {
+    for (const lease of this.leases.values()) lease.renew();
+  };
+
+  tick(): void {
+    for (const lease of this.leases.values()) lease.tick();
+  }
+
+  onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
+    const [epoch, number, proposer] = [body.u32(), body.f64(), body.latin1()];
+    const group = body.left > 0 ? body.u16() : ONLY_GROUP;
+    if (!body.finished || group >= SLOTS) return false;
+    this.of(group).onMessage(type, peer, epoch, number, proposer);
+    return true;
+  }
+}

@@ -1,0 +1,74 @@
+import { Registers } from '../../../cluster/consensus/registers.js';
+import { AntiEntropy } from '../../../cluster/healing/anti-entropy/anti-entropy.js';
+import { SlowMembers } from '../../../cluster/membership/slow-members.js';
+import type { Operation } from '../../../cluster/replication/index.js';
+import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
+import { Lanes } from '../../../cluster/rpc/lanes.js';
+import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import {
+  lastingBrokenLink,
+  leaseOfLaterShard,
+  outsiderDies,
+  returningLeader,
+  stepAcrossSplit,
+  stepsInTwoShards,
+} from './scenes.js';
+
+/** Changes the arguments of a method. */
+function withArguments(prototype: object, name: string, change: (args: unknown[]) => unknown[]): Undo {
+  return replace<unknown, unknown[], unknown>(
+    prototype,
+    name,
+    (original) =>
+      function (...args) {
+        return original.apply(this, change(args));
+      },
+  );
+}
+
+export const shardMutants: readonly Mutant[] = [
+  inScene(
+    'shards: step of before a split',
+    'a step runs whatever shards it was sent for',
+    stepAcrossSplit,
+    () =>
+      replace<{ options: { topology(): Topology } }, [Operation], void>(
+        Registers.prototype,
+        'begin',
+        (original) =>
+          function (operation) {
+            Object.assign(operation.request.step?.id ?? {}, { shards: this.options.topology().shards });
+            original.call(this, operation);
+          },
+      ),
+  ),
+  inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>
+    withArguments(Lanes.prototype, 'hasSteps', () => [ONLY_GROUP]),
+  ),
+  inScene('shards: grants ignored', 'only the first shard waits for its grants', leaseOfLaterShard, () =>
+    replace<Registers, [number], object>(
+      Registers.prototype,
+      'grantsOf',
+      (original) =>
+        function (group) {
+          return Object.assign(original.call(this, group), group !== ONLY_GROUP && { endFor: () => 0 });
+        },
+    ),
+  ),
+  inScene('shards: narrow catch-up', "a leader compares only its shard's first slot", returningLeader, () =>
+    withArguments(AntiEntropy.prototype, 'order', (args) => args.slice(0, 3)),
+  ),
+  inScene('shards: all concerned', 'any death makes every leader catch up', outsiderDies, () =>
+    replace(
+      Topology.prototype,
+      'versionOf',
+      () =>
+        function (this: Topology) {
+          return this.membershipVersion;
+        },
+    ),
+  ),
+  inScene('shards: two leaders', 'both ends of a broken link go on leading', lastingBrokenLink, () =>
+    replace(SlowMembers.prototype, 'checkFitness', () => () => {}),
+  ),
+];

@@ -1,0 +1,168 @@
+// Directed runs of clusters with several shards. Each returns its violations.
+import { slotOf, type Topology, tagOf } from '../../../cluster/ring/index.js';
+import { ClientLink } from '../commands/client-link.js';
+import { LONG_SCRIPT } from '../commands/long-scripts.js';
+import { grow } from '../growth/cut-scenes.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+/** A key of the last shard, whose register changes with every split. */
+export const LAST = tagOf(16383);
+const READ_EVERY_MS = 40;
+
+export const topologyOf = ({ instance }: SimNode): Topology => instance!.node.topology;
+
+/** The address of the node that leads the key's shard in the view of `node`. */
+export function leaderFor(node: SimNode, key: string): string {
+  const { members, firstLive } = topologyOf(node);
+  return members[firstLive[slotOf(key)]].busAddress;
+}
+
+/** A cluster that three nodes have founded with shards. */
+export class Shards extends ThreeNodes {
+  constructor(seed: number, nodes = 3) {
+    super(seed, { sharding: 'consensus', sloppy: 'default' });
+    if (nodes > 3) grow(this.world, nodes - 3);
+  }
+
+  outsiderOf(key: string): SimNode {
+    return this.world.nodes.find((node) => !this.world.replicasOf(key).includes(node))!;
+  }
+
+  /** Reads the key for so long, and returns how many of the reads its leader answered under the lease. */
+  read(node: SimNode, key: string, ms: number): number {
+    const { counters } = this.world.replicasOf(key)[0].instance!.node.coordinator;
+    const before = counters.leasedReads;
+    for (let left = ms; left > 0; left -= READ_EVERY_MS) {
+      this.world.runFor(READ_EVERY_MS);
+      this.ask(node, `GET ${key}`);
+    }
+    return counters.leasedReads - before;
+  }
+
+  split(): void {
+    const { world, first } = this;
+    const count = 2 * topologyOf(first).shards;
+    first.instance!.assembly.control.cutIntoShards(count, () => {});
+    world.runUntil(() => world.settled && topologyOf(first).shards === count);
+    this.expect('the number of shards', String(topologyOf(first).shards), String(count));
+  }
+}
+
+/** A copy of a step that was applied before a split arrives after it, when its key has another reply log. */
+export function stepAcrossSplit(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const [, sender] = scene.world.replicasOf(LAST);
+  const { forwarder, calls } = sender.instance!.node;
+  let sendAgain = (): void => {};
+  const send: typeof calls.forward = (peer, budgetMs, payload, done, ...rest) => {
+    sendAgain = () => calls.forward(peer, budgetMs, payload, () => {}, ...rest);
+    calls.forward(peer, budgetMs, payload, done, ...rest);
+  };
+  Object.assign(forwarder, { send });
+  scene.expect('INCR', scene.ask(sender, `INCR ${LAST}`), '1');
+  scene.split();
+  sendAgain();
+  scene.world.runFor(NOTICED_MS);
+  scene.expect('the counter', scene.ask(sender, `GET ${LAST}`), '1');
+  return scene.violations;
+}
+
+/** A blocked client, a long script and a read lease all begin before a split. */
+export function clientsAcrossSplit(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const [leader, second, third] = scene.world.replicasOf(LAST);
+  const popped = scene.send(second, `BLPOP ${LAST}jobs 0`);
+  scene.read(leader, LAST, 500);
+  let counted = '';
+  const script = ['EVAL', LONG_SCRIPT, '1', LAST, ...Array<string>(8).fill(`INCR ${LAST}`)];
+  new ClientLink(third).send([script], (replies) => {
+    counted = replies.join();
+  });
+  scene.world.runFor(5);
+  scene.split();
+  scene.expect('the script', counted, '1,2,3,4,5,6,7,8');
+  scene.expect('the writes', scene.ask(third, `INCR ${LAST}`, `RPUSH ${LAST}jobs a`), '9 1');
+  scene.expect('GET', scene.ask(leader, `GET ${LAST}`), '9');
+  scene.expect('BLPOP', popped(), `[${LAST}jobs a]`);
+  return scene.violations;
+}
+
+/** One connection has steps under way in two shards, and reads behind them. */
+export function stepsInTwoShards(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const [leader] = scene.world.replicasOf(LAST);
+  scene.read(leader, LAST, 500);
+  const replies = scene.ask(
+    leader,
+    `SET ${LAST} 1`,
+    `GET ${LAST}`,
+    'SET b 2',
+    `INCR ${LAST}`,
+    `MGET b ${LAST}`,
+  );
+  scene.expect('the pipeline', replies, 'OK 1 OK 2 [2 2]');
+  return scene.violations;
+}
+
+/** A leader is cut off while it holds its read lease, and the next one takes over at once. */
+export function leaseOfLaterShard(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const [leader, ...others] = scene.world.replicasOf(LAST);
+  scene.ask(leader, `SET ${LAST} old`);
+  scene.read(leader, LAST, 500);
+  scene.isolate(leader);
+  for (const node of others) node.instance!.node.setUsable(topologyOf(node).numberOf(leader.address)!, false);
+  scene.expect('SET', scene.ask(others[0], `SET ${LAST} new`), 'OK');
+  scene.expect('GET', scene.ask(leader, `GET ${LAST}`).split(' ')[0], 'NOQUORUM');
+  return scene.violations;
+}
+
+/** A leader returns that has missed a write in the last slot of its shard. */
+export function returningLeader(seed: number): readonly string[] {
+  const scene = new ThreeNodes(seed, { sharding: 'consensus', maxHintsBytes: 0 });
+  const { world } = scene;
+  const [leader, second] = world.replicasOf(LAST);
+  leader.crash();
+  world.runFor(NOTICED_MS);
+  scene.expect('SET', scene.ask(second, `SET ${LAST} 50`), 'OK');
+  world.runFor(NOTICED_MS);
+  leader.start();
+  world.runFor(NOTICED_MS);
+  scene.ask(leader, `SET ${LAST}other 1`);
+  world.runFor(NOTICED_MS);
+  // Voters would object to a write on the old value. A read under the lease asks none of them.
+  scene.ask(leader, `GET ${LAST}other`);
+  world.runFor(READ_EVERY_MS);
+  scene.expect('GET', scene.ask(leader, `GET ${LAST}`), '50');
+  return scene.violations;
+}
+
+/** A node dies that has nothing of the shard. */
+export function outsiderDies(seed: number): readonly string[] {
+  const scene = new Shards(seed, 4);
+  const [leader] = scene.world.replicasOf(LAST);
+  const group = topologyOf(leader).groupOf(slotOf(LAST));
+  const lease = (): number => leader.instance!.assembly.registers.groupLeader(group).steadyLease;
+  scene.read(leader, LAST, 1000);
+  const before = lease();
+  scene.outsiderOf(LAST).crash();
+  scene.world.runFor(NOTICED_MS);
+  scene.expect('the lease stays', String(before !== 0 && lease() === before), 'true');
+  return scene.violations;
+}
+
+/** The link between a shard's first two replicas stays broken for a while. */
+export function lastingBrokenLink(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const { world } = scene;
+  const [a, b, c] = world.replicasOf(LAST);
+  const leaders = (): string => [...new Set(world.nodes.map((node) => leaderFor(node, LAST)))].join();
+  world.network.cutBoth(a.address, b.address);
+  world.runFor(2 * NOTICED_MS);
+  scene.expect('the leaders during the cut', leaders(), c.address);
+  world.network.healAll();
+  world.runFor(3 * NOTICED_MS);
+  scene.expect('the leaders afterwards', leaders(), a.address);
+  return scene.violations;
+}

@@ -1,0 +1,216 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { ClusterLevel, tagOf } from '../../../cluster/ring/index.js';
+import { ClientLink } from '../commands/client-link.js';
+import { grow, grown } from '../growth/cut-scenes.js';
+import { startEmpty } from '../growth/refill.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import { SimWorld } from '../world/sim-world.js';
+import { clientsAcrossSplit, LAST, leaderFor, Shards, topologyOf } from './scenes.js';
+
+const KEYS = Array.from({ length: 20 }, (_, i) => `key${i}`);
+
+/** Counts every key up through changing nodes until the condition holds. Each reply must be exact. */
+function countUntil(scene: ThreeNodes, isDone: () => boolean, nodes = scene.world.nodes.slice(0, 3)): void {
+  let count = Number(scene.ask(nodes[0], `INCRBY ${KEYS[0]} 0`));
+  for (const end = count + 200; !isDone(); scene.world.runFor(300)) {
+    const replies = scene.ask(nodes[++count % nodes.length], ...KEYS.map((key) => `INCR ${key}`));
+    expect(replies).toBe(KEYS.map(() => count).join(' '));
+    expect(count).toBeLessThan(end);
+  }
+}
+
+const has =
+  ({ world }: ThreeNodes, shards: number) =>
+  () =>
+    world.settled && world.rings.latest!.shards === shards;
+
+describe('four nodes with shards', () => {
+  let scene: Shards;
+  beforeAll(() => {
+    scene = new Shards(1, 4);
+  });
+
+  it('refuse keys of two slots, even in one shard', () => {
+    const near = tagOf(16382);
+    for (const node of scene.world.nodes) {
+      expect(scene.ask(node, `MSETNX ${LAST} 1 ${near} 2`)).toMatch(/^CROSSSLOT/);
+      expect(scene.ask(node, `RENAME ${LAST} ${near}`)).toMatch(/^CROSSSLOT/);
+      expect(scene.ask(node, `EVAL return(redis.call('incr','${near}')) 1 ${LAST}`)).toMatch(/non local key/);
+    }
+  });
+
+  it('serve the commands across slots that any sharded cluster serves', () => {
+    const replies = {
+      'MSET a 1 b 2 c 3': 'OK',
+      'MGET a b c': '[1 2 3]',
+      "EVAL_RO return(redis.call('get',KEYS[1])+redis.call('get','b')) 1 a": '3',
+      "EVAL_RO return(redis.call('mget',KEYS[1],KEYS[2])[1]+redis.call('get','b')) 2 a {a}2": '3',
+      "EVAL return(redis.call('incr','c')) 0": '4',
+      'RPUSH l a b': '2',
+      'SORT l ALPHA GET *': '[1 2]',
+      'MULTI; INCR a; INCR b; EXEC': 'OK QUEUED QUEUED [2 3]',
+      'WATCH a; MULTI; INCR a; EXEC': 'OK OK QUEUED [3]',
+      'BLPOP none l 1': '[l a]',
+      'DEL a b c l': '4',
+    };
+    const lines = Object.keys(replies).flatMap((line) => line.split('; '));
+    for (const node of scene.world.nodes)
+      expect(scene.ask(node, ...lines)).toBe(Object.values(replies).join(' '));
+  });
+
+  it('let the writes of many slots share rounds', () => {
+    const taken = () =>
+      scene.world.nodes.reduce((sum, one) => sum + one.instance!.assembly.registers.held.taken, 0);
+    const before = taken();
+    scene.ask(scene.first, ...Array.from({ length: 200 }, (_, i) => `SET shared${i} v`));
+    expect((taken() - before) / 3).toBeLessThanOrEqual(3 * topologyOf(scene.first).shards);
+  });
+
+  it("read under the leader's lease, also for a node that lacks the shard", () => {
+    const [leader] = scene.world.replicasOf(LAST);
+    scene.read(leader, LAST, 2000);
+    expect(scene.read(leader, LAST, 400)).toBe(10);
+    expect(scene.read(scene.outsiderOf(LAST), LAST, 400)).toBe(10);
+  });
+
+  it('tell a broadcast tracker at once of a write to a shard that its node lacks', () => {
+    const { world } = scene;
+    const [node] = world.replicasOf(tagOf(0));
+    const key = tagOf(topologyOf(node).isReplica.indexOf(0));
+    const [listener, heard] = [new ClientLink(node), [] as unknown[]];
+    listener.onMessage = (message) => void heard.push(message);
+    listener.send(
+      [
+        ['CLIENT', 'ID'],
+        ['SUBSCRIBE', '__redis__:invalidate'],
+      ],
+      ([id]) => heard.push(id),
+    );
+    world.runFor(100);
+    expect(scene.ask(node, `CLIENT TRACKING on REDIRECT ${heard.pop()} BCAST`)).toBe('OK');
+    world.runFor(1000);
+    scene.ask(world.replicasOf(key)[0], `SET ${key} 1`);
+    world.runFor(50);
+    expect(heard.join()).toContain(key);
+  });
+
+  it('fail over within two seconds, and give a restarted node its leads back', () => {
+    const { world } = scene;
+    const [leader] = world.replicasOf(LAST);
+    const [outsider, beganMs] = [scene.outsiderOf(LAST), world.queue.now];
+    leader.freeze();
+    expect(scene.ask(outsider, `INCR ${LAST}n`)).toBe('1');
+    expect(world.queue.now - beganMs).toBeLessThan(2000);
+    leader.crash();
+    leader.start();
+    world.runFor(2 * NOTICED_MS);
+    expect(leaderFor(outsider, LAST)).toBe(leader.address);
+  });
+
+  it('give a node with a new disk no lead until it can vote', () => {
+    const { world } = scene;
+    const [leader, second] = world.replicasOf(LAST);
+    startEmpty(world, leader);
+    world.runUntil(() => world.whole);
+    world.runFor(500);
+    expect(leaderFor(second, LAST)).toBe(second.address);
+    expect(world.runUntil(() => leaderFor(second, LAST) === leader.address, 60_000)).toBe(true);
+    expect(scene.ask(leader, `INCR ${LAST}n`)).toBe('2');
+  });
+});
+
+it('a blocked client, a long script and a read lease outlast a split', () => {
+  expect(clientsAcrossSplit(1)).toEqual([]);
+});
+
+it('the shards follow the size of a default cluster, which can be unsharded again', () => {
+  const scene = new ThreeNodes(1, { sloppy: 'default' });
+  const { world } = scene;
+  for (const shards of [4, 16]) {
+    world.addNode({ seeds: world.someMembers() }).start();
+    countUntil(scene, has(scene, shards));
+  }
+  for (const node of world.nodes.slice(3)) world.operator.wants({ what: 'leave', node });
+  countUntil(scene, () => world.settled);
+  expect(scene.ask(scene.first, 'KV.UNSHARD')).toBe('OK');
+  countUntil(scene, () => world.settled && world.rings.latest!.unsharded === true);
+  expect(scene.violations).toEqual([]);
+});
+
+it('a node joins while a member is down, and the split follows when that member is back', () => {
+  const scene = grown();
+  const { world } = scene;
+  const leaders = () => new Set(world.rings.latest!.table!.map(([leader]) => leader)).size;
+  const absent = world.nodes[3];
+  absent.crash();
+  world.runFor(NOTICED_MS);
+  world.addNode({ seeds: [scene.first.address] }).start();
+  countUntil(scene, () => world.rings.latest!.current.length === 5);
+  absent.start();
+  countUntil(scene, () => has(scene, 16)() && leaders() === 5);
+  expect(scene.violations).toEqual([]);
+});
+
+it('shards merge when there are far too many', () => {
+  const scene = new Shards(1);
+  scene.first.instance!.assembly.control.cutIntoShards(64, () => {});
+  scene.world.runUntil(() => scene.world.rings.latest!.shards === 64);
+  countUntil(scene, has(scene, 8));
+  expect(scene.violations).toEqual([]);
+});
+
+it('a cluster that sharded itself under an older version upgrades, and gets shards by one command', () => {
+  const older = ClusterLevel.Shards - 1;
+  const scene = new ThreeNodes(1, { sloppy: 'default' }, older);
+  const { world } = scene;
+  grow(world, 1, older);
+  expect(scene.ask(scene.first, 'KV.SHARD CONSENSUS')).toContain('upgrade all nodes first');
+  for (const node of world.nodes) {
+    node.crash();
+    node.setup = { ...node.setup, supportedLevel: undefined };
+    node.start();
+    countUntil(
+      scene,
+      () => world.whole,
+      world.nodes.filter((other) => other !== node),
+    );
+  }
+  world.runFor(NOTICED_MS);
+  // A node that can never join must not hold the change up.
+  world.addNode({ seeds: world.someMembers(), replaces: 'unknown:1' }).start();
+  expect(scene.ask(scene.first, 'KV.SHARD CONSENSUS')).toBe('OK');
+  countUntil(scene, () => world.rings.latest!.shards === 4 && world.rings.latest!.phase === 'stable');
+  expect(scene.violations).toEqual([]);
+});
+
+it('a founder that is too light for any shard does not wait for votes', () => {
+  const world = new SimWorld(1, 5, { sharding: 'consensus' });
+  for (const [i, node] of world.nodes.entries()) node.setup = { ...node.setup, weight: i === 0 ? 0.1 : 20 };
+  world.form();
+  const [light] = world.nodes;
+  expect(topologyOf(light).isReplica.includes(1)).toBe(false);
+  expect(world.runUntil(() => light.instance!.assembly.voteRecovery.complete, 30_000)).toBe(true);
+});
+
+it('six nodes agree on one leader although it cannot reach a node that shares no shard with it', () => {
+  const world = new SimWorld(1, 6, { sharding: 'consensus' });
+  world.form();
+  const replicas = world.replicasOf(LAST);
+  world.network.cutBoth(replicas[0].address, world.nodes.find((node) => !replicas.includes(node))!.address);
+  world.runFor(3 * NOTICED_MS);
+  expect(new Set(world.nodes.map((node) => leaderFor(node, LAST)))).toEqual(new Set([replicas[1].address]));
+});
+
+it('a node whose cluster has not formed answers commands that depend on the shards', () => {
+  const world = new SimWorld(1, 3, { sharding: 'consensus', servesCommands: true });
+  world.nodes[0].start();
+  world.runFor(NOTICED_MS);
+  for (const line of ['DBSIZE', 'KEYS *', 'SCAN 0', 'RANDOMKEY', 'GET a', 'MGET a b', 'INCR a']) {
+    let reply = '';
+    new ClientLink(world.nodes[0]).send([line.split(' ')], (replies) => {
+      reply = replies.join();
+    });
+    world.runUntil(() => reply !== '');
+    expect(reply, line).toMatch(/CLUSTERDOWN/);
+  }
+});
