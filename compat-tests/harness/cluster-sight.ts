@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { parseReply } from '../differential/reply-tree.js';
 import type { RespConnection } from './connection.js';
@@ -10,6 +11,8 @@ export const KEYS: readonly string[] = Array.from({ length: 200 }, (_, i) => `ke
 export const SOON_MS = 6000;
 /** Slots take a while to move. */
 export const MOVE_MS = 90_000;
+/** Asking every node for `INFO` more often would slow the change that is awaited. */
+const RING_LOOK_MS = 200;
 
 export async function asked<T>(node: RingNode, ask: (connection: RespConnection) => Promise<T>): Promise<T> {
   const connection = await node.connect();
@@ -19,7 +22,7 @@ export async function asked<T>(node: RingNode, ask: (connection: RespConnection)
 }
 
 /** By slot: the port of its coordinator, as this node sees it. */
-export async function coordinators(node: RingNode): Promise<number[]> {
+export async function coordinators(node: Pick<RingNode, 'command'>): Promise<number[]> {
   const slots = parseReply(await node.command('CLUSTER', 'SLOTS'));
   const ports: number[] = [];
   for (const { elements } of slots.elements) {
@@ -34,8 +37,35 @@ export async function coordinators(node: RingNode): Promise<number[]> {
  * The leader of an unsharded cluster whose nodes are all up; in a sharded one, the coordinator of the key.
  */
 export async function leaderOf(nodes: readonly RingNode[], key = 'key'): Promise<RingNode> {
+  return (await replicasOf(nodes, key))[0];
+}
+
+/** The replicas of a key as the first node sees them, with the leader first. */
+export async function replicasOf(nodes: readonly RingNode[], key: string): Promise<RingNode[]> {
   const [, replicas] = parseReply(await nodes[0].command('KV.WHERE', key)).elements;
-  return nodes.find(({ port }) => replicas.elements[0].text.endsWith(`:${port}`))!;
+  return replicas.elements.map(({ text }) => nodes.find(({ port }) => text.endsWith(`:${port}`))!);
+}
+
+/** The fields of the sections `ring` and `ringkv` of a node's `INFO`. */
+export async function ringFields(node: RingNode): Promise<Record<string, string>> {
+  const lines = (await node.command('INFO', 'ring', 'ringkv')).matchAll(/^(\w+):(.*)\r$/gm);
+  return Object.fromEntries([...lines].map(([, name, value]) => [name, value]));
+}
+
+/** Waits until these nodes are all the members of one stable ring, and see each other. Returns its epoch. */
+export async function stableRing(nodes: readonly RingNode[], patienceMs = MOVE_MS): Promise<string> {
+  const viewOf = async (node: RingNode): Promise<string[]> => {
+    const { ring_epoch, ring_phase, members_up, members } = await ringFields(node);
+    return [ring_epoch, `${ring_phase}, ${members_up} of ${members}`];
+  };
+  const wanted = `stable, ${nodes.length} of ${nodes.length}`;
+  const [[epoch]] = await settles(
+    () => pause(RING_LOOK_MS).then(() => Promise.all(nodes.map(viewOf))),
+    (views) => views.every(([epoch, state]) => epoch === views[0][0] && state === wanted),
+    patienceMs,
+    `every node says ${wanted}`,
+  );
+  return epoch;
 }
 
 /** The same nodes, with that leader first. */

@@ -154,12 +154,18 @@ export class RingCluster {
 
   /** Starts one more node, which joins the others; resolves when it serves. */
   async join(main = MAIN, more: Record<string, string> = {}): Promise<RingNode> {
+    const node = await this.add(main, more);
+    await node.serves();
+    return node;
+  }
+
+  /** Like `join`, but resolves as soon as the node listens. */
+  async add(main = MAIN, more: Record<string, string> = {}): Promise<RingNode> {
     const [port, bus] = await freePorts(2);
     const dir = join(this.folder.path, `joined-${this.joined.length + 1}`);
     const node = new RingNode(port, dir, { ...this.settings, ...more, 'bus-port': String(bus) }, main);
     this.joined.push(node);
     await node.start();
-    await node.serves();
     return node;
   }
 }

@@ -6,6 +6,8 @@ export interface Activity {
   readonly name: string;
   /** How many clients do it at the same time; one if it does not say. */
   readonly clients?: number;
+  /** While this is true, its clients do not rest between rounds. */
+  readonly isRestless?: boolean;
   /** Once, before the first round. */
   begin?(session: Session): Promise<void>;
   /** A few commands. Throws at a wrong reply. No two rounds have the same number. */

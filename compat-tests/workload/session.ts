@@ -24,6 +24,11 @@ export interface Referee {
 const NOT_APPLIED = /^-(OVERLOADED|CLUSTERDOWN|LOADING) |^-.*(was not applied|nothing was)/;
 const IN_DOUBT = /^-(NOQUORUM|UNBLOCKED|MISCONF) /;
 
+/** What a reply in RESP says of its command. */
+export function fateOf(reply: string): Fate {
+  return NOT_APPLIED.test(reply) ? 'refused' : IN_DOUBT.test(reply) ? 'unknown' : 'done';
+}
+
 /** A connection to one node, which gives each command's fate in place of an error. */
 export class Session {
   /** A command of it has failed: it may be in the middle of a transaction, and is not used again. */
@@ -43,7 +48,7 @@ export class Session {
       this.isSpoiled = true;
       return { fate: this.isAbandoned ? 'unknown' : this.referee.lost(what), reply: null };
     }
-    const fate = NOT_APPLIED.test(text) ? 'refused' : IN_DOUBT.test(text) ? 'unknown' : 'done';
+    const fate = fateOf(text);
     if (fate === 'done') this.referee.answered();
     else {
       this.isSpoiled = true;

@@ -46,6 +46,8 @@ export interface Options {
   readonly benchmark?: boolean;
   /** The servers are unsharded and stay so: no key has a hash tag. */
   readonly unsharded?: boolean;
+  /** Makes activities that run beside the usual ones. */
+  readonly further?: (referee: Referee) => readonly Activity[];
 }
 
 /**
@@ -161,7 +163,12 @@ export class Workload implements Referee {
     return this.weather === 'procedure' ? 'refused' : 'unknown';
   }
 
-  private async begin({ name = 'work', benchmark: withBenchmark, unsharded }: Options): Promise<void> {
+  private async begin({
+    name = 'work',
+    benchmark: withBenchmark,
+    unsharded,
+    further,
+  }: Options): Promise<void> {
     const { nodes } = this;
     const tagged: Tagged = (text) => (unsharded ? text : `{${text}}`);
     const redis = await this.redis.connect();
@@ -173,6 +180,7 @@ export class Workload implements Referee {
       new Messages(name, open),
       new Jobs(name, tagged, nodes, this, () => this.weather === 'outage'),
       ...(withBenchmark ? [benchmark(nodes.target, this)] : []),
+      ...(further?.(this) ?? []),
     ];
     await this.waitFor(
       () => nodes.target.addresses().filter((one) => !nodes.serving().includes(one)),
@@ -197,7 +205,7 @@ export class Workload implements Referee {
     while (!this.isOver && this.faults.length === 0) {
       // On a busy machine those that are ahead would keep the others waiting.
       const isDue = this.isPassing ? this.isBehind(client) : performance.now() >= restsUntil;
-      if (this.holds === 0 && isDue) {
+      if (this.holds === 0 && (isDue || activity.isRestless)) {
         const began = performance.now();
         const number = (this.rounds.get(activity) ?? 0) + 1;
         this.rounds.set(activity, number);
@@ -226,13 +234,17 @@ export class Workload implements Referee {
     return result;
   }
 
-  /** Resolves when every client has begun and ended a round without an error at every node. */
-  async passesEveryNode(): Promise<void> {
+  /**
+   * Resolves when every client has begun and ended a round without an error at every node. `excused` names
+   * activities that need not.
+   */
+  async passesEveryNode(excused: readonly string[] = []): Promise<void> {
     if (this.nodes.target.addresses().length === 0) throw new Error('no node runs');
     this.stage++;
     this.isPassing = true;
+    const awaited = this.clients.filter(({ activity }) => !excused.includes(activity.name));
     await this.waitFor(
-      () => this.clients.filter((one) => this.isBehind(one)).map(shown),
+      () => awaited.filter((one) => this.isBehind(one)).map(shown),
       'get through every node',
     );
     this.isPassing = false;
