@@ -9,12 +9,14 @@ export interface Progress {
   readonly rate: number;
 }
 
+type Address = Pick<System, 'host' | 'ports'>;
+
 const ADDED_AT_ONCE = 500;
 const CONCURRENCY = 20;
 
 /** Adds jobs to a queue of BullMQ, with the library's defaults. Rejects when the library meets an error. */
 export async function addJobs(
-  system: System,
+  system: Address,
   name: string,
   jobs: number,
   limitMs: number,
@@ -39,7 +41,12 @@ export async function addJobs(
 }
 
 /** One worker does so many of the jobs that wait. Rejects when the library meets an error. */
-export async function doJobs(system: System, name: string, jobs: number, limitMs: number): Promise<Progress> {
+export async function doJobs(
+  system: Address,
+  name: string,
+  jobs: number,
+  limitMs: number,
+): Promise<Progress> {
   const { Worker } = bullmq();
   const began = performance.now();
   const worker = new Worker(name, async () => 1, {
@@ -56,7 +63,7 @@ export async function doJobs(system: System, name: string, jobs: number, limitMs
   }
 }
 
-function connectionTo({ host = '127.0.0.1', ports }: System): object {
+function connectionTo({ host = '127.0.0.1', ports }: Address): object {
   return { host, port: ports[0] };
 }
 

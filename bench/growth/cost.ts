@@ -1,0 +1,33 @@
+import { readFileSync } from 'node:fs';
+import { cpuSeconds } from '../measure.js';
+import type { GrowingCluster } from './clusters.js';
+
+/** What one unit of a load costs a cluster. */
+export interface Cost {
+  /** Processor time of the busiest main thread, and of all threads of all nodes, in µs. */
+  readonly busiest: number;
+  readonly all: number;
+  /** In the order of `WORK`. */
+  readonly work: readonly number[];
+}
+
+export async function costOf(
+  cluster: GrowingCluster,
+  units: number,
+  load: () => Promise<void>,
+): Promise<Cost> {
+  const pids = cluster.nodes.map(({ process }) => process.pid);
+  const work = await cluster.work();
+  const [mains, all] = [pids.map(mainThreadMicros), cpuSeconds(pids)];
+  await load();
+  return {
+    busiest: Math.max(...pids.map((pid, i) => mainThreadMicros(pid) - mains[i])) / units,
+    all: ((cpuSeconds(pids) - all) * 1e6) / units,
+    work: (await cluster.work()).map((count, i) => (count - work[i]) / units),
+  };
+}
+
+/** The scheduler counts nanoseconds. The ticks of `stat` are too coarse for one node of twelve. */
+function mainThreadMicros(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1'), 10) / 1000;
+}
