@@ -141,6 +141,8 @@ class Search {
         moves.push(move);
       }
     }
+    // Most operations took effect in the order of their responses, so that order is tried first.
+    moves.sort((a, b) => a.event.answered - b.event.answered);
     for (const queue of this.unknowns) {
       const event = queue.events[queue.placed];
       if (event === undefined || event.asked > before) continue;

@@ -29,6 +29,8 @@ const READ_CHANCE = 0.35;
  * orders that the linearizability check may have to try.
  */
 const MOST_IN_DOUBT = 4;
+/** The same for the unanswered steps on `numbers`, whose values repeat and so fit many orders. */
+const MOST_OPEN = 16;
 /**
  * Most tries of the linearizability search. It is high because a whole pipeline may end in doubt at once,
  * exceeding `MOST_IN_DOUBT`. It must stay below 2 ** 24, the most entries of a `Set`.
@@ -133,6 +135,7 @@ export class SharedKeys {
   }
 
   get isInUse(): boolean {
+    if (this.kind === 'numbers' && this.history.events.filter(isOpen).length > MOST_OPEN) return false;
     return !this.isClosed && this.inDoubt <= MOST_IN_DOUBT;
   }
 
@@ -166,6 +169,10 @@ export class SharedKeys {
     if (verdict.kind === 'linearizable') return [];
     return [`${name}: no order of its steps was found in time, nor that there is none`];
   }
+}
+
+function isOpen({ answer }: Event): boolean {
+  return answer === null;
 }
 
 function ofOneDb(keys: readonly Key[]): Key[] {
