@@ -332,7 +332,7 @@ withCluster(
 
     procedure(['Shards'], 'a cluster with quorum writes gets them', async () => {
       await machines.run(FIRST, `ringkv shard --consensus --host ${FIRST}`);
-      expect(await machines.command(FIRST, 'INFO', 'ringkv')).toContain('ring_shards:8\r\n');
+      expect(await machines.command(FIRST, 'INFO', 'ring')).toContain('ring_shards:8\r\n');
     });
 
     procedure(['Settings that all nodes share'], 'all stop, and start with others', async () => {

@@ -96,8 +96,10 @@ export function damagedProposal(
     const { registers, voteRecovery } = assembly;
     scene.ask(leader, `KV.AT SERIAL HSET ${KEY} f1 first`);
     world.runFor(RESTED_MS);
-    scene.isolate(leader);
     scene.send(leader, `KV.AT SERIAL HSET ${KEY} f0 doubtful`);
+    // The leader of a slot first asks for the records, so the cut waits for its proposal.
+    for (let i = 0; i < 1000 && !registers.held.isAnyOpen; i++) world.runFor(0.1);
+    scene.isolate(leader);
     scene.until('a proposal', () => registers.held.isAnyOpen);
     // Until the row has left the commit log.
     world.runFor(300);
