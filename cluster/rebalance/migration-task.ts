@@ -94,10 +94,23 @@ export function peerWithMostSlots(
   may: (peer: number) => boolean,
 ): number | undefined {
   const counts = new Map<number, number>();
-  for (const slot of slots) for (const peer of peersOf(slot)) counts.set(peer, (counts.get(peer) ?? 0) + 1);
+  // Neighbouring slots mostly have the same list of peers, which is then counted once.
+  let peers: Iterable<number> = [];
+  let times = 0;
+  const count = (): void => {
+    for (const peer of peers) counts.set(peer, (counts.get(peer) ?? 0) + times);
+    times = 0;
+  };
+  for (const slot of slots) {
+    const next = peersOf(slot);
+    if (next !== peers) count();
+    peers = next;
+    times++;
+  }
+  count();
   let best: number | undefined;
-  for (const [peer, count] of counts)
-    if (may(peer) && (best === undefined || count > counts.get(best)!)) best = peer;
+  for (const [peer, sum] of counts)
+    if (may(peer) && (best === undefined || sum > counts.get(best)!)) best = peer;
   return best;
 }
 

@@ -235,7 +235,7 @@ export class RingDriver {
       const { name } = topology.members[member];
       const leaves = !topology.ring.current.some((one) => one.name === name);
       has = leaves || topology.lostBy(member).includes(1);
-    } else if (topology.ring.phase === 'sealed') has = slotsToSeal(topology, member).next().done !== true;
+    } else if (topology.ring.phase === 'sealed') has = slotsToSeal(topology, member).includes(1);
     else has = topology.gainedBy(member).includes(1);
     this.migrationTasks.set(member, has);
     return has;

@@ -1,7 +1,13 @@
 import { SLOTS } from '../../storage/values/index.js';
 import type { StreamEnd } from '../healing/index.js';
 import { type Level, majority, QUORUM, replicasNeeded, type Topology } from '../ring/index.js';
-import { type MigrationTask, type MigrationWorld, nextBatch, PeerBackoff } from './migration-task.js';
+import {
+  type MigrationTask,
+  type MigrationWorld,
+  nextBatch,
+  PeerBackoff,
+  slotsIn,
+} from './migration-task.js';
 
 /**
  * After this many consecutive failed streams, sealing stops waiting for a live replica, provided that the
@@ -62,7 +68,7 @@ export class Sealing implements MigrationTask {
   constructor(private readonly world: MigrationWorld) {
     const topology = world.topology();
     const { self } = topology;
-    this.slots = [...slotsToSeal(topology, self)];
+    this.slots = slotsIn(slotsToSeal(topology, self));
     this.wanted = new Set(this.slots);
     // Skip permanently lost replicas. A new node at the same address has an empty disk, and would never have
     // the votes that this task waits for.
@@ -218,7 +224,7 @@ export function replicasMissed(topology: Topology, writeQuorum: Level): readonly
   const away = peers.filter((peer) => alive[peer] === 0 && !gone.has(peer));
   if (away.length === 0) return away;
   const missed = new Set<number>();
-  for (let slot = 0; slot < SLOTS; slot++) {
+  for (let slot = 0; slot < SLOTS; slot += topology.rangeWidth) {
     const replicas = topology.sources(slot);
     const targets = topology.targets(slot);
     if (!replicas.some((replica) => away.includes(replica))) continue;
@@ -236,10 +242,10 @@ function mayLack(sources: Uint16Array, targets: Uint16Array, target: number): bo
   return targets.length < sources.length || !sources.includes(target);
 }
 
-/** Yields the slots that the member will be a replica of and might not have all data for. */
-export function* slotsToSeal(topology: Topology, member: number): Generator<number> {
-  for (let slot = 0; slot < SLOTS; slot++) {
+/** Returns an array by slot, with 1 where the member will be a replica and might not have all data. */
+export function slotsToSeal(topology: Topology, member: number): Uint8Array {
+  return topology.slotsWhere((slot) => {
     const targets = topology.targets(slot);
-    if (targets.includes(member) && mayLack(topology.sources(slot), targets, member)) yield slot;
-  }
+    return targets.includes(member) && mayLack(topology.sources(slot), targets, member);
+  });
 }

@@ -1,5 +1,4 @@
 import { SLOTS } from '../../storage/values/slots.js';
-import { ONLY_GROUP } from './groups.js';
 import { majority } from './levels.js';
 import type { Member } from './member.js';
 import { buildRing, LISTED } from './ring.js';
@@ -42,6 +41,8 @@ export interface Placement {
   /** For each slot, the index of its list in `lists`. */
   readonly listOf: Uint16Array;
   readonly samples: readonly Sample[];
+  /** The slots come in ranges of this many, which share a list. */
+  readonly width: number;
 }
 
 /** The first slot of a list, which stands for all `count` slots with that list. */
@@ -64,7 +65,8 @@ export function placed(
   const numbers = members.map(numberOf);
   const { preference } = buildRing(members, vnodes);
   return gather(
-    (slot) => preference[unsharded ? ONLY_GROUP : slot],
+    unsharded ? SLOTS : 1,
+    (slot) => preference[slot],
     (walk) => {
       const order = Uint16Array.from(walk, (index) => numbers[index]);
       return replicaList(order, size, [size, size], [size, size]);
@@ -79,8 +81,10 @@ export function placedByTable(table: ShardTable, numbers: readonly number[]): Pl
     const order = Uint16Array.from(new Set([...row, ...fallbacks]), (index) => numbers[index]);
     return replicaList(order, row.length, [row.length, row.length], [row.length, row.length]);
   });
+  const width = SLOTS / lists.length;
   return gather(
-    (slot) => lists[Math.floor((slot * lists.length) / SLOTS)],
+    width,
+    (slot) => lists[slot / width],
     (list) => list,
   );
 }
@@ -103,7 +107,7 @@ export function joined(from: Placement, to: Placement, gone: ReadonlySet<number>
     }
     return pair;
   };
-  return gather(pairOf, (pair) => {
+  return gather(Math.min(from.width, to.width), pairOf, (pair) => {
     const { slot } = pair as { slot: number };
     const a = from.lists[from.listOf[slot]];
     const b = to.lists[to.listOf[slot]];
@@ -135,12 +139,25 @@ export function meeting({ replicas, sides, held }: ReplicaList, needed: number):
   return Math.min(replicas.length, 2 * replicas.length - needed + 1 + missing);
 }
 
+export function holds({ lists, listOf }: Placement, slot: number, member: number): boolean {
+  return lists[listOf[slot]].replicas.includes(member);
+}
+
 /** Returns an array by slot, with 1 where the member is a replica. */
-export function slotsIn({ lists, listOf }: Placement, member: number): Uint8Array {
-  const held = lists.map(({ replicas }) => (replicas.includes(member) ? 1 : 0));
-  const slots = new Uint8Array(SLOTS);
-  for (let slot = 0; slot < SLOTS; slot++) slots[slot] = held[listOf[slot]];
-  return slots;
+export function slotsIn(placement: Placement, member: number): Uint8Array {
+  const held = placement.lists.map(({ replicas }) => (replicas.includes(member) ? 1 : 0));
+  return fillBySlot(new Uint8Array(SLOTS), placement, held);
+}
+
+/** Gives each slot the value of its list. */
+export function fillBySlot<T extends Uint8Array | Uint16Array>(
+  bySlot: T,
+  { listOf, width }: Placement,
+  byList: readonly number[],
+): T {
+  if (width === 1) for (let slot = 0; slot < SLOTS; slot++) bySlot[slot] = byList[listOf[slot]];
+  else for (let slot = 0; slot < SLOTS; slot += width) bySlot.fill(byList[listOf[slot]], slot, slot + width);
+  return bySlot;
 }
 
 /**
@@ -169,12 +186,16 @@ function replicaList(
   return { ...list, majority: onBothSides(list, majority(a), majority(b)) };
 }
 
-function gather<T extends object>(of: (slot: number) => T, make: (of: T) => ReplicaList): Placement {
+function gather<T extends object>(
+  width: number,
+  of: (slot: number) => T,
+  make: (of: T) => ReplicaList,
+): Placement {
   const lists: ReplicaList[] = [];
   const listOf = new Uint16Array(SLOTS);
   const samples: Sample[] = [];
   const known = new Map<T, number>();
-  for (let slot = 0; slot < SLOTS; slot++) {
+  for (let slot = 0; slot < SLOTS; slot += width) {
     const one = of(slot);
     let index = known.get(one);
     if (index === undefined) {
@@ -182,8 +203,8 @@ function gather<T extends object>(of: (slot: number) => T, make: (of: T) => Repl
       known.set(one, index);
       samples.push({ slot, count: 0 });
     }
-    samples[index].count++;
-    listOf[slot] = index;
+    samples[index].count += width;
+    listOf.fill(index, slot, slot + width);
   }
-  return { lists, listOf, samples };
+  return { lists, listOf, samples, width };
 }

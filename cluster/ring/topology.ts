@@ -4,6 +4,8 @@ import { type Level, replicasNeeded } from './levels.js';
 import { inLine } from './line.js';
 import type { Member } from './member.js';
 import {
+  fillBySlot,
+  holds,
   joined,
   meeting,
   onBothSides,
@@ -293,11 +295,22 @@ export class Topology {
    * change.
    */
   keptBy(member: number): Uint8Array {
-    const slots = this.slotsOf(member);
-    if (this.other === null) return slots;
-    const now = slotsIn(this.current, member);
-    const then = slotsIn(this.other, member);
-    return slots.map((is, slot) => is | now[slot] | then[slot]);
+    const { current, other } = this;
+    if (other === null) return this.slotsOf(member);
+    return this.slotsWhere((slot) => holds(current, slot, member) || holds(other, slot, member));
+  }
+
+  /** The slots come in ranges of this many, whose replicas are the same on each side of a ring change. */
+  get rangeWidth(): number {
+    return Math.min(this.current.width, this.other?.width ?? SLOTS);
+  }
+
+  /** Returns an array by slot, with 1 where a test of the replicas holds. It is run once for each range. */
+  slotsWhere(test: (slot: number) => boolean): Uint8Array {
+    const slots = new Uint8Array(SLOTS);
+    const width = this.rangeWidth;
+    for (let slot = 0; slot < SLOTS; slot += width) if (test(slot)) slots.fill(1, slot, slot + width);
+    return slots;
   }
 
   /**
@@ -327,8 +340,7 @@ export class Topology {
   }
 
   private onlyOnOther(other: Placement, member: number): Uint8Array {
-    const now = slotsIn(this.current, member);
-    return slotsIn(other, member).map((is, slot) => is & ~now[slot]);
+    return this.slotsWhere((slot) => holds(other, slot, member) && !holds(this.current, slot, member));
   }
 
   /**
@@ -612,8 +624,6 @@ export class Topology {
         ? replica
         : this.firstLiveOf(order.filter((member) => this.standing[member] === 1));
     });
-    const { listOf } = this.placement;
-    for (let slot = 0; slot < listOf.length; slot++) bySlot[slot] = first[listOf[slot]];
-    return bySlot;
+    return fillBySlot(bySlot, this.placement, first);
   }
 }

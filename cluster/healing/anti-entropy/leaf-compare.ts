@@ -87,10 +87,11 @@ export function readDiffering(
   const differing = slots.map((slot) => {
     const used = body.u16();
     const ranges: DifferingRange[] = [];
-    for (let db = 0; db < INTERNAL_DB; db++)
-      ranges.push(
-        ...differingRanges(trees, db, slot, ((used >> db) & 1) === 1 ? readLeaves(body) : undefined),
-      );
+    for (let db = 0; db < INTERNAL_DB; db++) {
+      const theirs = ((used >> db) & 1) === 1 ? readLeaves(body) : undefined;
+      if (theirs !== undefined || !trees.isEmpty(db, slot))
+        ranges.push(...differingRanges(trees, db, slot, theirs));
+    }
     return ranges;
   });
   const later = new Map<number, Map<number, Sum[]>>();

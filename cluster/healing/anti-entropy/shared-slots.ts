@@ -33,13 +33,10 @@ export class SharedSlots {
     peer: PeerId,
     private readonly trees: SlotTrees,
   ) {
-    this.has = topology.slotsOf(peer);
-    let count = 0;
-    for (let slot = 0; slot < SLOTS; slot++) {
-      this.has[slot] &= topology.isReplica[slot];
-      count += this.has[slot];
-    }
-    this.count = count;
+    const isShared = (slot: number): boolean =>
+      topology.isReplica[slot] === 1 && topology.replicas(slot).includes(peer);
+    this.has = topology.slotsWhere(isShared);
+    this.count = topology.samples.reduce((sum, { slot, count }) => sum + this.has[slot] * count, 0);
   }
 
   root(): Sum {
