@@ -23,9 +23,11 @@ interface Report {
   readonly replicas: Record<string, readonly [owed: number, missed: number, hints: number] | undefined>;
   /** The age of the oldest write or proposal that is not yet in the member's own data rows. */
   readonly unsettled: number;
-  /** The age of the start of its last complete comparison, and how many members took no part in it. */
+  /** The age of the start of its last complete comparison, and the members that took no part in it. */
   readonly compared: number;
-  readonly absent: number;
+  readonly absent: readonly string[];
+  /** The age of its process. */
+  readonly started: number;
 }
 
 /** A report, which was made between these two times of this node. */
@@ -36,6 +38,13 @@ interface Writes {
   readonly sinceMs: number;
   readonly untilMs: number;
   readonly copies: number;
+  /** True if the writes went through registers, so that only replicas of their `slots` hold the copies. */
+  readonly isVoted: boolean;
+  /** Null stands for all slots. */
+  readonly slots: Iterable<number> | null;
+  readonly epoch: number;
+  /** True if a member that restarts may lose its copy. */
+  readonly isVolatile: boolean;
 }
 
 interface Parts {
@@ -64,13 +73,16 @@ export class Deliveries implements NodePart {
   private readonly watchers = new Set<() => void>();
   private watchedMs = 0;
   private timer: unknown;
-  private compared = { atMs: NEVER, absent: 0 };
+  private compared = { atMs: NEVER, absent: [] as readonly string[] };
+  private readonly startedMs: number;
   private nextComparisonMs = NEVER;
 
   constructor(
     private readonly context: NodeContext,
     private readonly parts: Parts,
-  ) {}
+  ) {
+    this.startedMs = context.clock.elapsed();
+  }
 
   /** Asks the members for reports, and calls `look` after each, until the returned function is called. */
   watch(look: () => void): () => void {
@@ -84,25 +96,45 @@ export class Deliveries implements NodePart {
    * Returns how the member is known to have those of the writes that belong to its slots, or null if that is
    * not known yet. Asks for a comparison if only that can tell.
    */
-  proofOf(member: number, { sinceMs, untilMs, copies }: Writes): 'confirmed' | 'compared' | null {
-    const { members, self, peers } = this.context.topology();
+  proofOf(member: number, writes: Writes): 'confirmed' | 'compared' | null {
+    const { sinceMs, untilMs } = writes;
+    const { members, self } = this.context.topology();
     const own = this.heard.get(member);
     if (own === undefined || own.askedMs < untilMs) return null;
     let doubtMs = this.changedMs;
     let isConfirmed = true;
     for (const reporter of [self, ...this.present]) {
       const report = this.heard.get(reporter);
-      const told = report?.replicas[members[member].name];
-      isConfirmed &&= told !== undefined && report!.askedMs - told[0] > untilMs;
-      if (told !== undefined) doubtMs = Math.max(doubtMs, report!.heardMs - told[1]);
+      if (report === undefined) return null;
+      const told = report.replicas[members[member].name];
+      isConfirmed &&= told !== undefined && report.askedMs - told[0] > untilMs;
+      if (told !== undefined) doubtMs = Math.max(doubtMs, report.heardMs - told[1]);
     }
     if (doubtMs < sinceMs) return isConfirmed ? 'confirmed' : null;
-    // A comparison proves nothing if the absent members may hold all copies.
-    const isValid = own.absent < copies;
+    const isValid = this.isProvable(writes, own.absent);
     const comparedMs = own.askedMs - own.compared;
     if (isValid && (comparedMs > untilMs || (comparedMs > doubtMs && isConfirmed))) return 'compared';
-    if (isValid ? comparedMs <= doubtMs : peers.length - this.present.size < copies) this.wishes.add(member);
+    if (isValid ? comparedMs <= doubtMs : this.isProvable(writes)) this.wishes.add(member);
     return null;
+  }
+
+  /** A comparison proves nothing if all copies may be on the `absent` members, or were lost in restarts. */
+  isProvable(writes: Writes, absent = this.absent): boolean {
+    const topology = this.context.topology();
+    const { isVoted, epoch, slots, copies, sinceMs } = writes;
+    if (isVoted && epoch === topology.epoch) {
+      const isAbsent = (member: number): boolean => absent.includes(topology.members[member].name);
+      return [...(slots ?? topology.samples.map(({ slot }) => slot))].every(
+        (slot) => topology.replicas(slot).filter(isAbsent).length < copies,
+      );
+    }
+    const restarted = [...this.heard.values()].filter(({ heardMs, started }) => heardMs - started > sinceMs);
+    return absent.length + (writes.isVolatile ? restarted.length : 0) < copies;
+  }
+
+  private get absent(): readonly string[] {
+    const { peers, members } = this.context.topology();
+    return peers.filter((peer) => !this.present.has(peer)).map((peer) => members[peer].name);
   }
 
   answer(payload: string): string {
@@ -144,7 +176,8 @@ export class Deliveries implements NodePart {
     registers.held.forEach(({ sinceMs }) => {
       unsettled = Math.max(unsettled, now - sinceMs);
     });
-    return { replicas, unsettled, compared: now - this.compared.atMs, absent: this.compared.absent };
+    const { atMs, absent } = this.compared;
+    return { replicas, unsettled, compared: now - atMs, absent, started: now - this.startedMs };
   }
 
   /** Does nothing if the members have been asked after `afterMs`, so that the waits of one turn share it. */
@@ -181,14 +214,14 @@ export class Deliveries implements NodePart {
     if (atMs < this.nextComparisonMs) return;
     this.nextComparisonMs = Number.POSITIVE_INFINITY;
     const end = this.watch(() => {
-      const { members, self, peers } = this.context.topology();
+      const { members, self } = this.context.topology();
       for (const member of [self, ...this.present]) {
         const report = this.heard.get(member);
         if (report === undefined || report.askedMs - report.unsettled <= atMs) return;
         if (report.replicas[members[self].name]?.[2] !== 0) return;
       }
       end();
-      const absent = peers.length - this.present.size;
+      const { absent } = this;
       this.repairWith([...this.present], (isComplete) => {
         if (isComplete && this.changedMs < atMs) this.compared = { atMs, absent };
         this.nextComparisonMs = atMs + COMPARE_EVERY_MS;

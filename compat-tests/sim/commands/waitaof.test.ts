@@ -19,19 +19,21 @@ function losePower(node: SimNode): void {
   Object.assign(node.disk, { random });
 }
 
-/** A cluster whose nodes never sync by themselves, and a client of the key's last replica. */
+/** A cluster whose nodes never sync by themselves, and a client of the key's last replica or of none. */
 class Scene {
   readonly world: SimWorld;
   readonly replicas: readonly SimNode[];
   private readonly link: ClientLink;
 
-  constructor(nodes: number, settings: Partial<SimSettings> = {}) {
+  constructor(nodes: number, settings: Partial<SimSettings> = {}, isElsewhere = false) {
     const usual = { servesCommands: true, syncMode: 'no', repairIntervalSeconds: 0 } as const;
     this.world = new SimWorld(1, nodes, { ...usual, ...settings });
     this.world.form();
     this.world.runFor(NOTICED_MS);
     this.replicas = this.world.replicasOf(KEY);
-    this.link = new ClientLink(this.replicas.at(-1)!);
+    this.link = new ClientLink(
+      isElsewhere ? this.world.nodes.find((node) => !this.replicas.includes(node))! : this.replicas.at(-1)!,
+    );
   }
 
   ask(...commands: Command[]): Reply {
@@ -204,6 +206,46 @@ describe.each<[string, number, Partial<SimSettings>]>([
       expect(scene.copiesAfterBlackout()).toBe(3);
     },
   );
+});
+
+describe('a client of a node that is no replica', () => {
+  const afterLossOfPower = (...writes: Command[]): Scene => {
+    const scene = new Scene(4, { sharding: 'consensus' }, true);
+    scene.ask(...writes);
+    for (const node of scene.replicas) losePower(node);
+    for (const node of scene.replicas) node.start();
+    scene.world.runFor(NOTICED_MS);
+    return scene;
+  };
+
+  it('counts no replica for a write that all have lost', () => {
+    const scene = afterLossOfPower(['KV.AT', 'ONE', ...SET]);
+    expect(scene.ask(['GET', KEY])).toBeNull();
+    expect([scene.ask(['WAIT', '2', '3000']), scene.ask(['WAIT', '2', '0'])]).toEqual([0, 0]);
+    expect(scene.ask(SET, ['WAIT', '2', '3000'])).toBe(2);
+  });
+
+  it('counts the parts of a write across slots as synced', () => {
+    const scene = afterLossOfPower(['MSET', KEY, '1', 'j', '2'], ['MULTI'], SET, ['INCR', 'j'], ['EXEC']);
+    expect(scene.ask(['WAITAOF', '1', '1', '1000'])).toEqual([1, 1]);
+  });
+});
+
+it('a write whose only copy may be on a dead node spoils one wait, and not the later ones', () => {
+  const scene = new Scene(3, { sharding: 'auto' });
+  scene.ask(['KV.AT', 'ONE', ...SET]);
+  scene.replicas[1].crash();
+  scene.world.runFor(NOTICED_MS);
+  expect([scene.ask(SET, ['WAIT', '1', '1000']), scene.ask(SET, ['WAIT', '1', '1000'])]).toEqual([0, 1]);
+  expect(scene.ask(SET, ['WAITAOF', '1', '1', '0'])).toEqual([1, 1]);
+});
+
+it('WAIT counts all replicas of a shard while two other nodes are dead', () => {
+  const scene = new Scene(5, { sharding: 'consensus' });
+  scene.ask(SET);
+  for (const node of scene.world.nodes) if (!scene.replicas.includes(node)) node.crash();
+  scene.world.runFor(NOTICED_MS);
+  expect(scene.ask(['WAIT', '2', '5000'])).toBe(2);
 });
 
 it('WAIT blocks on one node until its timeout or CLIENT UNBLOCK', () => {

@@ -131,6 +131,8 @@ export class CommandCall extends KeyAccess implements ServerCall {
    * call.
    */
   inStats = true;
+  /** True if other calls make this command's writes, each for some of its keys. */
+  isFannedOut = false;
   /**
    * When the call started, by `preciseNow`. The slow log uses it, and so does the check whether the node was
    * paused since.
@@ -178,6 +180,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.done = false;
     this.refusal = null;
     this.inStats = true;
+    this.isFannedOut = false;
     this.doubtful = false;
     this.isPipelined = false;
     this.isSlotStep = false;
@@ -452,7 +455,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
     // A blocking command's attempts are its writes.
-    const isItself = this.keys.count > 0 || this.row.fetchesKeys || !this.row.hasKeys;
+    const isItself = !this.isFannedOut && (this.keys.count > 0 || this.row.fetchesKeys || !this.row.hasKeys);
     if (this.isWrite && failure === null && this.inStats && isItself && !this.isInner)
       this.server.syncedCopies.wrote(this.client, this.row.hasKeys ? this : null, this.startedAt);
     if (this.tracked !== undefined) {

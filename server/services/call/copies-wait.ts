@@ -73,6 +73,9 @@ export class CopiesWait {
       call.client.blocked = null;
       call.startedAt = copies.clock.elapsed();
     }
+    for (const span of this.spans)
+      if (!span.isVoted && this.countOf(span) < this.wish.copies)
+        span.isGivenUp = this.doubted.has(span) || !copies.deliveries.isProvable(span);
     if (typeof how === 'string') this.wish.write(late.reply, this.count);
     else late.reply.error(how.error);
     late.done();
@@ -113,7 +116,7 @@ export class CopiesWait {
         const failed = starts.filter((ms) => ms === null).length;
         const copies = span.isOld || span.epoch === this.copies.node.topology.epoch ? span.copies : 1;
         span.synced = Math.max(span.synced, copies - restarted - failed - unanswered);
-        if (restarted >= span.copies && span.synced === 0 && !span.isOld) this.doubted.add(span);
+        if (restarted >= span.copies && span.isVolatile) this.doubted.add(span);
       }
       if (unanswered === 0) this.block();
       else this.endIfMet();
@@ -124,9 +127,9 @@ export class CopiesWait {
 
   private block(): void {
     const { client, server } = this.call;
-    const isHopeless = this.doubted.size > 0 && this.wish.timeoutMs === 0;
-    if (this.isBrief || isHopeless || client.hasLeft || server.blocking.isStopping) this.end('timeout');
+    if (this.isBrief || client.hasLeft || server.blocking.isStopping) this.end('timeout');
     this.endIfMet();
+    this.endIfHopeless();
     if (this.isOver) return;
     this.isBlocked = true;
     client.blocked = this;
@@ -137,6 +140,11 @@ export class CopiesWait {
     if (!this.isOver && this.count >= this.wish.copies) this.end('served');
   }
 
+  /** Ends a wait without a timeout that can never be met. */
+  private endIfHopeless(): void {
+    if (this.doubted.size > 0 && this.wish.timeoutMs === 0) this.end('timeout');
+  }
+
   private look(): void {
     if (this.isOver) return;
     const { copies, wish } = this;
@@ -144,7 +152,9 @@ export class CopiesWait {
     const toSync = new Map<number, WriteSpan[]>();
     for (const span of this.spans) {
       const most = copies.leastOf(span.slots, (slot) => topology.liveReplicas(slot));
-      if (this.countOf(span) >= Math.min(wish.copies, most) || this.doubted.has(span)) continue;
+      if (this.countOf(span) >= Math.min(wish.copies, most)) continue;
+      if (!copies.deliveries.isProvable(span, [])) this.doubted.add(span);
+      if (this.doubted.has(span)) continue;
       const [logged, synced] = [new Set<number>(), new Set<number>()];
       for (const member of this.replicasOf(span)) {
         const proof = copies.deliveries.proofOf(member, span);
@@ -159,6 +169,7 @@ export class CopiesWait {
       span.synced = Math.max(span.synced, this.counted.get(span)!);
     }
     this.endIfMet();
+    this.endIfHopeless();
     if (wish.isSynced) for (const [member, spans] of toSync) this.sync(member, spans);
   }
 

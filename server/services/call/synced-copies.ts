@@ -1,15 +1,7 @@
 import type { Clock } from '../../../cluster/environment.js';
 import type { Deliveries, Node } from '../../../cluster/node/index.js';
 import type { Request } from '../../../cluster/replication/index.js';
-import {
-  DEFAULT,
-  type Level,
-  parseLevel,
-  replicasNeeded,
-  SERIAL,
-  SLOTS,
-  type Topology,
-} from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, parseLevel, replicasNeeded, SERIAL } from '../../../cluster/ring/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 import { type ClientState, WriteSpan } from '../client/index.js';
@@ -28,8 +20,6 @@ type Write = Pick<Request, 'keys' | 'serial' | 'writeLevel'>;
 /** Records the writes of each connection for WAIT and WAITAOF, and has the members sync them. */
 export class SyncedCopies {
   private readonly startedAt: number;
-  /** One slot for each set of replicas. */
-  private readonly samples = new WeakMap<Topology, readonly number[]>();
 
   constructor(
     readonly node: Node,
@@ -74,12 +64,8 @@ export class SyncedCopies {
   /** Returns the smallest count among these slots, or all if null. It must depend on the replicas alone. */
   leastOf(slots: Iterable<number> | null, count: (slot: number) => number): number {
     const { topology } = this.node;
-    if (slots === null && !this.samples.has(topology)) {
-      const all = Array.from({ length: SLOTS }, (_, slot) => [topology.replicas(slot).join(), slot] as const);
-      this.samples.set(topology, [...new Map(all).values()]);
-    }
     let least = this.replicas;
-    for (const slot of slots ?? this.samples.get(topology)!) least = Math.min(least, count(slot));
+    for (const slot of slots ?? topology.samples.map((one) => one.slot)) least = Math.min(least, count(slot));
     return least;
   }
 

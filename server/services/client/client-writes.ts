@@ -13,6 +13,11 @@ export class WriteSpan {
   untilMs = Number.POSITIVE_INFINITY;
   /** True if a WAITAOF has covered the writes, and the connection has written again. */
   isOld = false;
+  /**
+   * True if a wait has fallen short because all copies may be lost or out of reach. The next write drops the
+   * span, or no later wait of the connection could succeed.
+   */
+  isGivenUp = false;
 
   constructor(
     readonly level: Level,
@@ -26,6 +31,10 @@ export class WriteSpan {
     readonly epoch: number,
   ) {
     this.synced = isVoted ? copies : 0;
+  }
+
+  get isVolatile(): boolean {
+    return this.synced === 0;
   }
 
   addSlot(slot: number): void {
@@ -60,7 +69,7 @@ export class ClientWrites {
     const kept: WriteSpan[] = [];
     for (const one of this.spans) {
       one.isOld ||= this.isReported;
-      if (one.isOld && one.synced >= replicas) continue;
+      if (one.isGivenUp || (one.isOld && one.synced >= replicas)) continue;
       const alike = kept.find(
         ({ isOld, isVoted, copies }) =>
           isOld === one.isOld && isVoted === one.isVoted && copies === one.copies,

@@ -157,6 +157,7 @@ export class Fanout extends LongCommand {
     if (end === at) return false;
     this.at = end;
     const isLast = end === argv.length;
+    this.whole.isFannedOut = true;
     this.hasSeveralPieces ||= !isLast;
     if (!isLast) for (let i = at; i < end; i += width) keys.add(argv[i]);
     this.beginParts(this.partsOf([argv[0], ...argv.slice(at, end)]), () => {

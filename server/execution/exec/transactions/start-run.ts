@@ -69,7 +69,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
     server.hotReads.written(run.keys);
-    if (run.repeatable === 'no') server.syncedCopies.wrote(client, run, call.startedAt);
+    if (run.repeatable === 'no' && way !== 'by slot') server.syncedCopies.wrote(client, run, call.startedAt);
     done(outcome, reports);
   };
   const run = new ExecRun(executor, input, call.now, end);
