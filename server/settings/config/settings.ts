@@ -21,7 +21,11 @@ export class SettingError extends Error {}
 
 const FLAG = 'the flag --';
 /** An invalid value of these settings does not fail the start, because released versions ignored it. */
-const FORGIVEN: ReadonlySet<string> = new Set(['replica-priority']);
+const FORGIVEN: ReadonlySet<string> = new Set([
+  'replica-priority',
+  'stream-node-max-bytes',
+  'stream-node-max-entries',
+]);
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
 /** The setting names that CONFIG GET and CONFIG SET accept. */
 const NAMES: ReadonlySet<string> = new Set(
