@@ -32,6 +32,13 @@ describe('client-side caching', () => {
     await compare(['a> HELLO 3', 'a> CLIENT TRACKING ON', 'b> SET e 1 PX 100', 'a> GET e', 'a> wait 3000']);
   });
 
+  it.each(['BLPOP none 60', 'WAIT 9 60000'])(
+    'invalidates while the client is blocked in %s',
+    async (command) => {
+      await compare(['a> HELLO 3', 'a> CLIENT TRACKING ON', `a> GET k ; ${command}`, 'b> SET k 1']);
+    },
+  );
+
   it('keeps to tracking-table-max-keys by invalidating some', async () => {
     const lines = (stage: Stage, ...all: string[]) =>
       all.reduce((before, line) => before.then(() => stage.play(line)), Promise.resolve());

@@ -136,7 +136,7 @@ export function isRead({ isWrite, request }: Operation): boolean {
  * attempt can have been applied.
  */
 export function canRunPlain({ operation: { request } }: Task): boolean {
-  return request.isJoint === true && request.step?.id.isRetry !== true;
+  return request.isJoint === true && !request.staysJoint && request.step?.id.isRetry !== true;
 }
 
 /** The error for a task that timed out before it was proposed. */

@@ -180,7 +180,7 @@ export class Coordinator extends Versioning {
       ? request.isWrite || request.step
       : request.isWrite && topology.hasSerialWrites;
     const group = topology.unsharded ? ONLY_GROUP : request.keys.slot;
-    const above = keepsLevel ? this.aboveMajority(request, group) : 0;
+    const above = keepsLevel || request.isJoint ? this.aboveMajority(request, group) : 0;
     operation.needed = above > 0 ? topology.majorityOf(group) + above : 0;
     this.registers!.begin(operation);
   }

@@ -54,6 +54,8 @@ export interface Request extends Route {
    * atomically. It is then only as consistent as its read or write level, not linearizable.
    */
   readonly isJoint?: boolean;
+  /** True if the joint request does not become a plain one when its register lacks votes. */
+  readonly staysJoint?: boolean;
   /**
    * Whether the request may be sent again after a lost connection: `reads` if it changes nothing, `yes` if it
    * is a write that can safely run twice. A read-only transaction has `reads`, although its `isWrite` is

@@ -19,17 +19,30 @@ export function mayOverlap(call: CommandCall, slots: PendingSlots, executor: Exe
   if (slots.size === 0) return true;
   if (row.reaches && mayTouchAnything(call)) return false;
   const hold = holdOf(call);
-  if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold);
-  for (const { key } of row.keysOf(argv, db)) if (slots.conflicts(slotOf(key), hold)) return false;
+  const isInOrder = !call.isWrite && waitsForReads(call, slots, executor);
+  if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold, isInOrder);
+  for (const { key } of row.keysOf(argv, db)) if (slots.conflicts(slotOf(key), hold, isInOrder)) return false;
   return true;
 }
 
 /**
- * Whether the call's reply may contain data from these slots. Always true for a script, which can read
- * undeclared keys, and for a command that always runs alone, such as EXEC.
+ * Whether a read that is no step waits for the earlier reads of its slots. Scripts and reads of several keys
+ * take different ways, so a later one could show an older state, which three nodes never do.
  */
-export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number>): boolean {
-  if (call.row.alone || call.row.isScript) return true;
+function waitsForReads(call: CommandCall, slots: PendingSlots, { node }: Executor): boolean {
+  if (call.row.oneKey && slots.wideReads === 0) return false;
+  return node.ready && node.topology.hasSerialWrites && node.coordinator.aboveMajority(call) >= 0;
+}
+
+/**
+ * Whether the call's reply may contain data from these slots, or from any if they are null. Always true for a
+ * script, which can read undeclared keys, and for a command that runs alone without blocking, such as EXEC.
+ */
+export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | null): boolean {
+  const { row, argv, db } = call;
+  if (row.spec.flags.includes('blocking'))
+    return row.keysOf(argv, db).some(({ key }) => slots?.has(slotOf(key)) ?? true);
+  if (slots === null || row.alone || row.isScript) return true;
   for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
   return false;
 }

@@ -40,7 +40,7 @@ export class PendingSlots {
   steps = 0;
   /** How many of the `size` commands hold their slots as a `read`, and how many as a `wide read`. */
   private reads = 0;
-  private wideReads = 0;
+  wideReads = 0;
   /**
    * The only pending command, whose slots are not counted until a second command arrives. Most clients wait
    * for each reply, so that is rare.
@@ -71,17 +71,18 @@ export class PendingSlots {
   }
 
   /**
-   * Whether a new command on `slot` has to wait for a pending one. Reads do not wait for reads, nor
-   * single-key writes for each other, because those take the same route.
+   * Whether a new command on `slot` has to wait for a pending one. Unless `isInOrder`, reads do not wait
+   * for reads, nor single-key writes for each other, because those take the same route.
    */
-  conflicts(slot: number, hold: Hold): boolean {
-    if (hold === 'wide read') return this.size > this.reads + this.wideReads;
-    if (this.wideReads > 0 && hold !== 'read') return true;
+  conflicts(slot: number, hold: Hold, isInOrder = false): boolean {
+    if (hold === 'wide read') {
+      if (this.size > this.reads + this.wideReads) return true;
+    } else if (this.wideReads > 0 && hold !== 'read') return true;
     if (this.uncounted !== null) this.change(this.uncounted, 1);
     this.uncounted = null;
     const count = this.counts?.get(slot);
     if (count === undefined) return false;
-    if (hold === 'exclusive') return true;
+    if (hold === 'exclusive' || isInOrder) return true;
     if (hold === 'slot step') return count.reads > count.steps || count.writes > count.steps;
     return hold === 'write' ? count.reads > 0 : count.writes > 0;
   }

@@ -213,7 +213,7 @@ export class Session implements CallOwner, Applicant {
     // Skip trailing commands on other slots, or the client would be notified of its own write long after the
     // reply to it.
     if (slots === 'none') last = -1;
-    else if (slots !== null) while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
+    else while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
     if (this.long.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });

@@ -36,8 +36,8 @@ export class RemoteCommands implements CallOwner {
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
       if (call === undefined) return reply(UNKNOWN);
-      const isJoint = settings.stage === 'joint';
-      if (incoming.step !== undefined || isJoint) call.promote(isJoint);
+      if (settings.stage === 'joint') call.makeJoint(server.topology());
+      else if (incoming.step !== undefined) call.promote();
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
     const done: RunDone = (outcome, reports, uses) => reply(withUses(encodeOutcome(outcome, reports), uses));
@@ -45,7 +45,7 @@ export class RemoteCommands implements CallOwner {
       const input = { client: this.clientOf(incoming.from), ...request };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;
-      if (settings.stage === 'joint') run.promote(true);
+      if (settings.stage === 'joint') run.makeJoint(server.topology());
       return node.takeForwarded(run, incoming, () => run.start());
     }
     const read = new WatchRead(this.executor, settings, request.keys, done);

@@ -1,5 +1,5 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, type Topology } from '../../../cluster/ring/index.js';
 import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
 import type { KeyTrace, KeyUse } from '../../services/tracking/index.js';
 import type { Payload } from './call-codec.js';
@@ -19,6 +19,7 @@ export abstract class Routable implements Request {
    */
   isPromoted = false;
   isJoint = false;
+  staysJoint = false;
   /** True if other commands of the same connection may be in progress at the same time. */
   isPipelined = false;
   readLevel: Level = DEFAULT;
@@ -65,14 +66,18 @@ export abstract class Routable implements Request {
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
   abstract answered(answer: string): void;
 
-  /**
-   * Sends the request through a register. `isJoint` means that this is only to access its keys at one moment
-   * (see `isJoint` in `router.ts`).
-   */
-  promote(isJoint = false): void {
-    this.isJoint = isJoint;
+  /** Sends the request through a register. */
+  promote(): void {
+    this.isJoint = false;
     this.isPromoted = !this.serial;
     this.serial = true;
+  }
+
+  /** Promotes the request only to access its keys at one moment (see `isJoint` in `router.ts`). */
+  makeJoint(topology: Topology | null): void {
+    this.promote();
+    this.isJoint = true;
+    this.staysJoint = !this.isWrite && topology !== null && readsSlotsWhole(topology);
   }
 
   /** Turns a promoted request that its register has not applied into a plain one. */
@@ -87,7 +92,8 @@ export abstract class Routable implements Request {
    * the caller starts the request again.
    */
   fallsBack(failure: Failure): boolean {
-    if (!this.isJoint || failure.code === 'OVERLOADED') return false;
+    if (!this.isJoint || failure.code === 'OVERLOADED' || (this.staysJoint && failure.lacksQuorum))
+      return false;
     this.demote();
     return true;
   }
@@ -97,4 +103,17 @@ export abstract class Routable implements Request {
     this.moved = undefined;
     this.step = undefined;
   }
+}
+
+/**
+ * Whether a quorum read of several keys of a slot fails rather than show half of a write, as on three nodes.
+ * The register of a single slot cannot be read while disks are full, so plain reads stand in there.
+ */
+export function readsSlotsWhole({
+  hasSerialWrites,
+  hasSloppyMajorities,
+  shards,
+  failingDisks,
+}: Topology): boolean {
+  return hasSerialWrites && !hasSloppyMajorities && (shards > 0 || failingDisks.length === 0);
 }

@@ -17,7 +17,7 @@ import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { argumentBytes } from './request-memory.js';
-import type { Routable } from './routable.js';
+import { type Routable, readsSlotsWhole } from './routable.js';
 import { loadedBytes, NEEDS_MEMORY, stepBytes, WorkingSet } from './working-set.js';
 
 /** The most records that are loaded at once to measure a step. */
@@ -116,7 +116,7 @@ export function measure(host: ExecHost, request: Routable, commands: Queue, done
  * record by record, and a quorum read asks for each key separately.
  *
  * A joint request falls back to a plain one if:
- * - no majority votes;
+ * - no majority votes, unless it is a read and the cluster `readsSlotsWhole`;
  * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
  *   plain writes);
  * - it has more than 20,000 keys, or would propose more than 4 MB;
@@ -127,16 +127,17 @@ export function measure(host: ExecHost, request: Routable, commands: Queue, done
 export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
   const { topology } = node;
   if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
-  if (topology.alone || topology.unsharded) return false;
-  if (topology.sizeOf(slot) === 1 || topology.liveReplicas(slot) < topology.majorityOf(slot)) return false;
-  return node.coordinator.aboveMajority(request, slot) === 0;
+  if (topology.alone || topology.unsharded || topology.sizeOf(slot) === 1) return false;
+  const above = node.coordinator.aboveMajority(request, slot);
+  if (!request.isWrite && readsSlotsWhole(topology)) return above >= 0;
+  return above === 0 && topology.liveReplicas(slot) >= topology.majorityOf(slot);
 }
 
 /** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
 export function promoteIfJoint(node: Node, request: Routable): void {
   const { keys } = request;
   if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
-    request.promote(true);
+    request.makeJoint(node.topology);
 }
 
 /**

@@ -417,8 +417,13 @@ export class ExecRun extends AtomicRun {
     next.trial = this.trial;
     askAgain(next, this, this.operation);
     if (this.outgrowsStep) next.deadline = 0;
-    if (this.restart === undefined) next.start();
-    else this.restart(next, this);
+    if (this.restart !== undefined) return this.restart(next, this);
+    // A forwarded script that declares no key finds its keys anew, and must still read them at one moment.
+    const topology = this.executor.server.topology();
+    const isHere =
+      next.keys.count === 0 || (next.keys.inOneSlot && topology?.isReplica[next.keys.slot] === 1);
+    if (this.isJoint && this.staysJoint && isHere) next.makeJoint(topology);
+    next.start();
   }
 
   /**
