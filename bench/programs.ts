@@ -28,7 +28,6 @@ export const BENCHMARKS: Programs = {
   many: ['bench/many/run.ts', 'commands, pipelines and transactions of a million keys'],
   memory: ['bench/memory.ts', 'data beyond the caches, and memory-limit'],
   paged: ['bench/paged/run.ts', 'long strings and large collections within 512 MB, beside Kvrocks'],
-  racks: ['bench/growth/racks.ts', '50 simulated nodes: messages, the loss of a rack, and a join'],
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
   requests: ['bench/paged/requests.ts', 'the memory of nodes whose clients all send the largest requests'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],

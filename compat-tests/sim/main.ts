@@ -5,6 +5,7 @@ import { Summary } from './cli/summary.js';
 import { MUTANTS } from './mutants/all.js';
 import type { Catch } from './mutants/hunt.js';
 import { broken, type RunOptions, type SeedResult } from './run-seed.js';
+import { Racks } from './shards/racks.js';
 
 /** One in this many seeds runs twice, to check that the simulation is deterministic. */
 const TWICE_EVERY = 20;
@@ -59,6 +60,7 @@ interface Options {
   readonly growth?: true;
   readonly shards?: true;
   readonly refills?: true;
+  readonly racks?: true;
   readonly plain?: true;
   readonly unsharded?: true;
   readonly sharded?: true;
@@ -105,6 +107,7 @@ const options = new Command('simulate')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
   .option('--shards', 'the same, while three nodes grow to twelve and shrink again: dear seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
+  .option('--racks', 'no seeds: counts the messages of --nodes nodes in three racks, loses one, adds a node')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)
@@ -120,7 +123,8 @@ const options = new Command('simulate')
 
 // Exit if the reader closes the pipe, as `| head` does.
 process.stdout.once('error', () => process.exit(1));
-process.exitCode = options.mutants ? await huntMutants(options) : await main(options);
+if (options.racks) process.exitCode = reportRacks(options);
+else process.exitCode = options.mutants ? await huntMutants(options) : await main(options);
 
 async function main({ seed, seeds, from, workers, failures }: Options): Promise<number> {
   const summary = new Summary();
@@ -179,6 +183,14 @@ async function huntMutants({ workers, mutant }: Options): Promise<number> {
   const asserted = caught.filter(({ assertion }) => assertion !== '').length;
   print(`\n${names.length - escaped} of ${names.length} found; the assertions alone find ${asserted}`);
   return escaped > 0 ? 1 : 0;
+}
+
+function reportRacks({ nodes }: Options): number {
+  const racks = new Racks(nodes);
+  for (const [name, value] of racks.figures()) print(`${name}: ${Number(value.toFixed(2))}`);
+  const { violations } = racks.world.checker;
+  for (const violation of violations) print(violation);
+  return violations.length > 0 ? 1 : 0;
 }
 
 function* jobs(seeds: Iterable<number>): Generator<RunOptions> {

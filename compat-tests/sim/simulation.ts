@@ -87,6 +87,8 @@ export interface Plan {
     readonly racks: number;
     /** Replica counts (N) that the operator may switch to. */
     readonly replicaCounts?: readonly number[];
+    /** The numbers of members that the fault `size swings` gives the cluster, one after the other. */
+    readonly sizes?: readonly number[];
   };
   /** If true, chunks are made so small that every string has several. */
   readonly hasChunks?: boolean;

@@ -6,7 +6,6 @@ import { type Fault, later, runningNode } from './fault.js';
 
 /** No node joins once the simulation has this many machines. */
 const MOST_MEMBERS = 8;
-const WIDEST_SWING = 12;
 const NEW_MACHINE_MS = 10_000;
 const WEIGHTS = [1, 2, 3];
 
@@ -95,19 +94,16 @@ export const shardsChange: Fault = {
   },
 };
 
-/** The number of members doubles up to `WIDEST_SWING`, and then halves. */
+/** Nodes join or leave, so that the cluster gets the next of its `sizes`. */
 export const sizeSwing: Fault = {
   name: 'size swings',
   strike(world) {
-    const { operator, nodes, gone, leastMembers } = world;
-    const { length } = nodes;
-    if (!operator.idle) return false;
-    if (gone.length === 0 && length < WIDEST_SWING)
-      for (let i = 0; i < length; i++)
-        operator.wants({ what: 'join', node: world.addNode({ seeds: world.someMembers() }) });
-    else
-      for (const node of settled(world).slice(Math.max(leastMembers, length / 2)))
-        operator.wants({ what: 'leave', node });
+    const { operator, nodes, sizes, struck } = world;
+    const size = sizes[struck.get('size swings') ?? 0];
+    if (!operator.idle || size === undefined) return false;
+    for (const node of settled(world).slice(size)) operator.wants({ what: 'leave', node });
+    for (let count = nodes.length; count < size; count++)
+      operator.wants({ what: 'join', node: world.addNode({ seeds: world.someMembers() }) });
     return !operator.idle;
   },
 };
