@@ -1,9 +1,9 @@
 import { SLOTS, type VersionType } from '../../storage/values/index.js';
 import { NOBODY, ONLY_GROUP } from '../ring/index.js';
 import { type Peers, SELF } from '../rpc/index.js';
-import type { BrokenLinks } from './broken-links.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
 import { HASHES, type LocalKeyspace } from './local-keyspace.js';
+import type { StaleReplicas } from './stale-replicas.js';
 
 /**
  * Sends SCAN and DBSIZE queries to the coordinator of an unsharded cluster, the only node that is sure to
@@ -15,14 +15,14 @@ export class CoordinatorWalks {
     private readonly node: Peers,
     private readonly local: LocalKeyspace,
     private readonly isCaughtUp: () => boolean,
-    private readonly links: BrokenLinks,
+    private readonly stale: StaleReplicas,
   ) {}
 
   /** True if the cluster is unsharded and its live coordinator is another node that no writes bypass. */
   get isElsewhere(): boolean {
     const { coordinator, node } = this;
     if (!node.topology.unsharded || coordinator === SELF || coordinator === NOBODY) return false;
-    return this.links.bestLinked(node.topology, ONLY_GROUP, coordinator) === coordinator;
+    return this.stale.freshest(node.topology, ONLY_GROUP, coordinator) === coordinator;
   }
 
   scan(

@@ -43,7 +43,7 @@ function keyspaceOf(
       ),
       parts: {
         registers: { isCaughtUp: false, whenCurrent: (run) => run() },
-        gossip: { cutFrom: () => [] },
+        gossip: { cutFrom: () => [], factsOf: () => undefined },
         sweeper: { unsweptFrom: 0 },
       },
     },

@@ -6,7 +6,6 @@ import type { WritePause } from '../replication/index.js';
 import { NOBODY, slotOf, type Topology } from '../ring/index.js';
 import { type CallDone, type Peers, SELF } from '../rpc/index.js';
 import type { FlushMarks, HybridClock } from '../versions/index.js';
-import { BrokenLinks } from './broken-links.js';
 import { CoordinatorWalks } from './coordinator-walks.js';
 import { ExpiredKeys } from './expired-keys.js';
 import { Flushing } from './flushing.js';
@@ -22,6 +21,7 @@ import {
   Query,
 } from './keyspace-questions.js';
 import { type Counted, HASHES, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
+import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
 
 /**
  * RANDOMKEY scans for about this many keys and picks one. A larger batch gets past runs of deleted keys
@@ -58,7 +58,7 @@ export interface KeyspaceRecords {
 /** The other parts of the node that know how current its records are. */
 interface KeyspaceParts {
   readonly registers: { readonly isCaughtUp: boolean; whenCurrent(run: () => void): void };
-  readonly gossip: { cutFrom(member: number): readonly number[] };
+  readonly gossip: GossipOfReplicas;
   readonly sweeper: { readonly unsweptFrom: number };
 }
 
@@ -74,13 +74,13 @@ export interface KeyspaceListener {
  * Scans, counts and flushes the keys of the whole cluster from any node. Each slot is read locally if this
  * node is a replica, and otherwise from its first live replica. A replica that is still filling a new disk
  * (`healing/filling.ts`) is the last resort. The result misses keys that the chosen replica lacks, so a
- * replica with a broken link is passed over. An unsharded cluster asks its coordinator first.
+ * replica that is known to be stale is passed over. An unsharded cluster asks its coordinator first.
  */
 export class ClusterKeyspace implements NodePart {
   private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly walks: CoordinatorWalks;
-  private readonly links: BrokenLinks;
+  private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
 
   constructor(
@@ -93,12 +93,12 @@ export class ClusterKeyspace implements NodePart {
   ) {
     const { clock } = context;
     const expired = new ExpiredKeys(store, counts, () => parts.sweeper.unsweptFrom);
-    this.links = new BrokenLinks((member) => parts.gossip.cutFrom(member));
+    this.stale = new StaleReplicas(() => parts.gossip);
     this.parts = parts;
     this.local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, (error) =>
       listener.unreadable(error),
     );
-    this.walks = new CoordinatorWalks(node, this.local, () => parts.registers.isCaughtUp, this.links);
+    this.walks = new CoordinatorWalks(node, this.local, () => parts.registers.isCaughtUp, this.stale);
     const flushed = (dbs: readonly number[]): void => listener.flushed(dbs);
     this.flushing = new Flushing(node, store, marks, clock, hlc, databases, pause, flushed);
   }
@@ -408,7 +408,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
-    this.links.refresh(this.node.topology);
+    this.stale.refresh(this.node.topology);
     this.flushing.spreader.tick(elapsedMs);
   }
 
@@ -456,7 +456,7 @@ export class ClusterKeyspace implements NodePart {
   private serverOf(slot: number): number {
     const { topology } = this.node;
     const usual = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
-    const server = this.links.bestLinked(topology, slot, usual);
+    const server = this.stale.freshest(topology, slot, usual);
     // Do not ask a node with an empty disk while another replica is down: it would report no keys, although
     // that replica might have many.
     return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;

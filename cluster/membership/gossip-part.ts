@@ -1,3 +1,4 @@
+import type { HintStore } from '../../storage/indexes/index.js';
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import { type Calls, type FrameReader, type PeerId, STARTING_MS } from '../rpc/index.js';
@@ -15,12 +16,15 @@ import type {
 } from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
 
-/** The most suspects that a member gossips. Its broken links to further members stay unknown. */
+/** The most suspects that a member gossips. A member that names so many may suspect any other too. */
 const MAX_SUSPECTS = 4;
+/** The most targets of hints that a member gossips. Peers ignore facts that are too long. */
+const MAX_HINTED = 8;
 
 export interface GossipPartOptions extends NodeContext {
   readonly facts: () => MemberFacts;
   readonly clocks: ClockGuard;
+  readonly hints: Pick<HintStore, 'targets'>;
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
@@ -119,7 +123,10 @@ export class GossipPart implements NodePart, Names {
   cutFrom(member: PeerId): PeerId[] {
     const suspectsOf = (one: PeerId): PeerId[] =>
       this.factsOf(one)?.suspects?.flatMap((name) => this.memberOf(name) ?? []) ?? [];
-    return suspectsOf(member).filter((other) => suspectsOf(other).includes(member));
+    return suspectsOf(member).filter((other) => {
+      const theirs = suspectsOf(other);
+      return theirs.length === MAX_SUSPECTS || theirs.includes(member);
+    });
   }
 
   probe(peer: PeerId, number: number): void {
@@ -214,7 +221,13 @@ export class GossipPart implements NodePart, Names {
     const suspects = [...this.byName.keys()]
       .filter((name) => this.stateOf(name) === 'suspect')
       .slice(0, MAX_SUSPECTS);
-    const facts = { ...this.options.facts(), ...(suspects.length > 0 && { suspects }) };
+    const { hints, topology } = this.options;
+    const hinted = topology().shards > 1 ? hints.targets().slice(0, MAX_HINTED) : [];
+    const facts = {
+      ...this.options.facts(),
+      ...(suspects.length > 0 && { suspects }),
+      ...(hinted.length > 0 && { hinted: hinted.map(({ target }) => target) }),
+    };
     return Buffer.from(JSON.stringify(facts)).latin1Slice();
   }
 
@@ -259,6 +272,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),
+      ...(Array.isArray(said.hinted) && { hinted: said.hinted.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),
     };
     return ring === undefined ? facts : { ...facts, ring: progressOf(ring) };

@@ -276,6 +276,7 @@ export class Assembly {
       phiThreshold: settings.phiThreshold,
       gossipInterval: settings.gossipInterval,
       clocks: this.clocks,
+      hints: this.hints,
       loads: this.peerLoads,
       sign: (peer, number) => this.slowMembers.answered(peer, number),
       node: this.node,

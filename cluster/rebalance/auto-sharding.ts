@@ -140,10 +140,13 @@ export class AutoSharding {
     else this.cut(count);
   }
 
-  /** A split needs all members. If it cannot begin, the newcomers join without it. */
+  /**
+   * A split needs all members. If it cannot begin, or has been rolled back, the newcomers join without it.
+   */
   private splitForNewcomers(ring: RingState): string | null {
     const count = this.shardsWithNewcomers(ring);
-    if (this.mayCut && count > ring.shards!) this.cut(count);
+    const isFirstTry = this.pauseMs === FIRST_PAUSE_MS;
+    if (this.mayCut && isFirstTry && count > ring.shards!) this.cut(count);
     return this.isAsking || ring.shardsToBe !== undefined ? SPLITS_FIRST : null;
   }
 
@@ -152,10 +155,10 @@ export class AutoSharding {
   }
 
   private get mayCut(): boolean {
-    const { ring, peers, alive, voteless, alone } = this.world.topology();
+    const { ring, peers, alive, voteless, failingDisks, alone } = this.world.topology();
     if (ring.phase !== 'stable' || this.isAsking || this.world.clock.elapsed() < this.notBeforeMs)
       return false;
-    return !alone && voteless.size === 0 && peers.every((peer) => alive[peer] === 1);
+    return !alone && voteless.size + failingDisks.length === 0 && peers.every((peer) => alive[peer] === 1);
   }
 
   private cut(count: number): void {

@@ -30,7 +30,7 @@ const LAST_NEWS_MS = 1000;
 const POLL_MS = 2;
 
 const UNDECIDED =
-  'TRYAGAIN the cluster is switching between sharded and unsharded mode, and this node has yet to learn the outcome: retry in a moment; nothing was applied';
+  'TRYAGAIN the cluster is changing how it is sharded, and this node has yet to learn the outcome: retry in a moment; nothing was applied';
 
 export interface RegroupingWorld {
   readonly topology: () => Topology;

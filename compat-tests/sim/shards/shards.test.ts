@@ -5,6 +5,7 @@ import { grow, grown } from '../growth/cut-scenes.js';
 import { startEmpty } from '../growth/refill.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { SimWorld } from '../world/sim-world.js';
+import { Racks } from './racks.js';
 import { clientsAcrossSplit, LAST, leaderFor, Shards, topologyOf } from './scenes.js';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key${i}`);
@@ -107,6 +108,21 @@ describe('four nodes with shards', () => {
     expect(leaderFor(outsider, LAST)).toBe(leader.address);
   });
 
+  it('list no keys from a restarted replica that has yet to get its hints', () => {
+    const { world } = scene;
+    const [leader, second] = world.replicasOf(LAST);
+    const outsider = scene.outsiderOf(LAST);
+    scene.ask(second, `SET ${LAST}walk-old 1`);
+    world.runFor(500);
+    leader.crash();
+    world.runFor(NOTICED_MS);
+    scene.ask(second, `DEL ${LAST}walk-old`, `SET ${LAST}walk-new 1`);
+    world.runFor(NOTICED_MS);
+    leader.start();
+    for (const end = world.queue.now + 1000; world.queue.now < end; world.runFor(10))
+      expect(scene.ask(outsider, 'KEYS *walk*')).toBe(`[${LAST}walk-new]`);
+  });
+
   it('give a node with a new disk no lead until it can vote', () => {
     const { world } = scene;
     const [leader, second] = world.replicasOf(LAST);
@@ -117,6 +133,58 @@ describe('four nodes with shards', () => {
     expect(world.runUntil(() => leaderFor(second, LAST) === leader.address, 60_000)).toBe(true);
     expect(scene.ask(leader, `INCR ${LAST}n`)).toBe('2');
   });
+});
+
+it('the reads of a pipeline never go back in time, whichever ways they take', () => {
+  const scene = new Shards(1, 4);
+  const { world } = scene;
+  const [leader] = world.replicasOf(LAST);
+  const script = "EVAL_RO return(redis.call('get',KEYS[1]))";
+  const reads = [`${script} 1 ${LAST}`, `${script} 2 ${LAST} ${LAST}2`, `MGET ${LAST} a b`, `MGET ${LAST} c`];
+  const writer = new ClientLink(leader);
+  const count = (): void => writer.send([['INCR', LAST]], () => world.queue.after(2, count));
+  count();
+  world.runFor(1000);
+  world.network.delay = () => 30 * world.random.next() ** 4;
+  for (let i = 0; i < 60; i++) {
+    const seen = scene
+      .ask(world.nodes[i % 4], ...world.random.shuffled(reads))
+      .match(/\d+/g)!
+      .map(Number);
+    expect(seen).toEqual(seen.toSorted((a, b) => a - b));
+    expect(seen).toHaveLength(reads.length);
+  }
+});
+
+it('a read-only script sees no half of a write, with any declared keys and at any quorum', () => {
+  const scene = new Shards(1, 4);
+  const { world } = scene;
+  const [a, b] = [LAST, `${LAST}b`];
+  const writer = new ClientLink(world.replicasOf(LAST)[0]);
+  const write = (n: number): void =>
+    writer.send([['MSET', a, `${n}`, b, `${n}`]], () => world.queue.after(10, () => write(n + 1)));
+  write(1);
+  world.runFor(1000);
+  // A plain read gets its second key late, as from a slow disk.
+  for (const { instance } of world.nodes) {
+    const { coordinator } = instance!.node;
+    const fetch = coordinator['fetchQuorum'].bind(coordinator);
+    coordinator['fetchQuorum'] = (operation, index, ...rest) => {
+      operation.pending++;
+      world.queue.after(50 * index, () => {
+        fetch(operation, index, ...rest);
+        coordinator['fetched'](operation);
+      });
+    };
+  }
+  const script = `EVAL_RO return(redis.call('get','${a}')-redis.call('get','${b}'))`;
+  for (const level of ['QUORUM', 'ALL'])
+    for (const declared of ['0', `1 ${a}`, `2 ${a} ${b}`]) {
+      const lines = [`KV.CONSISTENCY READ ${level}`, `${script} ${declared}`];
+      expect
+        .soft(new Set(world.nodes.map((node) => scene.ask(node, ...lines))), lines.join())
+        .toEqual(new Set(['OK 0']));
+    }
 });
 
 it('a blocked client, a long script and a read lease outlast a split', () => {
@@ -149,6 +217,30 @@ it('a node joins while a member is down, and the split follows when that member 
   absent.start();
   countUntil(scene, () => has(scene, 16)() && leaders() === 5);
   expect(scene.violations).toEqual([]);
+});
+
+it('a node begins to join without a pause for a split while a disk is full', () => {
+  const scene = new Shards(1, 4);
+  const { world } = scene;
+  world.nodes[3].disk.full = true;
+  const noticedAt = world.queue.now + NOTICED_MS;
+  countUntil(scene, () => world.queue.now > noticedAt);
+  const { epoch } = world.rings.latest!;
+  const changes: unknown[] = [];
+  world.rings.listeners.add(() => changes.push(world.rings.latest!.regrouping ?? world.rings.latest!.phase));
+  world.addNode({ seeds: [scene.first.address] }).start();
+  countUntil(scene, () => world.rings.latest!.epoch > epoch);
+  expect(changes[0]).toBe('copying');
+});
+
+it('fifteen nodes agree on their leaders while two racks cannot reach each other', () => {
+  const { world } = new Racks(15);
+  const rack = (name: string) => world.nodes.filter(({ setup }) => setup.rack === name);
+  for (const a of rack('r0')) for (const b of rack('r1')) world.network.cutBoth(a.address, b.address);
+  const keys = topologyOf(world.nodes[0]).samples.map(({ slot }) => tagOf(slot));
+  world.runFor(2 * NOTICED_MS);
+  for (let second = 0; second < 15; second++, world.runFor(1000))
+    expect(new Set(world.nodes.map((node) => keys.map((key) => leaderFor(node, key)).join())).size).toBe(1);
 });
 
 it('shards merge when there are far too many', () => {

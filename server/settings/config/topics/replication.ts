@@ -7,7 +7,7 @@ export const REPLICATION = {
   'read-lease': row(
     yesNo(),
     'yes',
-    'The leader of an unsharded cluster answers quorum reads alone, under a short lease that relies on its clocks. no = every such read asks a majority.',
+    'The leader of an unsharded cluster, or of a shard, answers quorum reads alone, under a short lease that relies on its clocks. no = every such read asks a majority.',
     mutable,
   ),
   'write-quorum': row(
