@@ -12,7 +12,7 @@ import {
 import { becomes } from '../../compat-tests/harness/waiting.js';
 import { CountedBuild } from '../work/counted-build.js';
 
-export const WORK = ['rounds', 'messages', 'frames', 'syncs'] as const;
+export const WORK = ['rounds', 'messages', 'frames', 'syncs', 'leased reads'] as const;
 const GROWTH_WAIT_MS = 600_000;
 /** A ring must stay the same for so long, because one change may bring on another. */
 const SETTLE_MS = 5000;
@@ -70,9 +70,13 @@ export class GrowingRing implements GrowingCluster {
 
   async work(): Promise<number[]> {
     const fields = await Promise.all(this.nodes.map(ringFields));
-    const proposals = fields.reduce((sum, one) => sum + Number(one['registers_proposals']), 0);
-    const counts = await this.build.counts(this.nodes.map(({ process }) => process.pid));
-    return WORK.map((name) => (name === 'rounds' ? proposals / PROPOSALS_PER_ROUND : counts[name]));
+    const sumOf = (field: string): number => fields.reduce((sum, one) => sum + Number(one[field]), 0);
+    const counts = {
+      ...(await this.build.counts(this.nodes.map(({ process }) => process.pid))),
+      rounds: sumOf('registers_proposals') / PROPOSALS_PER_ROUND,
+      'leased reads': sumOf('coordinator_leased_reads'),
+    };
+    return WORK.map((name) => counts[name]);
   }
 
   async stop(): Promise<void> {

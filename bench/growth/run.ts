@@ -12,8 +12,10 @@ const SYSTEMS: Readonly<Record<string, () => GrowingCluster>> = {
   redis: () => new RedisMasters(),
 };
 const FIRST_SIZE = 3;
-/** A load first runs unmeasured, so many times as long, to compile the code and fill the caches. */
-const WARM_UP = 3;
+/** Before each load every node gets so many unmeasured requests, to compile the code and fill the caches. */
+const WARM_UP = 4000;
+/** Newcomers have compiled nothing, so the first load of a size gets so many times more. */
+const FIRST_WARM_UP = 4;
 /** The queues get one job for so many requests of another row. */
 const REQUESTS_PER_JOB = 10;
 const AT_LEADER = 'at the leader';
@@ -29,7 +31,7 @@ const command = new Command('npm run bench -- growth')
   .addOption(
     someOf('--clients <kinds...>', 'routing by slot, or spread over all nodes', ['routing', 'plain']),
   )
-  .option('--requests <n>', `measured for each row, after ${WARM_UP} times as many`, Number, 20_000)
+  .option('--requests <n>', 'measured for each row, after a warm-up', Number, 20_000)
   .option('--queues', `add a row for a job in ${QUEUES} BullMQ queues with hash tags`)
   .option('--idle <seconds>', 'how long to measure idle nodes; 0 leaves that out', Number, 10)
   .parse();
@@ -48,10 +50,13 @@ if (!(options.requests >= 1)) command.error('--requests takes a number of at lea
 
 /** The times of three nodes of the system that is being measured, by row. */
 const ofThree = new Map<string, number>();
+/** The size at which that system last got its first warm-up. */
+let warmSize = 0;
 
 for (const system of options.systems) {
   const cluster = SYSTEMS[system]();
   ofThree.clear();
+  warmSize = 0;
   try {
     for (const size of sizes) {
       await cluster.growTo(size);
@@ -84,7 +89,7 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
     count: number,
     run: (count: number) => Promise<void>,
   ): Promise<void> => {
-    await run(WARM_UP * count);
+    await run(Math.ceil((WARM_UP * cluster.nodes.length * count) / options.requests / QUEUES) * QUEUES);
     sayRow(kind, load, await costOf(cluster, count, () => run(count)));
     const errors = clients.errors.splice(0);
     if (errors.length === 0) return;
@@ -92,6 +97,9 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
     process.exitCode = 1;
   };
   try {
+    if (warmSize !== cluster.nodes.length)
+      await clients.send(REQUESTS['SET'], (FIRST_WARM_UP - 1) * WARM_UP * cluster.nodes.length);
+    warmSize = cluster.nodes.length;
     for (const [load, request] of Object.entries(REQUESTS))
       await measure(load, options.requests, (count) => clients.send(request, count));
     const jobs = QUEUES * Math.ceil(options.requests / REQUESTS_PER_JOB / QUEUES);
