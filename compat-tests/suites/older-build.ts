@@ -15,10 +15,10 @@ const RELEASES = {
 
 /** Builds each release from the history and sets its variable, unless that is set already. */
 export function buildOlder(): void {
-  for (const [variable, commit] of Object.entries(RELEASES)) build(variable, commit);
+  for (const [variable, commit] of Object.entries(RELEASES)) buildRelease(variable, commit);
 }
 
-function build(variable: string, commit: string): void {
+export function buildRelease(variable: string, commit: string): void {
   if (process.env[variable] !== undefined) return;
   const { path, remove } = temporaryFolder();
   process.on('exit', remove);

@@ -41,6 +41,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/faults/changed-cluster',
   'compat-tests/faults/cluster-change',
   'compat-tests/faults/cluster-clients',
+  'compat-tests/faults/grown-upgrade',
   'compat-tests/faults/handover',
   'compat-tests/faults/hints',
   'compat-tests/faults/hot-keys',

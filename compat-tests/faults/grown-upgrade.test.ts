@@ -1,0 +1,46 @@
+// @module-tag redis
+import { resolve } from 'node:path';
+import { expect, it, onTestFailed, onTestFinished } from 'vitest';
+import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
+import { MOVE_MS, ringFields, stableRing } from '../harness/cluster-sight.js';
+import { MAIN, RingCluster } from '../harness/servers.js';
+import { becomes } from '../harness/waiting.js';
+import { buildRelease } from '../suites/older-build.js';
+import { Workload } from '../workload/workload.js';
+
+/** Version 0.25.0, whose clusters get a register for each slot with their fourth node. */
+buildRelease('BY_SLOT_BUILD', '94cb0d6');
+const BY_SLOT = process.env['BY_SLOT_BUILD'];
+
+it.runIf(BY_SLOT)(
+  'a cluster that sharded itself under 0.25.0 upgrades and gets shards under load, with no error',
+  { timeout: 900_000 },
+  async () => {
+    const older = resolve(BY_SLOT!, 'dist/server/main.js');
+    const cluster = await RingCluster.start(3, {}, undefined, older);
+    const nodes = [...cluster.nodes];
+    onTestFinished(() => cluster.stop());
+    onTestFailed(() => console.error(nodes.map(({ process }) => process.output.slice(-3000)).join('\n')));
+    nodes.push(await cluster.add(older));
+    await stableRing(nodes, MOVE_MS);
+    const workload = await Workload.start({ addresses: () => nodes.map(({ port }) => `127.0.0.1:${port}`) });
+    onTestFinished(() => workload.end());
+    for (const node of nodes)
+      await workload.through(async () => {
+        expect(await node.process.stop()).toBe(0);
+        node.main = MAIN;
+        await node.start();
+        await node.serves();
+        await stableRing(nodes);
+      });
+    const [first] = nodes;
+    await becomes(first, ['INFO', 'ring'], new RegExp(`^ring_cluster_level:${NEWEST_CLUSTER_LEVEL}\r$`, 'm'));
+    await workload.through(async () => {
+      expect(await first.command('KV.SHARD', 'CONSENSUS')).toBe('+OK\r\n');
+      await expect
+        .poll(() => ringFields(first), { timeout: 2 * MOVE_MS })
+        .toMatchObject({ ring_shards: '4' });
+      await stableRing(nodes);
+    });
+  },
+);
