@@ -278,3 +278,17 @@ describe("another replica's votes", () => {
     expect(bench.savedRounds()).toEqual([3]);
   });
 });
+
+it('the registers of a node share the bound on chosen proposals that wait for its disk', () => {
+  const value = 'v'.repeat(1 << 20);
+  const abstains = (slot: number, round: number): boolean => {
+    const key = { ...bench.key(`{t}${slot} ${round}`, round), record: bench.record(value, round) };
+    const made = { ...bench.proposal(ballot(round), key), slot };
+    const votes = bench.accept(made);
+    bench.held.chosen(made, false);
+    return votes[0]?.vote === 'none';
+  };
+  const rounds = Array.from({ length: 15 }, (_, i) => i + 1);
+  for (const slot of [1, 2, 3]) for (const round of rounds) bench.loaded(`{t}${slot} ${round}`);
+  expect([1, 2, 3].map((slot) => rounds.find((round) => abstains(slot, round)))).toEqual([undefined, 12, 3]);
+});

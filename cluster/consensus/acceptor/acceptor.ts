@@ -3,6 +3,7 @@ import { checked, type RecordStore } from '../../../storage/records/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot, refusal } from '../../paxos/index.js';
 import { ifReadable } from '../../replication/index.js';
 import { changedKeys, decodeProposal, type Proposal, pinKeys, rebased } from '../proposal.js';
+import type { Pending } from './pending.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { type FetchFrom, ProposalBases } from './proposal-bases.js';
 import {
@@ -16,9 +17,10 @@ import {
 /** The most pending proposals in one slot. At this limit the node accepts no new ones for the slot. */
 const MAX_PROPOSALS = 64;
 /**
- * While the chosen proposals that wait for this node's disk have more bytes than this, the node abstains on
- * proposals of more than `SMALL_PROPOSAL_BYTES`, and gets their records later. The newest one does not count,
- * so a node whose votes the leader waits for never gets there.
+ * While the chosen proposals of all registers that wait for this node's disk have more bytes than this, the
+ * node abstains on proposals of more than `SMALL_PROPOSAL_BYTES`, and gets their records later. It does so
+ * only in a register in which it is behind by more than the newest proposal, and so never while the leader
+ * waits for its votes.
  */
 const MAX_UNSTORED_BYTES = 24 << 20;
 const SMALL_PROPOSAL_BYTES = 256 * 1024;
@@ -199,8 +201,13 @@ export class Acceptor {
   private isFull(slot: number, bytes: number): boolean {
     const held = this.held.of(slot);
     if (held.length >= MAX_PROPOSALS) return true;
-    if (bytes <= SMALL_PROPOSAL_BYTES) return false;
-    return held.slice(0, -1).reduce((sum, one) => sum + (one.open ? 0 : one.bytes), 0) > MAX_UNSTORED_BYTES;
+    const isBehind = (one: Pending): boolean => !one.open && one !== this.held.of(one.proposal.slot).at(-1);
+    if (bytes <= SMALL_PROPOSAL_BYTES || !held.some(isBehind)) return false;
+    let unstored = 0;
+    this.held.forEach((one) => {
+      if (isBehind(one)) unstored += one.bytes;
+    });
+    return unstored > MAX_UNSTORED_BYTES;
   }
 
   /**
