@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MEASURED } from './measured.js';
-import { LIMITS, type Plan, RESOURCES } from './plan.js';
+import { costUs, LIMITS, type Plan, RESOURCES } from './plan.js';
 import { countOf, rateOf, shareOf, sizeOf } from './quantity.js';
 import { type Answers, planned } from './request.js';
 
@@ -80,10 +80,17 @@ describe('the plan', () => {
     };
     // Later runs differ a little, and need not change the plan.
     for (const [assumed, measured] of [
-      [MEASURED.unsharded.readUs, cell('GET', 4)],
-      [MEASURED.unsharded.writeUs, cell('SET', 4)],
-      [MEASURED.unsharded.readUsPerKb, (cell('GET of 100 KB', 4) - cell('GET', 4)) / 100],
-      [MEASURED.unsharded.writeUsPerKb, (cell('SET of 100 KB', 4) - cell('SET', 4)) / 100],
+      [MEASURED.readUs, cell('GET', 4)],
+      [MEASURED.writeUs, cell('SET', 4)],
+      [MEASURED.readUsPerKb, (cell('GET of 100 KB', 4) - cell('GET', 4)) / 100],
+      [MEASURED.writeUsPerKb, (cell('SET of 100 KB', 4) - cell('SET', 4)) / 100],
+      ...[6, 12].flatMap((nodes, i) => {
+        const { read, write } = costUs({ valueBytes: 100, replicas: 3 }, nodes);
+        return [
+          [read, cell('plain `GET`: µs of all nodes', 3 + i)],
+          [write, cell('plain `SET`: µs of all nodes', 3 + i)],
+        ];
+      }),
       [MEASURED.fillKeysPerSecond, 20_000_000 / cell('RingKV, 20,000,000', 2)],
     ])
       expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);

@@ -128,7 +128,7 @@ function described(work: Work, machine: Machine, machines: number): Plan {
       refill: disk,
       refillSeconds: disk / Math.min(nodesEach * fillRate, machine.network),
     },
-    formulas: formulasOf(work),
+    formulas: formulasOf(work, machines),
   };
 }
 
@@ -160,24 +160,29 @@ function loadsOf(work: Work, machine: Machine, machines: number): Loads {
 }
 
 /** Returns the fraction of all keys that one machine stores. */
-const held = ({ replicas }: Work, machines: number): number => Math.min(replicas, machines) / machines;
+const held = ({ replicas }: Pick<Work, 'replicas'>, machines: number): number =>
+  Math.min(replicas, machines) / machines;
 const recordBytes = ({ keyBytes, valueBytes }: Work): number => keyBytes + valueBytes + MEASURED.recordBytes;
 const isWithin = (loads: Loads): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
 
-function costUs({ valueBytes, unsharded }: Work): { read: number; write: number } {
-  const { readUs, writeUs, readUsPerKb, writeUsPerKb } = unsharded ? MEASURED.unsharded : MEASURED;
-  const more = Math.max(0, valueBytes - 100) / 1024;
+/** Returns the CPU time of all nodes for one request. */
+export function costUs(
+  work: Pick<Work, 'valueBytes' | 'replicas'>,
+  machines: number,
+): { read: number; write: number } {
+  const { readUs, writeUs, readUsPerKb, writeUsPerKb, awayTimes } = MEASURED;
+  const more = Math.max(0, work.valueBytes - 100) / 1024;
+  const times = 1 + (awayTimes - 1) * (1 - held(work, machines));
   return {
-    read: readUs + more * readUsPerKb,
-    write: writeUs + more * writeUsPerKb,
+    read: readUs * times + more * readUsPerKb,
+    write: writeUs * times + more * writeUsPerKb,
   };
 }
 
 /** Returns the number of CPU cores that the workload keeps busy, summed over all machines. */
 function coresOf(work: Work, machines: number): number {
-  const { read, write } = costUs(work);
-  const away = 1 - held(work, machines);
-  return ((work.reads * read + work.writes * write) * (1 + (MEASURED.awayTimes - 1) * away)) / 1e6;
+  const { read, write } = costUs(work, machines);
+  return (work.reads * read + work.writes * write) / 1e6;
 }
 
 function nodesOn(work: Work, { cores }: Machine, machines: number): number {
@@ -194,13 +199,11 @@ function wireBytes({ reads, writes, replicas, keyBytes, valueBytes }: Work, mach
   return message * (2 * reads + Math.min(replicas, machines) * writes);
 }
 
-function formulasOf(work: Work): Plan['formulas'] {
-  const { read, write } = costUs(work);
+function formulasOf(work: Work, machines: number): Plan['formulas'] {
+  const { read, write } = costUs(work, machines);
   const { recordBytes: record, messageBytes, indexBytes, nodeBytes } = MEASURED;
   const us = (time: number): string => `${Math.round(time)} µs`;
-  const spread = work.unsharded
-    ? '/ one core'
-    : `× (1 to ${MEASURED.awayTimes}, the more keys a node lacks) / machines / cores`;
+  const spread = work.unsharded ? '/ one core' : '/ machines / cores';
   return [
     ['processor', `(reads × ${us(read)} + writes × ${us(write)}) ${spread}`],
     ['disk', `keys × (key + value + ${record} bytes) × copies / machines`],
