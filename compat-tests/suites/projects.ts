@@ -12,11 +12,18 @@ export const longOf = (project: string): string => `long-${project}`;
 
 /** The files that do not all fit into CI's 45 minutes. `npm run test:long` runs them, and CI a share. */
 export const LONG_FILES: readonly string[] = [
+  'compat-tests/sim/large-values/distant-reads',
+  'compat-tests/sim/large-values/kept-strings',
+  'compat-tests/sim/large-values/kinds',
   'compat-tests/sim/linearizability/serial',
+  'compat-tests/sim/scenarios/disk/disk-service',
+  'compat-tests/sim/scenarios/healing/forgetting',
   'compat-tests/sim/scenarios/healing/huge-collections',
   'compat-tests/sim/scenarios/healing/repair',
   'compat-tests/sim/scenarios/healing/tombstones',
   'compat-tests/sim/scenarios/membership/suspicion',
+  'compat-tests/sim/scenarios/requests/lagging',
+  'compat-tests/sim/scenarios/requests/overload',
   'compat-tests/sim/scenarios/requests/sharded-steps',
   'compat-tests/sim/scenarios/requests/walks',
   'compat-tests/sim/scenarios/ring/busy-changes',
@@ -30,6 +37,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/sim/scenarios/values/counters',
   'compat-tests/sim/scenarios/values/large-rounds',
   'compat-tests/sim/scenarios/values/large-sets',
+  'compat-tests/sim/scenarios/values/long-proposals',
   'compat-tests/acl-sequences',
   'compat-tests/collection-examples',
   'compat-tests/damaged-disk',
