@@ -139,8 +139,17 @@ export function meeting({ replicas, sides, held }: ReplicaList, needed: number):
   return Math.min(replicas.length, 2 * replicas.length - needed + 1 + missing);
 }
 
-export function holds({ lists, listOf }: Placement, slot: number, member: number): boolean {
-  return lists[listOf[slot]].replicas.includes(member);
+/**
+ * Sets `width` slots from `first` on. For a single slot, `fill` takes many times as long as an assignment.
+ */
+export function setRange(
+  bySlot: Uint8Array | Uint16Array,
+  first: number,
+  width: number,
+  value: number,
+): void {
+  if (width === 1) bySlot[first] = value;
+  else bySlot.fill(value, first, first + width);
 }
 
 /** Returns an array by slot, with 1 where the member is a replica. */
@@ -155,8 +164,7 @@ export function fillBySlot<T extends Uint8Array | Uint16Array>(
   { listOf, width }: Placement,
   byList: readonly number[],
 ): T {
-  if (width === 1) for (let slot = 0; slot < SLOTS; slot++) bySlot[slot] = byList[listOf[slot]];
-  else for (let slot = 0; slot < SLOTS; slot += width) bySlot.fill(byList[listOf[slot]], slot, slot + width);
+  for (let slot = 0; slot < SLOTS; slot += width) setRange(bySlot, slot, width, byList[listOf[slot]]);
   return bySlot;
 }
 
@@ -204,7 +212,7 @@ function gather<T extends object>(
       samples.push({ slot, count: 0 });
     }
     samples[index].count += width;
-    listOf.fill(index, slot, slot + width);
+    setRange(listOf, slot, width, index);
   }
   return { lists, listOf, samples, width };
 }

@@ -5,7 +5,6 @@ import { inLine } from './line.js';
 import type { Member } from './member.js';
 import {
   fillBySlot,
-  holds,
   joined,
   meeting,
   onBothSides,
@@ -15,6 +14,7 @@ import {
   type ReplicaList,
   type Sample,
   samePlaces,
+  setRange,
   slotsIn,
 } from './placement.js';
 import { Priorities } from './priorities.js';
@@ -297,7 +297,8 @@ export class Topology {
   keptBy(member: number): Uint8Array {
     const { current, other } = this;
     if (other === null) return this.slotsOf(member);
-    return this.slotsWhere((slot) => holds(current, slot, member) || holds(other, slot, member));
+    const [now, then] = [slotsIn(current, member), slotsIn(other, member)];
+    return this.slotsWhere((slot) => now[slot] === 1 || then[slot] === 1);
   }
 
   /** The slots come in ranges of this many, whose replicas are the same on each side of a ring change. */
@@ -309,7 +310,7 @@ export class Topology {
   slotsWhere(test: (slot: number) => boolean): Uint8Array {
     const slots = new Uint8Array(SLOTS);
     const width = this.rangeWidth;
-    for (let slot = 0; slot < SLOTS; slot += width) if (test(slot)) slots.fill(1, slot, slot + width);
+    for (let slot = 0; slot < SLOTS; slot += width) if (test(slot)) setRange(slots, slot, width, 1);
     return slots;
   }
 
@@ -340,7 +341,8 @@ export class Topology {
   }
 
   private onlyOnOther(other: Placement, member: number): Uint8Array {
-    return this.slotsWhere((slot) => holds(other, slot, member) && !holds(this.current, slot, member));
+    const [now, then] = [slotsIn(this.current, member), slotsIn(other, member)];
+    return this.slotsWhere((slot) => now[slot] === 0 && then[slot] === 1);
   }
 
   /**

@@ -33,9 +33,8 @@ export class SharedSlots {
     peer: PeerId,
     private readonly trees: SlotTrees,
   ) {
-    const isShared = (slot: number): boolean =>
-      topology.isReplica[slot] === 1 && topology.replicas(slot).includes(peer);
-    this.has = topology.slotsWhere(isShared);
+    const theirs = topology.slotsOf(peer);
+    this.has = topology.slotsWhere((slot) => topology.isReplica[slot] === 1 && theirs[slot] === 1);
     this.count = topology.samples.reduce((sum, { slot, count }) => sum + this.has[slot] * count, 0);
   }
 
