@@ -12,6 +12,8 @@ const SLOW_MS = 35;
  * the load, this node or its network (Lifeguard's local health).
  */
 const TIMES_SLOWER = 5;
+/** A shorter delay has no effect on any verdict. */
+export const LATE_MS = SLOW_MS / TIMES_SLOWER;
 /**
  * Delays are capped at this many ms, so that one late message does not make a peer slow. A needless change of
  * coordinator would leave the outcome of running commands unknown.
@@ -51,7 +53,7 @@ export class PeerHealth {
   private readonly known = new Map<PeerId, Health>();
 
   /**
-   * True if some peer's average delay exceeds `SLOW_MS / TIMES_SLOWER`. All peers must then be probed, so
+   * True if some peer's average delay exceeds `LATE_MS`. All peers must then be probed, so
    * that there are delays to compare it with.
    */
   isAnyLate = false;
@@ -74,7 +76,7 @@ export class PeerHealth {
       const health = this.healthOf(peer, elapsedMs);
       health.waitMs = Math.min(waitMs, LONGEST_WAIT_MS);
       health.average += (health.waitMs - health.average) / MEMORY;
-      if (health.average > SLOW_MS / TIMES_SLOWER) this.isAnyLate = true;
+      if (health.average > LATE_MS) this.isAnyLate = true;
       if (health.relapses > 0) isAnyMarked = true;
     }
     if (!this.isAnyLate && !isAnyMarked) return false;

@@ -2,7 +2,7 @@ import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 import type { MemberFacts } from './member-view.js';
-import { PeerHealth } from './peer-health.js';
+import { LATE_MS, PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
 
 /**
@@ -15,6 +15,11 @@ const LATE_TICK_MS = 1.5 * TICK_MS;
  * limits a node to about 500 new probes a second.
  */
 const ASK_SHARE_MS = 2;
+/**
+ * The same, for each peer beyond two, if the peer answers promptly and is probed only for comparison.
+ * Otherwise one late node would make all pairs of nodes exchange probes at every tick.
+ */
+const COMPARE_SHARE_MS = 50;
 /** An unanswered probe is repeated after this many ms. */
 const REPEAT_MS = 1000;
 /**
@@ -307,9 +312,12 @@ export class SlowMembers implements NodePart {
       }
       return now - sign.askedMs;
     }
-    const { isAnyLate } = this.health;
-    if (!isAnyLate && !this.health.isSlow(peer) && !node.calls.isServedBy(peer)) this.signs.delete(peer);
-    else if (sign === undefined || now - sign.askedMs >= ASK_SHARE_MS * topology().peers.length) {
+    const isWatched = this.health.isSlow(peer) || node.calls.isServedBy(peer);
+    const { length } = topology().peers;
+    const isPrompt = !isWatched && (sign?.tookMs ?? 0) < LATE_MS;
+    const pauseMs = isPrompt ? COMPARE_SHARE_MS * (length - 2) : 0;
+    if (!isWatched && !this.health.isAnyLate) this.signs.delete(peer);
+    else if (sign === undefined || now - sign.askedMs >= Math.max(pauseMs, ASK_SHARE_MS * length)) {
       const number = requests.next();
       this.signs.set(peer, { number, askedMs: now, repeatedMs: now });
       ask(peer, number);

@@ -84,18 +84,19 @@ export function readDiffering(
   slots: readonly number[],
   body: FrameReader,
 ): DifferingRange[][] {
+  const { databases } = trees;
+  const ours = databases.reduce((mask, db) => (db < INTERNAL_DB ? mask | (1 << db) : mask), 0);
   const differing = slots.map((slot) => {
     const used = body.u16();
     const ranges: DifferingRange[] = [];
-    for (let db = 0; db < INTERNAL_DB; db++) {
+    for (let db = 0; (used | ours) >> db > 0; db++) {
       const theirs = ((used >> db) & 1) === 1 ? readLeaves(body) : undefined;
-      if (theirs !== undefined || !trees.isEmpty(db, slot))
-        ranges.push(...differingRanges(trees, db, slot, theirs));
+      ranges.push(...differingRanges(trees, db, slot, theirs));
     }
     return ranges;
   });
   const later = new Map<number, Map<number, Sum[]>>();
-  for (const db of trees.databases) if (db >= INTERNAL_DB) later.set(db, new Map());
+  for (const db of databases) if (db >= INTERNAL_DB) later.set(db, new Map());
   while (body.ok && body.left > 0) {
     const slot = body.u16();
     const db = slot & NAMES_DATABASE ? body.u8() : INTERNAL_DB;

@@ -15,8 +15,6 @@ import type { Job, Worker } from './worker.js';
 
 /** A session fails if the peer sends nothing in answer to a request for this long. */
 const SILENCE_MS = 10_000;
-/** Number of slots whose Merkle leaves are requested in one message. */
-const SLOTS_AT_ONCE = 32;
 /** Number of ranges repaired concurrently, enough to hide the round trip to the peer. */
 const RANGES_AT_ONCE = 16;
 
@@ -309,7 +307,7 @@ export class Session {
   }
 
   private nextSlots(): void {
-    const slots = this.slots.splice(0, SLOTS_AT_ONCE);
+    const slots = this.slots.splice(0, MAX_PLACES);
     if (slots.length === 0) {
       if (this.active === 0) this.close(null, false);
       return;
