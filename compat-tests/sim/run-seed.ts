@@ -1,6 +1,7 @@
-import { grownPlan, swingingPlan } from './growth/grown-plan.js';
+import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
+import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';

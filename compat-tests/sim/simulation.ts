@@ -87,8 +87,6 @@ export interface Plan {
     readonly racks: number;
     /** Replica counts (N) that the operator may switch to. */
     readonly replicaCounts?: readonly number[];
-    /** The numbers of members that the fault `size swings` gives the cluster, one after the other. */
-    readonly sizes?: readonly number[];
   };
   /** If true, chunks are made so small that every string has several. */
   readonly hasChunks?: boolean;
@@ -104,6 +102,8 @@ export interface Plan {
   readonly prepare?: (world: SimWorld) => void;
   /** Called when the cluster has formed, before clients and faults start. */
   readonly formed?: (world: SimWorld) => void;
+  /** Called twice a second while clients and faults run. Returns false to end them before `seconds`. */
+  readonly steer?: (world: SimWorld) => boolean;
 }
 
 export interface Report {
@@ -218,7 +218,7 @@ function play(world: SimWorld, plan: Plan): Report {
     for (const client of busy) client.start();
     world.calm = false;
     chaos.start();
-    runAndSample(world, (plan.seconds * 1000) / rounds);
+    runAndSample(world, (plan.seconds * 1000) / rounds, plan.steer);
     chaos.stop();
     world.calm = true;
     for (const client of busy) client.stop();
@@ -402,9 +402,9 @@ function stepsPromised(plan: Plan, troubles: Troubles): { reliable: boolean; fre
   return { reliable: isReliable(plan, troubles), fresh: troubles.faults.length === 0 };
 }
 
-function runAndSample(world: SimWorld, ms: number): void {
+function runAndSample(world: SimWorld, ms: number, steer: Plan['steer']): void {
   const end = world.queue.now + ms;
-  while (world.queue.now < end) {
+  while (world.queue.now < end && steer?.(world) !== false) {
     world.runFor(Math.min(SAMPLE_MS, end - world.queue.now));
     world.gauges.sample();
     world.noteFounded();

@@ -133,8 +133,6 @@ function repairAll(world: SimWorld): void {
     instance!.assembly.repair.repair(null, (all) => {
       failures = all;
     });
-    // Twelve nodes would idle through most of a seed if each repair took a whole step.
-    if (world.sizes.length > 0) world.runUntil(() => failures !== undefined, STEP_MS);
     if (!settles(world, () => failures !== undefined))
       world.checker.violation(`the repair of ${address} does not end`);
     for (const failure of failures ?? [])

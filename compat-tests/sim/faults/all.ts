@@ -9,7 +9,7 @@ import { networkFaults, slotCuts } from './network-faults.js';
 import { outageFaults } from './outage-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
-import { modeChange, replicasChange, ringChanges, shardsChange, sizeSwing } from './ring-changes.js';
+import { modeChange, replicasChange, ringChanges, shardsChange } from './ring-changes.js';
 import { ringStepFaults } from './ring-step-faults.js';
 import { roundFaults } from './round-faults.js';
 import { sicknessFaults } from './sickness-faults.js';
@@ -28,13 +28,8 @@ export const SLOT_CUTS: ReadonlyMap<string, Fault> = byName(slotCuts);
 /** Changes of the ring's membership, by name. They are injected like faults. */
 export const RING_CHANGES: ReadonlyMap<string, Fault> = byName(ringChanges);
 
-/** Ring changes that a plan must name: of the sharding, the number of replicas, or half the members. */
-export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([
-  modeChange,
-  replicasChange,
-  shardsChange,
-  sizeSwing,
-]);
+/** Ring changes that a plan must name: of the sharding, or the number of replicas. */
+export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([modeChange, replicasChange, shardsChange]);
 
 /** Faults that strike during a ring change. They have no effect while the ring is stable. */
 export const RING_STEP_FAULTS: ReadonlyMap<string, Fault> = byName(ringStepFaults);

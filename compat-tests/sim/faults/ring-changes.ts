@@ -94,20 +94,6 @@ export const shardsChange: Fault = {
   },
 };
 
-/** Nodes join or leave, so that the cluster gets the next of its `sizes`. */
-export const sizeSwing: Fault = {
-  name: 'size swings',
-  strike(world) {
-    const { operator, nodes, sizes, struck } = world;
-    const size = sizes[struck.get('size swings') ?? 0];
-    if (!operator.idle || size === undefined) return false;
-    for (const node of settled(world).slice(size)) operator.wants({ what: 'leave', node });
-    for (let count = nodes.length; count < size; count++)
-      operator.wants({ what: 'join', node: world.addNode({ seeds: world.someMembers() }) });
-    return !operator.idle;
-  },
-};
-
 export const replicasChange: Fault = {
   name: 'replicas changed',
   strike(world) {

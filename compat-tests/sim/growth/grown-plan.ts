@@ -11,9 +11,6 @@ const GROWING_CHANCE = 0.25;
 /** Share of the seeds whose cluster has a register for each slot, and may get shards during the run. */
 const BY_SLOT_CHANCE = 0.15;
 const FURTHER_CHANGES_CHANCE = 0.15;
-const WIDEST_SWING = 12;
-/** Share of the ways to and from `WIDEST_SWING` nodes that halt at a size in between. */
-const HALT_CHANCE = 0.2;
 
 /**
  * Returns a plan of `--steps` for three nodes with the product's default levels and `sloppy`. They grow to
@@ -64,22 +61,5 @@ export function grownPlan(seed: number): Plan {
       usages: ['one slot'],
     },
     ringChanges: { leastMembers: 3, mostMembers: members, racks: 0 },
-  };
-}
-
-/** The same clients and faults, while the cluster grows from 3 nodes to 12 and shrinks to 3 again. */
-export function swingingPlan(seed: number): Plan {
-  const plan = grownPlan(seed);
-  const random = new SimRandom(`sizes ${seed}`);
-  const halt = (): number[] => (random.chance(HALT_CHANCE) ? [4 + random.below(WIDEST_SWING - 4)] : []);
-  const sizes = [...halt(), WIDEST_SWING, ...halt(), 3];
-  const faults = plan.troubles!.faults.filter((name) => !RING_CHANGES.has(name));
-  return {
-    ...plan,
-    formed: undefined,
-    rounds: sizes.length,
-    seconds: sizes.length * SECONDS,
-    ringChanges: { ...plan.ringChanges!, sizes },
-    troubles: { ...plan.troubles!, faults: [...faults, 'size swings'], first: 'size swings' },
   };
 }

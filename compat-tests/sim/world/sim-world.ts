@@ -53,7 +53,6 @@ export interface WorldOptions {
   readonly mostMembers?: number;
   /** Replica counts (N) that the operator may switch to. */
   readonly replicaCounts?: readonly number[];
-  readonly sizes?: readonly number[];
   /** If true, a machine that was removed as dead may start again. That is harmless with majority quorums. */
   readonly deadMayReturn?: boolean;
 }
@@ -99,7 +98,6 @@ export class SimWorld {
   readonly leastMembers: number;
   readonly mostMembers: number;
   readonly replicaCounts: readonly number[];
-  readonly sizes: readonly number[];
   readonly deadMayReturn: boolean;
   private readonly surroundings: Surroundings;
   private readonly racks: number;
@@ -128,7 +126,6 @@ export class SimWorld {
       leastMembers = nodeCount,
       mostMembers = Number.POSITIVE_INFINITY,
       replicaCounts = [],
-      sizes = [],
       deadMayReturn = false,
     }: WorldOptions = {},
   ) {
@@ -138,7 +135,6 @@ export class SimWorld {
     this.leastMembers = leastMembers;
     this.mostMembers = mostMembers;
     this.replicaCounts = replicaCounts;
-    this.sizes = sizes;
     this.deadMayReturn = deadMayReturn;
     this.clocksAheadMs = clocksOffMs > FAR_OFF_MS ? clocksOffMs : 0;
     this.random = new SimRandom(seed);
