@@ -21,7 +21,9 @@ function compile() {
 /** Paths in dist/, without `.js`. */
 function compiled() {
   const files = readdirSync('dist', { recursive: true }).map((path) => String(path).replaceAll('\\', '/'));
-  return files.filter((path) => path.endsWith('.js')).map((path) => path.slice(0, -'.js'.length));
+  return files
+    .filter((path) => path.endsWith('.js') && !path.startsWith('bundle/'))
+    .map((path) => path.slice(0, -'.js'.length));
 }
 
 /** The same of what TypeScript has compiled, as it remembers. */
@@ -53,3 +55,4 @@ if ([...wanted].some((path) => !there.has(path))) {
 copyPage();
 await import('./dist/storage/engine/copy-binaries.js');
 await (await import('./dist/server/services/scripts/lua/build-binary.js')).buildBinary();
+await (await import('./dist/server/bundle/build.js')).refreshBundle();

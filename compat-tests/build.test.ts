@@ -19,6 +19,8 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   mkdirSync(join(project, 'server/tools/page'), { recursive: true });
   cpSync('server/tools/page/tsconfig.json', join(project, 'server/tools/page/tsconfig.json'));
   writeFileSync(join(project, 'server/tools/page/main.ts'), 'export const title = document.title;\n');
+  cpSync('server/bundle', join(project, 'server/bundle'), { recursive: true });
+  writeFileSync(join(project, 'server/run-server.ts'), "export { value } from './changed.js';\n");
   const write = (name: string, value: number): void =>
     writeFileSync(join(project, `server/${name}.ts`), `export const value = ${value};\n`);
   const build = (): void =>
@@ -33,6 +35,7 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   build();
   expect(existsSync(compiled('lost'))).toBe(true);
   expect(readFileSync(compiled('changed'), 'utf8')).toContain('value = 2');
+  expect(readFileSync(join(project, 'dist/bundle/run-server.js'), 'utf8')).toContain('value = 2');
   expect(existsSync(compiled('moved'))).toBe(false);
   expect(existsSync(compiled('tools/page/main'))).toBe(true);
 

@@ -52,6 +52,7 @@ it('holds the program, its docs, its licence and the notices of others, and noth
     ].sort(),
   );
   expect(readdirSync(join(installed, 'dist')).sort()).toEqual([
+    'bundle',
     'cluster',
     'lua',
     'rocksdb',

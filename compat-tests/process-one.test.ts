@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { TestProcess } from './harness/process.js';
@@ -29,6 +29,7 @@ const FAULTS: readonly (readonly [name: string, code: string, lastWords: RegExp]
 const faultModule = (code: string): string => `
   import { execFileSync } from 'node:child_process';
   import { open } from 'node:fs';
+  import ${built('compat-tests/suites/unbundled.js')};
   import { DiskHealth } from ${built('server/process/disk-health.js')};
   import { RocksThread } from ${built('storage/engine/rocks-thread.js')};
   import { assert } from ${built('storage/invariants.js')};
@@ -54,4 +55,19 @@ describe.each([
     expect([1, null]).toContain(await node.ended());
     expect(node.output).toMatch(lastWords);
   });
+});
+
+it('a crash of the bundled server names the lines of the sources', async () => {
+  const { path, remove } = temporaryFolder();
+  const fault = `process.on('SIGWINCH', () => { process.cpuUsage = () => { throw new Error('a bug'); }; });`;
+  writeFileSync(join(path, 'fault.mjs'), fault);
+  const args = ['--import', './fault.mjs', DIST_MAIN, 'server', '--port', '0'];
+  const node = new TestProcess(process.execPath, args, {}, path);
+  onTestFinished(() => node.stop('SIGKILL').then(remove));
+  await node.says(/listening on/);
+  process.kill(node.pid, 'SIGWINCH');
+  await node.ended();
+  const [, source, line] = /((?:server|cluster)\/\S+\.ts):(\d+)/.exec(node.output)!;
+  expect(readFileSync(source, 'utf8').split('\n')[Number(line) - 1]).toContain('cpuUsage(');
+  expect(node.output).not.toContain('dist/bundle');
 });

@@ -6,9 +6,7 @@ import { runCommandLine } from './process/cli.js';
 const actions: Actions = {
   server: async (flags) => {
     (await import('./process/memory-cap.js')).restartToFitCap();
-    // The thread starts while the rest is loaded.
-    (await import('../storage/engine/rocks-thread.js')).rocksThread();
-    return (await import('./run-server.js')).runServer(flags);
+    return (await import('./run-bundle.js')).runBundle(flags);
   },
   cluster: async (options, flags) =>
     (await import('./process/cluster-launcher.js')).runCluster(options, flags),

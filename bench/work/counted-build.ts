@@ -1,4 +1,5 @@
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -22,10 +23,12 @@ export const COUNTS = ['allocated', ...Object.keys(COUNTED)] as readonly (keyof 
  */
 const PROBE = `import { appendFileSync } from 'node:fs';
 import { GCProfiler, getHeapStatistics } from 'node:v8';
-export const counted = ${JSON.stringify(Object.fromEntries(COUNTS.map((name) => [name, 0])))};
+// The command line and the bundle each have a copy of this module.
+const isFirst = globalThis.counted === undefined;
+export const counted = globalThis.counted ??= ${JSON.stringify(Object.fromEntries(COUNTS.map((name) => [name, 0])))};
 const profiler = new GCProfiler();
 let freed = 0;
-process.on('SIGWINCH', () => {
+if (isFirst) process.on('SIGWINCH', () => {
   const live = getHeapStatistics().used_heap_size;
   for (const { beforeGC, afterGC } of profiler.stop()?.statistics ?? [])
     freed += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
@@ -34,6 +37,8 @@ process.on('SIGWINCH', () => {
   appendFileSync(new URL('../counts', import.meta.url), JSON.stringify(counted) + '\\n');
 });
 `;
+
+const REBUNDLE = "import('./dist/server/bundle/build.js').then(({ buildBundle }) => buildBundle('.'))";
 
 /**
  * A copy of a built checkout, with counters in its code. So releases that count nothing can be measured too.
@@ -55,6 +60,8 @@ export class CountedBuild {
       this.patch(file, /^/, "import { counted } from '../../probe.js';\n");
     if (delayMs > 0)
       this.patch('cluster/transport/link.js', /this\.receive\(chunk\)/, `setTimeout(() => $&, ${delayMs})`);
+    if (existsSync(join(folder, 'dist/bundle')))
+      execFileSync(process.execPath, ['-e', REBUNDLE], { cwd: folder });
   }
 
   /** The sums over these nodes. Only the difference between two calls has a meaning. */

@@ -1,6 +1,7 @@
 // `NODE_OPTIONS=--import=./dist/compat-tests/harness/tiny-pages.js` makes nearly every collection of a server
 // paged, and gives nearly every string chunks.
 
+import '../suites/unbundled.js';
 import { LONG_SET } from '../../server/execution/exec/pieces/long-set.js';
 import { TEXT_SLICE } from '../../server/services/table/text.js';
 import { useTinyChunks, useTinyPages } from '../../storage/records/index.js';

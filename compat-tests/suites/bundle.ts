@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { DIST_MAIN, temporaryFolder } from '../harness/servers.js';
@@ -17,7 +18,7 @@ await import('./program.mjs');
 `;
 
 /**
- * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The
+ * Before tests with servers: joins the server's bundle with the command line and the libraries. The
  * tests start hundreds of nodes, and most of a start goes into finding, reading and compiling modules. Tests
  * of the package and some of the command line run `dist/` itself.
  */
@@ -41,7 +42,10 @@ export default async function setup(): Promise<(() => void) | undefined> {
 }
 
 function withOwnUrl(code: string, path: string): string {
-  return code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href));
+  const server = JSON.stringify(resolve('dist/bundle/run-server.js'));
+  return code
+    .replace('import(serverModule.url)', `import(${server})`)
+    .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href));
 }
 
 /**

@@ -34,9 +34,9 @@ export const ROOMS: readonly string[] = [
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),
-  ...under('server', 'version.ts start-node.ts'),
+  ...under('server', 'version.ts start-node.ts bundle/'),
   ...Object.entries(FLOORS).flatMap(([floor, rooms]) => under(`server/${floor}`, rooms)),
-  ...under('server', 'frontend.ts assembly.ts ringkv.ts run-server.ts child-node.ts main.ts'),
+  ...under('server', 'frontend.ts assembly.ts ringkv.ts run-server.ts run-bundle.ts child-node.ts main.ts'),
 ];
 
 /**
@@ -50,6 +50,8 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^cluster\/ring\/[^/]*$/, /^storage\/values\/(slots|writers)\.ts$/],
   // Probes run `ringkv health` every few seconds, so that command must not load the server.
   [/^server\/main\.ts$/, /^server\/process\//],
+  // The rest of the engine is in the bundle.
+  [/^server\/run-bundle\.ts$/, /^storage\/engine\/rocks-thread\.ts$/],
   // All other commands read the table of settings, and most of them do not start a node.
   [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   [/^server\/tools\/operator\//, /^cluster\/transport\/host-names\.ts$/],

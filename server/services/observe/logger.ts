@@ -1,5 +1,6 @@
 import pino, { type Logger } from 'pino';
 import { prettyFactory } from 'pino-pretty';
+import { withSourceLines } from '../../bundle/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 import { standardOutput } from './log-output.js';
 
@@ -11,11 +12,17 @@ export function makeLogger(values: SettingValues): Logger {
   const output = standardOutput();
   const forPeople =
     values.logFormat === 'pretty' || (values.logFormat === 'auto' && process.stdout.isTTY === true);
-  const level = values.logLevel;
-  if (!forPeople) return pino({ level, base: null, timestamp: pino.stdTimeFunctions.isoTime }, output);
+  const options = { level: values.logLevel, base: null, serializers: { err: describeError } };
+  if (!forPeople) return pino({ ...options, timestamp: pino.stdTimeFunctions.isoTime }, output);
   const toText = prettyFactory({
     colorize: process.stdout.isTTY === true,
     translateTime: 'SYS:HH:MM:ss.l',
   });
-  return pino({ level, base: null }, { write: (line) => output.write(toText(line)) });
+  return pino(options, { write: (line) => output.write(toText(line)) });
+}
+
+function describeError(error: unknown): unknown {
+  const described = pino.stdSerializers.err(error as Error);
+  if (error instanceof Error) described.stack = withSourceLines(described.stack);
+  return described;
 }
