@@ -9,7 +9,8 @@ import type { SerialNames } from '../serial-names.js';
 import type { Task } from '../task.js';
 
 /** The parts of the node that leaders use directly. */
-export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 'topology' | 'random'> {
+export interface LeaderContext
+  extends Pick<NodeContext, 'store' | 'clock' | 'progress' | 'topology' | 'random'> {
   readonly copies: Pick<UrgentCopies, 'pull' | 'offer'>;
   readonly hlc: HybridClock;
   readonly names: SerialNames;
