@@ -1,9 +1,9 @@
 // Linearizable operations: a Paxos register for each group of slots.
 
 export {
+  dropProposals,
   LOST,
   MEMORY_ROW,
-  proposalRow,
   readRegisters,
   type SavedRegisters,
   WHOLE,

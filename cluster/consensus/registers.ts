@@ -9,7 +9,7 @@ import {
   SweepWaits,
   type WritePause,
 } from '../replication/index.js';
-import { ONLY_GROUP, type Topology } from '../ring/index.js';
+import { ClusterLevel, ONLY_GROUP, type Topology } from '../ring/index.js';
 import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
@@ -106,8 +106,13 @@ export class Registers implements SerialOperations {
     });
     const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
     this.startedMs = clock.elapsed();
-    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom, (slot, proposer, send) =>
-      this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send(),
+    this.acceptor = new Acceptor(
+      store,
+      this.held,
+      mayVote,
+      options.fetchFrom,
+      (slot, proposer, send) => (this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send()),
+      () => options.topology().clusterLevel >= ClusterLevel.BareVotes,
     );
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];

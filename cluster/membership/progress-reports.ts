@@ -32,7 +32,7 @@ const MANY_LOADS = 256;
  */
 export class ProgressReports implements NodePart {
   readonly messages = [Message.Progress];
-  private before = { atMs: 0, processorMs: 0, loads: 0, continuedLoads: 0, committedSeq: 0 };
+  private before = { atMs: 0, processorMs: 0, loads: 0, continuedLoads: 0, batches: 0 };
   private reportedMs = 0;
   /** True if a long turn of the event loop has delayed this node's answers since the last report. */
   private wasBusy = false;
@@ -84,9 +84,9 @@ export class ProgressReports implements NodePart {
     store.engine.tick();
     if (this.isDiskWorking(now, processorMs)) progress.made();
     this.watchLinks(topology, now);
-    const { counters, bodies, committedSeq } = store;
+    const { counters, bodies, batches } = store;
     const { continuedLoads } = bodies;
-    this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, committedSeq };
+    this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, batches };
     if (topology.clusterLevel < ClusterLevel.Progress) return;
     if (this.pulsedIn !== topology) this.aimPulses(topology);
     if (now - this.reportedMs < REPORT_MS) return;
@@ -99,8 +99,8 @@ export class ProgressReports implements NodePart {
 
   private isDiskWorking(now: number, processorMs: number): boolean {
     const { store } = this.context;
-    const isWriting = store.committedSeq < store.currentSeq - 1;
-    const hasCommitted = store.committedSeq > this.before.committedSeq;
+    const { isWriting } = store;
+    const hasCommitted = store.batches > this.before.batches;
     const hasBacklog = now - this.diskIdleMs >= BACKLOG_MS;
     if (!isWriting) this.diskIdleMs = now;
     if (!isWriting || hasCommitted) this.committed = { atMs: now, processorMs };

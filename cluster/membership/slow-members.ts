@@ -119,11 +119,11 @@ export class SlowMembers implements NodePart {
   private isCopying = false;
   private isUnfit = false;
   /**
-   * Set while this node's disk counts as slow because it delayed a round or a read. `committedSeq` is the
-   * last commit that had finished by then. `untilMs` is when this state ends, and is put off while the disk
+   * Set while this node's disk counts as slow because it delayed a round or a read. `batches` counts the
+   * writes that had finished by then. `untilMs` is when this state ends, and is put off while the disk
    * is stuck on the next commit.
    */
-  private lag: { readonly committedSeq: number; untilMs: number } | null = null;
+  private lag: { readonly batches: number; untilMs: number } | null = null;
   private tickedMs = 0;
   /**
    * The last group commit that is known to have failed. `diskWellFromMs` is when the disk counts as healthy
@@ -222,7 +222,7 @@ export class SlowMembers implements NodePart {
   diskLags(): void {
     const { store, clock, log, tell } = this.options;
     if (this.lag !== null) return;
-    this.lag = { committedSeq: store.committedSeq, untilMs: clock.elapsed() + DISK_REST_MS };
+    this.lag = { batches: store.batches, untilMs: clock.elapsed() + DISK_REST_MS };
     log.warn(
       {},
       'the disk is much slower than those of other replicas, or has stalled: they coordinate in place of this node for a while if they can; check the disk if this repeats',
@@ -235,7 +235,7 @@ export class SlowMembers implements NodePart {
     const isReadStalled = store.engine.readTicks * TICK_MS >= STALLED_READ_MS;
     if (isReadStalled && !topology().alone) this.diskLags();
     if (this.lag === null) return;
-    const isCommitStalled = !store.idle && store.committedSeq === this.lag.committedSeq;
+    const isCommitStalled = store.isWriting && store.batches === this.lag.batches;
     if (isReadStalled || isCommitStalled) this.lag.untilMs = now + DISK_REST_MS;
     if (now < this.lag.untilMs) return;
     this.lag = null;

@@ -13,7 +13,7 @@ import {
   parseJsonRow,
   verifiedContent,
 } from '../../storage/records/index.js';
-import { proposalRow, readRegisters, type SavedRegisters } from '../consensus/index.js';
+import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
@@ -148,7 +148,7 @@ export function readFacts(
         return batch.write(true, (failure) => done(failure ?? new LostClock(), undefined));
       }
       const isOld = FolderMarks.voidsProposals(folderMarks);
-      if (isOld) for (const proposal of registers.proposals) batch.del(proposalRow(proposal));
+      if (isOld) dropProposals(registers, batch);
       let facts: SavedFacts;
       try {
         facts = {

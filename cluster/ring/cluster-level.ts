@@ -71,6 +71,8 @@ export const ClusterLevel = {
   SerialOverwrites: 16,
   /** From this level, the ring may have a table of shards, each with one register (`shard-table.ts`). */
   Shards: 16,
+  /** From this level, a vote is the proposal's row alone, which implies the promise (`register-rows.ts`). */
+  BareVotes: 17,
 } as const;
 
 /**

@@ -156,6 +156,33 @@ it.runIf(OLDER && REFUSED)(
   },
 );
 
+it.runIf(RECENT).each(['older', 'own'])(
+  'opens the folders that the %s build leaves at kill -9',
+  async (build) => {
+    const main = build === 'own' ? MAIN : mainOf(RECENT!);
+    const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, main);
+    onTestFinished(() => cluster.stop());
+    const { nodes } = cluster;
+    const connection = await nodes[0].connect();
+    const members = MEMBERS.slice(0, 300);
+    for (const member of members)
+      await connection.pipeline([
+        ['RPUSH', 'list', member],
+        ['INCR', 'n'],
+        ['SET', member, '1'],
+      ]);
+    await Promise.all(nodes.map((node) => node.process.stop('SIGKILL')));
+    for (const node of nodes) node.main = MAIN;
+    await cluster.startAll();
+    await becomes(nodes[0], ['INCRBY', 'n', '0'], /^:/);
+    for (const node of nodes) {
+      expect(await node.command('GET', 'n')).toBe('$3\r\n300\r\n');
+      expect((await node.command('LRANGE', 'list', '0', '-1')).match(/member.*/g)).toEqual(members);
+      await becomes(node, ['DBSIZE'], /^:302\r/);
+    }
+  },
+);
+
 it.runIf(RECENT)(
   'an upgrade with default timeouts gives no error and no stale read',
   { timeout: 300_000 },

@@ -59,6 +59,7 @@ interface Options {
   readonly leases?: true;
   readonly growth?: true;
   readonly shards?: true;
+  readonly power?: true;
   readonly refills?: true;
   readonly racks?: true;
   readonly plain?: true;
@@ -106,6 +107,7 @@ const options = new Command('simulate')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
   .option('--shards', 'the same, while three nodes grow to twelve and shrink again: dear seeds')
+  .option('--power', 'only steps without pauses, while three nodes lose power: cheap seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
   .option('--racks', 'no seeds: counts the messages of --nodes nodes in three racks, loses one, adds a node')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')

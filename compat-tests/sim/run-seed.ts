@@ -1,6 +1,7 @@
 import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
+import { powerPlan } from './rounds/power-plan.js';
 import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
@@ -36,6 +37,8 @@ export interface RunOptions extends SwarmOptions {
   readonly growth?: true;
   /** The same for `swingingPlan`. */
   readonly shards?: true;
+  /** The same for `powerPlan`. */
+  readonly power?: true;
   /** The same for `Growth`. */
   readonly refills?: true;
   /** The key whose timeline is recorded. */
@@ -108,6 +111,7 @@ function runGrowth(seed: number): SeedResult {
 }
 
 function planOf(options: RunOptions): Plan {
+  if (options.power) return powerPlan(options.seed);
   if (options.shards) return swingingPlan(options.seed);
   return options.growth ? grownPlan(options.seed) : swarmPlan(options);
 }

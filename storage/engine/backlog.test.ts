@@ -86,6 +86,18 @@ it.each([
   },
 );
 
+it('holds a full batch back until the deletion of its short-lived row is synced', async () => {
+  log('u1', ...Array.from({ length: 110 }, (_, i) => `filler ${i}`));
+  for (const key of ['a', 'b', 'c', 'u1', 'd']) {
+    const frame = new LogFrame(slabs);
+    frame.add(Buffer.from(key), null);
+    frame.seal(++seq);
+    backlog.add(frame, seq, key !== 'u1');
+  }
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(await getMany(database, 'u1', 'filler 0')).toEqual([undefined, expect.anything()]);
+});
+
 it.each([
   ['in parts once the log is synced', null, 5],
   ['whole if the log cannot be synced', new Error('IO error'), 1],

@@ -14,11 +14,6 @@ const GATHER_MS = 200;
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
 /**
- * A full batch waits for up to this many more log frames after its last `SHORT_LIVED` row (a Paxos proposal).
- * By then that row has usually been deleted, and need not be written.
- */
-const SHORT_LIFE_FRAMES = 2;
-/**
  * A long `SHORT_LIVED` row waits up to this many ms for its deletion, because the database would make three
  * copies of it. After that it is written.
  */
@@ -58,10 +53,12 @@ interface PendingBatch {
   /** The number of the last log frame whose rows are in this batch. */
   seq: number;
   /**
-   * The log frame number that a full batch waits for, so that its `SHORT_LIVED` rows can be deleted before it
-   * is written. It is 0 if the batch has stored no such row.
+   * The keys of the batch's `SHORT_LIVED` rows (Paxos proposals) that are not deleted yet. A full batch waits
+   * for their deletion, for up to `GATHER_MS`, so that it need not write them.
    */
-  dueSeq: number;
+  readonly shortLived: Set<string>;
+  /** Deletions of those rows in later batches, which the log has yet to sync. */
+  readonly deletions: LoggedRow[];
   /** A long `SHORT_LIVED` row whose deletion the batch waits for. */
   longRow: LoggedRow | undefined;
   index?: RowIndex;
@@ -134,19 +131,27 @@ export class Backlog {
   add(frame: LogFrame, seq: number, isSynced = false): void {
     let pending = this.batches.at(-1);
     if (pending === undefined || isFull(pending) || (this.writing && this.batches.length === 1)) {
-      pending = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0, longRow: undefined };
+      pending = {
+        rows: new Map(),
+        frames: [],
+        bytes: 0,
+        seq,
+        shortLived: new Set(),
+        deletions: [],
+        longRow: undefined,
+      };
       this.batches.push(pending);
     }
     for (const row of frame.rows) {
       countWork();
       if (row.name.charCodeAt(0) === SHORT_LIVED) {
-        if (row.isDeleted) this.endWaitFor(row);
-        else pending.dueSeq = seq + SHORT_LIFE_FRAMES;
-        if (row.isDeleted && isSynced) this.cancel(row);
+        if (row.isDeleted) this.noteDeletion(row, pending);
+        else pending.shortLived.add(row.name);
         if (row.bytes > LONG_BYTES) this.waitFor(row, pending);
       }
       pending.rows.set(row.name, row);
     }
+    if (isSynced) this.cancelDeleted();
     pending.frames.push(frame);
     pending.bytes += frame.length;
     this.bytes += frame.length;
@@ -160,16 +165,26 @@ export class Backlog {
     if (pending === this.batches[0]) this.clearTimer();
   }
 
-  private endWaitFor({ name }: LoggedRow): void {
-    for (const pending of this.batches) if (pending.longRow?.name === name) pending.longRow = undefined;
+  private noteDeletion(deletion: LoggedRow, last: PendingBatch): void {
+    for (const pending of this.batches) {
+      if (!pending.shortLived.has(deletion.name)) continue;
+      if (pending.longRow?.name === deletion.name) pending.longRow = undefined;
+      if (pending === last) pending.shortLived.delete(deletion.name);
+      else pending.deletions.push(deletion);
+    }
   }
 
   /**
-   * Replaces pending writes of a key with its deletion, so that the database never gets the value. That is
-   * safe because the deletion is synced, so every replay of the log includes it.
+   * Replaces rows with their deletions from later batches, so that the database never gets the values. That
+   * is safe once the deletions are synced, because every replay of the log then includes them.
    */
-  private cancel(deletion: LoggedRow): void {
-    for (const { rows } of this.batches) if (rows.has(deletion.name)) rows.set(deletion.name, deletion);
+  private cancelDeleted(): void {
+    for (const { rows, shortLived, deletions } of this.batches)
+      while (deletions.length > 0) {
+        const deletion = deletions.pop()!;
+        rows.set(deletion.name, deletion);
+        shortLived.delete(deletion.name);
+      }
   }
 
   /** Returns the newest pending row for this key, or undefined if there is none. */
@@ -235,7 +250,7 @@ export class Backlog {
   private plan(): void {
     if (this.isOver || this.writing || this.batches.length === 0) return;
     const isDue =
-      isFull(this.batches[0]) && (this.seq >= this.batches[0].dueSeq || this.bytes > BEHIND_BYTES / 4);
+      isFull(this.batches[0]) && (this.batches[0].shortLived.size === 0 || this.bytes > BEHIND_BYTES / 4);
     const { awaitsDeletion } = this;
     if (this.refusal === null && isDue && !awaitsDeletion) return this.handOver(false, () => {});
     const wait = this.refusal !== null ? AGAIN_MS : awaitsDeletion ? LONG_ROW_WAIT_MS : GATHER_MS;

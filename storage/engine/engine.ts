@@ -25,7 +25,7 @@ export function isClosed(error: Error): boolean {
 }
 
 /**
- * Keys that start with this byte are usually deleted a few batches after they are written. The commit log
+ * Keys that start with this byte are usually deleted soon after they are written. The commit log
  * tries to avoid passing their values on to the database.
  */
 export const SHORT_LIVED = 0x75;

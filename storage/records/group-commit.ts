@@ -3,21 +3,19 @@ import {
   bytesOf,
   dropBuffer,
   expiriesOf,
-  firstFieldExpiry,
   firstVersion,
   hasKind,
-  hlcToMs,
   isCollectable,
   isGone,
   type KeyRecord,
   newestOf,
   RecordScratch,
-  SingleRecord,
-  TOMBSTONE,
   type Version,
   type WriterTable,
 } from '../values/index.js';
 import type { Bodies } from './bodies.js';
+import { isProlonged, neverExpires } from './commit/expiry-rules.js';
+import { ExpressRows } from './commit/express-rows.js';
 import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
@@ -59,11 +57,6 @@ const KEPT_ENCODED_BYTES = 256 * 1024;
 const QUIET_BYTES = 1024 * 1024;
 /** The estimated number of bytes that one change of a large collection writes. */
 const CHANGE_BYTES = 256;
-/**
- * When an expiry is extended, its old index row is kept if the row is due within this time (ms). If the key
- * is then deleted, the row stays until it is due.
- */
-const EARLY_ROW_MS = 24 * 3_600_000;
 const EMPTY = Buffer.alloc(0);
 const PROBE_ROW = Buffer.from('msync', 'latin1');
 
@@ -73,7 +66,7 @@ const PROBE_ROW = Buffer.from('msync', 'latin1');
  * gets larger batches. Several puts of one key in a commit make one row.
  *
  * A *quiet* put does not start a commit. It goes with the next commit that a caller waits for, or when
- * `hurry` is called.
+ * `hurry` is called. Meanwhile `express` rows pass it.
  *
  * Records are encoded when they are added to the batch, a bounded number of bytes per turn, so that many
  * large values do not block the event loop. If a record is overwritten meanwhile, its old state is added to
@@ -102,6 +95,7 @@ export class GroupCommit {
   /** Once this is set, the folder's format is raised before the next batch is written. See `RowFormat`. */
   private usesModules = false;
 
+  readonly express: ExpressRows;
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;
@@ -144,6 +138,8 @@ export class GroupCommit {
     >,
   ) {
     this.scratch = new RecordScratch(writers);
+    // A commit repeats a failed batch, so that there is one way to handle a failing disk.
+    this.express = new ExpressRows(engine, (error) => (error === null ? host.plan() : this.start()));
   }
 
   get idle(): boolean {
@@ -286,7 +282,12 @@ export class GroupCommit {
    * start.
    */
   flush(): void {
-    if (this.writing || (this.filling === null && !this.hurried)) return;
+    const { express } = this;
+    if (this.writing || express.isWriting) return;
+    if (this.filling === null && !this.hurried) {
+      if (!express.areWaiting) return;
+      if (this.writeError === null) return express.write();
+    }
     const commit = this.filling ?? this.begin();
     this.rowsSeq = commit.seq;
     this.fill(commit, this.options.turnBytes());
@@ -343,7 +344,19 @@ export class GroupCommit {
     this.hurry();
   }
 
+  /** They go before the gathered rows, which may replace or delete them. */
+  private takeExpressRows(): void {
+    const rows = this.express.take();
+    this.gatheringRows = [...rows.map((row) => ({ ...row, isGiven: false })), ...this.gatheringRows];
+    this.gatheringSynced = true;
+    this.settledWaiters = [
+      ...rows.map(({ done }) => ({ seq: this.currentSeq, run: done })),
+      ...this.settledWaiters,
+    ];
+  }
+
   private begin(): Commit {
+    if (this.express.areWaiting) this.takeExpressRows();
     const commit: Commit = {
       seq: this.currentSeq++,
       batch: this.gatheringBatch ?? this.engine.batch(),
@@ -515,7 +528,7 @@ export class GroupCommit {
     this.committedSeq = seq;
     this.host.committed(seq, entries, error);
     this.wakeSettled(seq, error);
-    if (this.hurried) this.host.plan();
+    if (this.hurried || this.express.areWaiting) this.host.plan();
   }
 
   /**
@@ -544,22 +557,4 @@ function sizeOf({ key, record, body }: RecordEntry): number {
   if (body !== null) return key.length + CHANGE_BYTES;
   const version = firstVersion(record);
   return key.length + (version === undefined ? 0 : bytesOf(version));
-}
-
-/**
- * Returns true if the record is a `SingleRecord` with no key or field expiry. For speed, it returns false for
- * any other record without checking its expiries.
- */
-function neverExpires(record: KeyRecord): boolean {
-  return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;
-}
-
-function isProlonged(before: KeyRecord | null, after: KeyRecord | null): boolean {
-  if (!hasOneExpiry(before) || !hasOneExpiry(after) || after.expireAt < before.expireAt) return false;
-  return after.expireAt === before.expireAt || before.expireAt <= hlcToMs(after.hlc) + EARLY_ROW_MS;
-}
-
-function hasOneExpiry(record: KeyRecord | null): record is SingleRecord {
-  if (!(record instanceof SingleRecord)) return false;
-  return record.expireAt !== 0 && record.type !== TOMBSTONE && firstFieldExpiry(record) === 0;
 }

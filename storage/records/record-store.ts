@@ -145,6 +145,16 @@ export class RecordStore implements CommitHost {
     return this.commits.idle;
   }
 
+  /** Whether a batch is being filled or written, be it a commit or express rows. */
+  get isWriting(): boolean {
+    return this.commits.busy || this.commits.express.isWriting;
+  }
+
+  /** The number of such batches that have ended. */
+  get batches(): number {
+    return this.committedSeq + this.commits.express.batches;
+  }
+
   /** The sequence number of the commit that is gathering writes. */
   get currentSeq(): number {
     return this.commits.currentSeq;
@@ -313,6 +323,12 @@ export class RecordStore implements CommitHost {
     return this.commits.putRow(key, value, true, isGiven);
   }
 
+  /** Like `putSynced`, for a row that may reach the disk before the puts that were made `quietly`. */
+  putExpress(key: Buffer, value: Buffer, done: Done): void {
+    this.commits.express.add({ key, value, done });
+    this.plan();
+  }
+
   /** Deletes a non-record row in a commit that syncs the log. Returns the commit's number. */
   deleteSynced(key: Buffer): number {
     return this.commits.putRow(key, null, true);
@@ -466,7 +482,8 @@ export class RecordStore implements CommitHost {
     if (this.sealed) return;
     this.loads.flush();
     this.commits.flush();
-    if (this.sealing !== null && this.idle && this.loads.idle) this.endSealing(this.sealing);
+    if (this.sealing !== null && this.idle && !this.isWriting && this.loads.idle)
+      this.endSealing(this.sealing);
   }
 
   /**

@@ -95,14 +95,14 @@ describe('a promise', () => {
 });
 
 describe('a proposal', () => {
-  it('is accepted once proposal and promise are on the disk, synced, in one batch', () => {
+  it('is accepted once its one row is on the disk, synced', () => {
     const votes = bench.accept(proposal(3));
     bench.disk.endTurn();
     bench.disk.endTurn();
     expect(votes).toEqual([]);
     bench.disk.answer();
     expect(votes).toEqual([yes(4)]);
-    expect(bench.disk.batches).toEqual([{ rows: 2, sync: true }]);
+    expect(bench.disk.batches).toEqual([{ rows: 1, sync: true }]);
   });
 
   it('is accepted without an earlier promise, but not after a higher one', () => {
@@ -251,9 +251,37 @@ describe('after a loss of power', () => {
   });
 });
 
+describe('a vote beside waiting data rows', () => {
+  beforeEach(() => {
+    bench.held.chosen(accepted(3), false);
+    bench.disk.batches.length = 0;
+  });
+
+  it('passes them, and a start replays them', () => {
+    const votes = bench.accept(proposal(4));
+    bench.disk.endTurn();
+    bench.disk.answer();
+    expect([votes, bench.disk.batches]).toEqual([[yes(5)], [{ rows: 1, sync: true }]]);
+    const next = bench.afterPowerLoss();
+    expect([next.value('{t}a'), next.savedRounds()]).toEqual(['{t}a=3', [4]]);
+  });
+
+  it('shares the commit of a plain write', () => {
+    bench.put('{t}a', bench.record('plain', 10, bench.plain, bench.loaded('{t}a').record));
+    bench.accept(proposal(4));
+    bench.disk.endTurn();
+    bench.disk.answer();
+    bench.disk.endTurn();
+    expect(bench.disk.batches).toHaveLength(1);
+    const next = bench.afterPowerLoss();
+    expect([next.value('{t}a'), next.savedRounds()]).toEqual(['plain', [4]]);
+  });
+});
+
 describe("another replica's votes", () => {
   it('are adopted with their promise and proposals', () => {
-    bench.acceptor.adopt(SLOT, ballot(9, 'c'), [proposal(3), proposal(5, 'c')]);
+    const rival = bench.proposal(ballot(5, 'c'), bench.key(proposal(3).keys[0].key, 500, bench.otherSerial));
+    bench.acceptor.adopt(SLOT, ballot(9, 'c'), [proposal(3), rival]);
     expect(bench.prepare(ballot(8))).toEqual([no(9, 'c')]);
     bench.disk.settle();
     expect(bench.savedRounds()).toEqual([3, 5]);

@@ -1,9 +1,11 @@
+import type { Done } from '../../../storage/engine/index.js';
 import { assert } from '../../../storage/invariants.js';
 import { checked, type RecordStore } from '../../../storage/records/index.js';
+import { LONG_BYTES } from '../../../storage/values/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot, refusal } from '../../paxos/index.js';
 import { ifReadable } from '../../replication/index.js';
 import { changedKeys, decodeProposal, type Proposal, pinKeys, rebased } from '../proposal.js';
-import type { Pending } from './pending.js';
+import { MOST_WAITING, type Pending } from './pending.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { type FetchFrom, ProposalBases } from './proposal-bases.js';
 import {
@@ -13,8 +15,9 @@ import {
   type SavedProposal,
   type SavedRegisters,
 } from './register-rows.js';
+import { replayChosen } from './replay.js';
 
-/** The most pending proposals in one slot. At this limit the node accepts no new ones for the slot. */
+/** With so many proposals in a slot, besides `MOST_WAITING` chosen ones, the node accepts no new ones. */
 const MAX_PROPOSALS = 64;
 /**
  * While the chosen proposals of all registers that wait for this node's disk have more bytes than this, the
@@ -41,6 +44,9 @@ class Promised {
   ballot = NO_BALLOT;
   /** The highest promised ballot that is synced to disk. */
   safe = NO_BALLOT;
+  /** The group commit into which `savePromise` last put the promise, and the ballot that it put. */
+  savedSeq = 0;
+  saved = NO_BALLOT;
   /** The ballot of the last proposal that this process has accepted in the slot. */
   accepted = NO_BALLOT;
   /** Whether the vote for `accepted` is a yes that has reached the disk, together with its proposal. */
@@ -50,6 +56,16 @@ class Promised {
    * failed.
    */
   waiting: ((vote: Vote) => void)[] | null = null;
+
+  /** Returns the callback for the write that makes the present promise durable. */
+  whenSynced(done: (vote: Vote) => void): Done {
+    const { ballot } = this;
+    return (error) => {
+      if (error !== null) return done(NO_VOTE);
+      if (compareBallots(this.safe, ballot) < 0) this.safe = ballot;
+      done({ vote: 'yes', promised: ballot });
+    };
+  }
 
   /** Wraps the receiver of a vote in the check that a yes is durable. */
   checking(done: (vote: Vote) => void): (vote: Vote) => void {
@@ -84,7 +100,10 @@ export class Acceptor {
     fetchFrom: FetchFrom,
     /** Calls `send` when a promise to this proposer may leave the acceptor (`read-lease/grants.ts`). */
     private readonly beforePromise = (_slot: number, _proposer: string, send: () => void): void => send(),
+    /** Whether a vote may be written without its promise, which older releases would then not find. */
+    private readonly allowsBareVotes = (): boolean => true,
   ) {
+    held.beforeDeletion = (slot) => this.savePromise(slot);
     this.bases = new ProposalBases(store, held, fetchFrom);
   }
 
@@ -107,6 +126,7 @@ export class Acceptor {
       else doubt(slot);
     }
     if (changes.length > 0) this.restoreChanges(changes, doubt);
+    else replayChosen(this.held, this.store);
   }
 
   /**
@@ -124,6 +144,7 @@ export class Acceptor {
       const saved = changes.shift();
       if (saved === undefined) {
         this.restoring.clear();
+        replayChosen(held, store);
         held.letGo(entries);
         for (const entry of entries) store.unpin(entry);
         return;
@@ -178,11 +199,8 @@ export class Acceptor {
     const waiting = [promised.checking(done)];
     promised.waiting = waiting;
     const isFirstVote = !this.held.mayHaveVoted(proposal);
-    // Write the row first, because `hold` may decide the proposal and delete its row before it returns.
     const value = checked(row.bytes);
-    this.store.putSynced(proposalRow(proposal), value, true);
-    const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
-    this.persist(slot, promised, (kept) =>
+    const logged = (kept: Vote): void =>
       this.held.whenChecked(held, () => {
         // Do not vote yes on a proposal that this node has dropped as an orphan (one that can never be
         // chosen). That judgement may rest on versions that the proposer knows to be flushed.
@@ -193,14 +211,22 @@ export class Acceptor {
           promised.kept = vote.vote === 'yes';
         }
         for (const run of waiting) run(vote);
-      }),
-    );
+      });
+    // Write the row first, because `hold` may decide the proposal and delete its row before it returns. A
+    // rebased row builds on records that may still be waiting, so it must not pass them.
+    if (isSafe && value.length <= LONG_BYTES && this.allowsBareVotes())
+      this.store.putExpress(proposalRow(proposal), value, promised.whenSynced(logged));
+    else {
+      this.store.putSynced(proposalRow(proposal), value, true);
+      this.persist(slot, promised, logged);
+    }
+    const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
   }
 
   /** Whether the slot has no room for a new proposal of this length. */
   private isFull(slot: number, bytes: number): boolean {
     const held = this.held.of(slot);
-    if (held.length >= MAX_PROPOSALS) return true;
+    if (held.length >= MAX_PROPOSALS + (held[0]?.open ? 0 : MOST_WAITING)) return true;
     const isBehind = (one: Pending): boolean => !one.open && one !== this.held.of(one.proposal.slot).at(-1);
     if (bytes <= SMALL_PROPOSAL_BYTES || !held.some(isBehind)) return false;
     let unstored = 0;
@@ -271,10 +297,15 @@ export class Acceptor {
     const { ballot } = promised;
     assert(compareBallots(ballot, promised.safe) >= 0, 'a promise is never lowered');
     const seq = this.store.putSynced(promiseRow(slot), promiseValue(ballot));
-    this.store.whenOver(seq, (error) => {
-      if (error !== null) return done(NO_VOTE);
-      if (compareBallots(promised.safe, ballot) < 0) promised.safe = ballot;
-      done({ vote: 'yes', promised: ballot });
-    });
+    this.store.whenOver(seq, promised.whenSynced(done));
+  }
+
+  /** Puts the promise into the commit that is about to delete a proposal's row, which may imply it. */
+  private savePromise(slot: number): void {
+    const promised = this.promises.get(slot);
+    if (promised === undefined) return;
+    if (promised.savedSeq === this.store.rowsSeq && promised.saved === promised.ballot) return;
+    promised.saved = promised.ballot;
+    promised.savedSeq = this.store.putRow(promiseRow(slot), promiseValue(promised.ballot));
   }
 }

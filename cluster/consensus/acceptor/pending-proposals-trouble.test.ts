@@ -48,7 +48,8 @@ describe('the row of a proposal', () => {
     expect(bench.disk.batches.map(({ rows }) => rows)).toEqual([1]);
     expect(bench.held.of(SLOT)).toHaveLength(0);
     bench.disk.settle();
-    expect(bench.disk.batches.map(({ rows }) => rows)).toEqual([1, 1]);
+    // The deletion comes with the promise that the row implied.
+    expect(bench.disk.batches.map(({ rows }) => rows)).toEqual([1, 2]);
     expect(bench.savedRounds()).toEqual([]);
   });
 

@@ -31,7 +31,7 @@ import {
 } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 import { LongProposalPace } from './long-proposal-pace.js';
-import { FEW_KEYS, isOpen, keyOf, NONE, Pending, proposalsOf } from './pending.js';
+import { areMany, FEW_KEYS, isOpen, keyOf, NONE, Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
 
@@ -50,6 +50,8 @@ import { WaitingReaders } from './waiting-readers.js';
 export class PendingProposals {
   /** The number of proposals added since the process started. */
   taken = 0;
+  /** Called before the row of one of the slot's proposals is deleted. */
+  beforeDeletion: (slot: number) => void = () => {};
   private readonly bySlot = new Map<number, readonly Pending[]>();
   readonly readers: WaitingReaders;
   readonly pace: LongProposalPace;
@@ -121,7 +123,7 @@ export class PendingProposals {
   }
 
   private under({ slot, ballot }: Pick<Proposal, 'slot' | 'ballot'>): Pending | undefined {
-    return this.of(slot).find(({ proposal }) => compareBallots(proposal.ballot, ballot) === 0);
+    return this.of(slot).findLast(({ proposal }) => compareBallots(proposal.ballot, ballot) === 0);
   }
 
   /** Whether an undecided proposal with the same content is held, under any ballot. */
@@ -378,9 +380,10 @@ export class PendingProposals {
   private settle(held: Pending): void {
     held.open = false;
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
-    // written. Only records that must be sent to other replicas, or hold much memory, are
-    // committed promptly.
-    if (held.spreads || isLong(held)) this.keep(held);
+    // written. Records are committed promptly only if they must be sent to other replicas, hold much memory,
+    // or have no such row.
+    if (held.spreads || areMany(this.of(held.proposal.slot)) || isLong(held) || held.refused !== null)
+      this.keep(held);
     else this.store.quietly(() => this.keep(held));
     this.release(held, true);
   }
@@ -439,6 +442,7 @@ export class PendingProposals {
     const done: Done = (error) => {
       if (error !== null) this.undeleted.push({ proposal, held });
     };
+    store.quietly(() => this.beforeDeletion(proposal.slot));
     // A long row waits in memory for a synced deletion, which keeps it out of the database (`SHORT_LIVED`).
     if (held.bytes + row.length > LONG_BYTES) store.whenOver(store.deleteSynced(row), done);
     else store.quietly(() => store.whenOver(store.putRow(row, null), done));

@@ -4,6 +4,9 @@ import type { Proposal, ProposalKey } from '../proposal.js';
 
 /** A proposal with more keys than this looks them up in a Map instead of searching its list. */
 export const FEW_KEYS = 2048;
+/** The data rows of a register's rounds wait until it has so many proposals, or so many bytes of them. */
+export const MOST_WAITING = 32;
+const MOST_WAITING_BYTES = 1 << 20;
 
 /** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
@@ -79,13 +82,17 @@ export function proposalsOf(entry: RecordEntry): readonly Pending[] {
   return (stateOf(entry).proposals as readonly Pending[] | null) ?? NONE;
 }
 
+export function areMany(proposals: readonly Pending[]): boolean {
+  if (proposals.length >= MOST_WAITING) return true;
+  return proposals.reduce((sum, { bytes }) => sum + bytes, 0) > MOST_WAITING_BYTES;
+}
+
 export function isOpen({ open }: Pending): boolean {
   return open;
 }
 
 /** Whether the entry's record is that of a chosen proposal, and so is on the disks of a majority. */
 export function isChosen(entry: RecordEntry): boolean {
-  return proposalsOf(entry).some(
-    (held) => held.chosen && sameRecord(keyOf(held, entry).record, entry.record ?? null),
-  );
+  const held = proposalsOf(entry).findLast(({ chosen, open }) => chosen && !open);
+  return held !== undefined && sameRecord(keyOf(held, entry).record, entry.record ?? null);
 }

@@ -1,7 +1,12 @@
-import { type Done, SHORT_LIVED, type StorageEngine } from '../../../storage/engine/index.js';
+import {
+  type Done,
+  SHORT_LIVED,
+  type StorageEngine,
+  type WriteBatch,
+} from '../../../storage/engine/index.js';
 import { checked, metaKey, verifiedContent } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
-import type { Ballot } from '../../paxos/index.js';
+import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../../paxos/index.js';
 import type { EncodedProposal, Proposal } from '../proposal.js';
 
 /**
@@ -9,6 +14,9 @@ import type { EncodedProposal, Proposal } from '../proposal.js';
  *
  *     'p' slot:u16                        -> crc:u32 round:f64 proposer
  *     'u' slot:u16 round:f64 proposer     -> crc:u32 proposal
+ *
+ * A proposal's row also stands for the promise of the next ballot. So the promise's row may lag behind, until
+ * the proposal's row is deleted.
  */
 /**
  * The row that says whether this node still has all its promises and votes: WHOLE if it does, LOST if it is
@@ -76,8 +84,11 @@ export function readRegisters(
   };
   const addProposal: Visitor = (slot, key, body) => {
     if (key.length < 11) return;
-    if (body === undefined) damaged.add(slot);
-    else proposals.push({ slot, ballot: ballotAt(key, 3), bytes: body });
+    if (body === undefined) return void damaged.add(slot);
+    const ballot = ballotAt(key, 3);
+    proposals.push({ slot, ballot, bytes: body });
+    const implied = nextBallot(ballot);
+    if (compareBallots(implied, promises.get(slot) ?? NO_BALLOT) > 0) promises.set(slot, implied);
   };
   walk(engine, PROMISE, addPromise, (error) => {
     if (error !== null) return done(error, undefined);
@@ -90,6 +101,14 @@ export function readRegisters(
       });
     });
   });
+}
+
+/** Deletes all saved proposals, and keeps the promises that they imply. */
+export function dropProposals({ promises, proposals }: SavedRegisters, batch: WriteBatch): void {
+  for (const proposal of proposals) {
+    batch.put(promiseRow(proposal.slot), promiseValue(promises.get(proposal.slot)!));
+    batch.del(proposalRow(proposal));
+  }
 }
 
 function ballotAt(bytes: Buffer, at: number): Ballot {

@@ -2,6 +2,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
+import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
@@ -64,6 +65,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     leaseMutants,
     growthMutants,
     shardMutants,
+    roundMutants,
     evictionMutants,
     userMutants,
     searchMutants,

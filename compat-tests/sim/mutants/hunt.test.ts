@@ -4,6 +4,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
+import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { MUTANTS } from './all.js';
@@ -69,6 +70,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...leaseMutants,
       ...growthMutants,
       ...shardMutants,
+      ...roundMutants,
       ...longScriptMutants,
       ...replicasMutants,
       ...searchMutants,

@@ -31,11 +31,11 @@ function scene(...members: (readonly string[])[]): Scene {
   for (const { disk, instance } of replicas) {
     disk.delay = () => 0.5;
     const { store } = instance!;
-    for (const name of ['putRow', 'putSynced'] as const) {
-      const original = store[name].bind(store);
-      store[name] = (key: Buffer, value: Buffer | null): number => {
+    for (const name of ['putRow', 'putSynced', 'putExpress'] as const) {
+      const original = store[name].bind(store) as (...args: unknown[]) => number;
+      store[name] = (key: Buffer, value: Buffer | null, ...rest: unknown[]): number => {
         longest.row = Math.max(longest.row, value?.length ?? 0);
-        return original(key, value!);
+        return original(key, value, ...rest);
       };
     }
   }

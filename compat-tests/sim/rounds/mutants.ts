@@ -1,0 +1,73 @@
+import { Acceptor } from '../../../cluster/consensus/acceptor/acceptor.js';
+import type { Pending } from '../../../cluster/consensus/acceptor/pending.js';
+import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-proposals.js';
+import type { Done } from '../../../storage/engine/index.js';
+import { RecordStore } from '../../../storage/records/index.js';
+import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import {
+  changesReplayed,
+  plainWriteOnWaitingRow,
+  powerLossAtReply,
+  promiseOutlivesProposals,
+  startAlone,
+  walkOfWaitingRows,
+} from './scenes.js';
+
+/** Lets `change` decide what happens before, after or instead of a method. */
+function around<This, Args extends unknown[]>(
+  prototype: object,
+  name: string,
+  change: (self: This, original: (...args: Args) => void, ...args: Args) => void,
+): Undo {
+  return replace<This, Args, void>(
+    prototype,
+    name,
+    (original) =>
+      function (...args) {
+        change(this, original.bind(this), ...args);
+      },
+  );
+}
+
+export const roundMutants: readonly Mutant[] = [
+  inScene('rounds: early vote', 'a vote leaves before its proposal is synced', powerLossAtReply, () =>
+    around<RecordStore, [Buffer, Buffer, Done]>(
+      RecordStore.prototype,
+      'putExpress',
+      (store, _, key, value, done) => store.whenOver(store.putRow(key, value), done),
+    ),
+  ),
+  inScene('rounds: replay backwards', 'a start rebuilds the newest change first', changesReplayed, () =>
+    around<Acceptor, [unknown[], unknown]>(
+      Acceptor.prototype,
+      'restoreChanges',
+      (_, restore, changes, doubt) => restore(Object.assign(changes, { sort: changes.reverse }), doubt),
+    ),
+  ),
+  inScene('rounds: hasty walk', 'a walk does not wait for the rows in the cache', walkOfWaitingRows, () =>
+    around<RecordStore, [Done]>(RecordStore.prototype, 'whenSettled', (_store, _original, run) => run(null)),
+  ),
+  inScene('rounds: replay overwrites', 'a proposal replaces newer records', plainWriteOnWaitingRow, () =>
+    around<{ store: RecordStore }, [Pending]>(PendingProposals.prototype, 'keep', ({ store }, keep, held) => {
+      for (const [i, entry] of held.entries.entries())
+        if (entry.db === 0) store.put(entry, held.proposal.keys[i].record);
+      keep(held);
+    }),
+  ),
+  inScene('rounds: no replay', 'a start leaves all its proposals in doubt', startAlone, () =>
+    around<Acceptor, unknown[]>(Acceptor.prototype, 'restore', (_, restore, ...args) => {
+      const undo = around(PendingProposals.prototype, 'forEach', () => {});
+      restore(...args);
+      undo();
+    }),
+  ),
+  inScene('rounds: eager replay', 'a start takes its last proposal for chosen', startAlone, () =>
+    around<Acceptor, unknown[]>(Acceptor.prototype, 'restore', ({ held }, restore, ...args) => {
+      restore(...args);
+      held.forEach(({ proposal }) => void held.chosen(proposal, false));
+    }),
+  ),
+  inScene('rounds: promise lost', "a promise goes with its proposal's row", promiseOutlivesProposals, () =>
+    around(Acceptor.prototype, 'savePromise', () => {}),
+  ),
+];

@@ -1,0 +1,53 @@
+import type { Done, StorageEngine } from '../../engine/index.js';
+
+export interface ExpressRow {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  /** Called once the row is synced, or has failed. */
+  readonly done: Done;
+}
+
+/**
+ * Synced rows that depend on no quiet write, and so need not start a group commit. They are a batch of their
+ * own, unless a commit starts anyway and takes them along.
+ */
+export class ExpressRows {
+  isWriting = false;
+  /** The number of batches that have ended. */
+  batches = 0;
+  private waiting: ExpressRow[] = [];
+
+  constructor(
+    private readonly engine: StorageEngine,
+    /** Called after each batch. The rows of a failed one are waiting again. */
+    private readonly ended: Done,
+  ) {}
+
+  get areWaiting(): boolean {
+    return this.waiting.length > 0;
+  }
+
+  add(row: ExpressRow): void {
+    this.waiting.push(row);
+  }
+
+  take(): ExpressRow[] {
+    const rows = this.waiting;
+    this.waiting = [];
+    return rows;
+  }
+
+  write(): void {
+    const rows = this.take();
+    const batch = this.engine.batch();
+    for (const { key, value } of rows) batch.put(key, value);
+    this.isWriting = true;
+    batch.write(true, (error) => {
+      this.isWriting = false;
+      this.batches++;
+      if (error === null) for (const { done } of rows) done(null);
+      else this.waiting = rows.concat(this.waiting);
+      this.ended(error);
+    });
+  }
+}
