@@ -91,6 +91,11 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / TICKS_PER_SECOND;
 }
 
+/** The scheduler counts nanoseconds. The ticks of `stat` are too coarse for one node of twelve. */
+export function mainThreadMicros(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1'), 10) / 1000;
+}
+
 /** Resident memory in MB: now, or at its peak. */
 export function residentMB(pid: number, when: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
   const kb = new RegExp(`${when}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];

@@ -13,6 +13,8 @@ export interface System {
   readonly ports: readonly number[];
   /** None where somebody else runs it. */
   readonly pids: readonly number[];
+  /** The command after which a write is on two disks, if its reply does not say so. */
+  readonly confirmation?: string[];
   stop(): Promise<void>;
 }
 
@@ -47,6 +49,7 @@ export async function threeRedis(): Promise<System> {
   }
   return {
     name: `three ${await nameOf(port)}`,
+    confirmation: ['WAITAOF', '1', '1', '0'],
     ports: [port],
     pids: servers.map(({ process }) => process.pid),
     stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),

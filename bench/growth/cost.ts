@@ -1,5 +1,4 @@
-import { readFileSync } from 'node:fs';
-import { cpuSeconds } from '../measure.js';
+import { cpuSeconds, mainThreadMicros } from '../measure.js';
 import type { GrowingCluster } from './clusters.js';
 
 /** What one unit of a load costs a cluster. */
@@ -25,9 +24,4 @@ export async function costOf(
     all: ((cpuSeconds(pids) - all) * 1e6) / units,
     work: (await cluster.work()).map((count, i) => (count - work[i]) / units),
   };
-}
-
-/** The scheduler counts nanoseconds. The ticks of `stat` are too coarse for one node of twelve. */
-function mainThreadMicros(pid: number): number {
-  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1'), 10) / 1000;
 }

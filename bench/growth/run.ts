@@ -14,6 +14,8 @@ const SYSTEMS: Readonly<Record<string, () => GrowingCluster>> = {
 const FIRST_SIZE = 3;
 /** Before each load every node gets so many unmeasured requests, to compile the code and fill the caches. */
 const WARM_UP = 4000;
+/** A smaller cluster gets the warm-up of so many nodes, because a cold baseline would flatter the others. */
+const WARM_NODES = 6;
 /** Newcomers have compiled nothing, so the first load of a size gets so many times more. */
 const FIRST_WARM_UP = 4;
 /** The queues get one job for so many requests of another row. */
@@ -84,12 +86,13 @@ async function measureSize(cluster: GrowingCluster): Promise<void> {
 }
 
 async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clients): Promise<void> {
+  const warmUp = WARM_UP * Math.max(WARM_NODES, cluster.nodes.length);
   const measure = async (
     load: string,
     count: number,
     run: (count: number) => Promise<void>,
   ): Promise<void> => {
-    await run(Math.ceil((WARM_UP * cluster.nodes.length * count) / options.requests / QUEUES) * QUEUES);
+    await run(Math.ceil((warmUp * count) / options.requests / QUEUES) * QUEUES);
     sayRow(kind, load, await costOf(cluster, count, () => run(count)));
     const errors = clients.errors.splice(0);
     if (errors.length === 0) return;
@@ -97,8 +100,7 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
     process.exitCode = 1;
   };
   try {
-    if (warmSize !== cluster.nodes.length)
-      await clients.send(REQUESTS['SET'], (FIRST_WARM_UP - 1) * WARM_UP * cluster.nodes.length);
+    if (warmSize !== cluster.nodes.length) await clients.send(REQUESTS['SET'], (FIRST_WARM_UP - 1) * warmUp);
     warmSize = cluster.nodes.length;
     for (const [load, request] of Object.entries(REQUESTS))
       await measure(load, options.requests, (count) => clients.send(request, count));

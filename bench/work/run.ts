@@ -4,11 +4,12 @@ import { Command } from 'commander';
 import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { warmUp } from '../fill.js';
 import type { Load } from '../loads.js';
-import { type Figures, inTurn, median, medianFigures, pairedRatio } from '../measure.js';
+import { type Figures, inTurn, mainThreadMicros, median, medianFigures, pairedRatio } from '../measure.js';
 import { head, Report, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
 import { type Bar, ratioChart } from './chart.js';
 import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
+import { slowSyncs } from './slow-syncs.js';
 import { WORK_LOADS } from './work-loads.js';
 
 const command = new Command('npm run bench -- work')
@@ -20,6 +21,7 @@ const command = new Command('npm run bench -- work')
   .option('--sharding <mode>', 'the setting of that name', 'auto')
   .option('--failover', 'kill and restart the leader first, so that every key has had two writers')
   .option('--delay <ms>', 'added to each message between nodes', Number, 0)
+  .option('--slow-sync <ms>', 'added to each sync, also of the peers', Number, 0)
   .option('--rounds <n>', 'of each load', Number, 3)
   .option('--seconds <n>', 'of a round', Number, 2)
   .option('--only <pattern>', 'loads whose titles match', '')
@@ -32,6 +34,7 @@ const options = command.opts<{
   sharding: string;
   failover?: true;
   delay: number;
+  slowSync: number;
   rounds: number;
   seconds: number;
   only: string;
@@ -41,20 +44,28 @@ const options = command.opts<{
 }>();
 
 type Measured = System & { readonly build?: CountedBuild };
-type Run = Figures & { readonly counts: readonly number[] };
+type Run = Figures & { readonly busiest: number; readonly counts: readonly number[] };
 
 const folder = temporaryFolder();
 const systems: Measured[] = [];
 /** The chart compares with the last system. */
 const bars: Bar[] = [];
 try {
+  if (options.slowSync > 0) slowSyncs(options.slowSync, folder.path);
   await startBuilds(['.', ...command.args]);
   if (options.besideOne) systems.push(await ringkv(1));
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
   await Promise.all(systems.map(warmUp));
   const report = new Report();
   report.say(
-    head(['load', 'requests/s', ...systems.slice(1).map(({ name }) => `times ${name}`), 'µs', ...COUNTS]),
+    head([
+      'load',
+      'requests/s',
+      ...systems.slice(1).map(({ name }) => `times ${name}`),
+      'µs',
+      "leader's µs",
+      ...COUNTS,
+    ]),
   );
   for (const load of WORK_LOADS)
     if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
@@ -116,6 +127,7 @@ async function compare(load: Load): Promise<string[]> {
     whole(medianFigures(own).throughput),
     ...rest.map((runs) => (runs.length === 0 ? '' : pairedRatio(own, runs, 'throughput').toFixed(2))),
     cell(({ cpu }) => cpu),
+    cell(({ busiest }) => busiest),
     ...COUNTS.map((_, i) => cell(({ counts }) => counts[i])),
   ];
 }
@@ -139,12 +151,15 @@ async function ableSystems(play: (system: Measured) => Promise<Run>): Promise<Me
 
 async function counted(system: Measured, load: Load, requests: number): Promise<Run> {
   const before: Counts | undefined = await system.build?.counts(system.pids);
+  const mains = system.pids.map(mainThreadMicros);
   const figures = await load.run(system, requests).catch((cause) => {
     throw new Error(`${load.title} failed on ${system.name}`, { cause });
   });
+  const busiest = Math.max(...system.pids.map((pid, i) => mainThreadMicros(pid) - mains[i])) / requests;
   const after = await system.build?.counts(system.pids);
   return {
     ...figures,
+    busiest,
     counts: before && after ? COUNTS.map((name) => (after[name] - before[name]) / requests) : [],
   };
 }

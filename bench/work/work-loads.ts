@@ -15,7 +15,7 @@ function named(...titles: readonly string[]): Load[] {
 
 /** Their number of requests is a first guess: a round is sized by time. */
 export const WORK_LOADS: readonly Load[] = [
-  ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'GET', 'GET `-P 16`', 'GET, 1 client'),
+  ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'SET, 4 clients', 'GET', 'GET `-P 16`', 'GET, 1 client'),
   benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
   timed('MGET beside writers', 5000, readBesideWriters),
   ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
@@ -30,7 +30,26 @@ export const WORK_LOADS: readonly Load[] = [
   benchmark('SET of 100 KB', { test: 'set', ...LONG, requests: 4000 }),
   benchmark('GET of 100 KB', { test: 'get', ...LONG, requests: 20_000 }),
   timed('SET on all nodes', 60_000, writeEverywhere),
+  timed('SET on two disks', 30_000, (system, count) => writeDurably(system, count, CLIENTS)),
+  timed('SET on two disks, 4 clients', 4000, (system, count) => writeDurably(system, count, 4)),
 ];
+
+async function writeDurably({ ports, confirmation }: System, count: number, clients: number): Promise<void> {
+  let left = count;
+  const client = async (): Promise<void> => {
+    const connection = await RespConnection.open(ports[0]);
+    try {
+      while (left-- > 0) {
+        const write = ['SET', filledKey(Math.floor(Math.random() * KEYS)), VALUE];
+        const replies = await connection.pipeline(confirmation ? [write, confirmation] : [write]);
+        if (replies.some((reply) => reply.startsWith('-'))) throw new Error(replies.join(''));
+      }
+    } finally {
+      connection.close();
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, client));
+}
 
 async function writeEverywhere(system: System, count: number): Promise<void> {
   const { ports } = system;
