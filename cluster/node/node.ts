@@ -139,6 +139,7 @@ export class Node {
     reads.borrowed = this.replica.borrowed;
     this.readAnswers = new AnswerDispatch(reads, store.writers, hlc, clock, log);
     store.attach({
+      expressBegins: () => shipments.batchBegins(),
       commitBegins: (seq) => shipments.commitBegins(seq),
       commitRecord: (entry, bytes, base) => {
         if (!this.ready) return;

@@ -47,8 +47,8 @@ export class Shipments {
   private shipmentsOfSeq = new Map<number, Shipment[]>();
   /** Shipments that were sent before their local group commit began. */
   private ahead: Shipment[] = [];
-  /** When the running group commit began, or -1 if none is running. */
-  private commitBeganMs = -1;
+  /** When the store began its latest batch. */
+  private batchBeganMs = 0;
   private readonly sender: RecordSender;
 
   constructor(
@@ -121,12 +121,16 @@ export class Shipments {
     shipment.redistribute(shipmentOf, this.neededBy);
   }
 
+  batchBegins(): void {
+    this.batchBeganMs = this.elapsedMs();
+  }
+
   /**
    * Called when the store begins a group commit. The gathered shipments are assigned to it, and are sent as
    * its records are encoded.
    */
   commitBegins(seq: number): void {
-    this.commitBeganMs = this.elapsedMs();
+    this.batchBegins();
     if (this.gathering.size === 0 && this.ahead.length === 0) return;
     this.shipmentsOfSeq.set(seq, [...this.ahead, ...this.gathering.values()]);
     this.gathering.clear();
@@ -134,12 +138,12 @@ export class Shipments {
   }
 
   /**
-   * If the running group commit is slow, sends the gathered shipments that `maySendAhead` allows before their
+   * If the store's batch is slow, sends the gathered shipments that `maySendAhead` allows before their
    * own commit, so that the peers can form a quorum without this node. The local commit follows and counts as
    * usual. Call this several times a second.
    */
   sendAhead(): void {
-    if (this.commitBeganMs === -1 || this.elapsedMs() - this.commitBeganMs < SLOW_COMMIT_MS) return;
+    if (!this.context.store.isWriting || this.elapsedMs() - this.batchBeganMs < SLOW_COMMIT_MS) return;
     for (const [set, shipment] of this.gathering) {
       if (!maySendAhead(shipment)) continue;
       this.gathering.delete(set);
@@ -191,7 +195,6 @@ export class Shipments {
   }
 
   commitEnds(seq: number, error: Error | null): void {
-    this.commitBeganMs = -1;
     const shipments = this.shipmentsOfSeq.get(seq);
     if (shipments === undefined) return;
     const { self } = this.context.topology();

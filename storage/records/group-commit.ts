@@ -286,7 +286,10 @@ export class GroupCommit {
     if (this.writing || express.isWriting) return;
     if (this.filling === null && !this.hurried) {
       if (!express.areWaiting) return;
-      if (this.writeError === null) return express.write();
+      if (this.writeError === null) {
+        this.host.listener.expressBegins();
+        return express.write();
+      }
     }
     const commit = this.filling ?? this.begin();
     this.rowsSeq = commit.seq;

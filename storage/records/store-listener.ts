@@ -20,6 +20,8 @@ export interface StoreListener {
   commitSent(seq: number): void;
   /** Called when the commit is in the log, or has failed. */
   commitEnds(seq: number, error: Error | null): void;
+  /** Called when a batch of express rows begins. No commit begins before it has ended. */
+  expressBegins(): void;
   /** Called when a pinned entry's record could not be written, just before the store drops it. */
   unwritten(entry: RecordEntry): void;
   /**
@@ -58,6 +60,7 @@ export const NO_LISTENER: StoreListener = {
   commitRecord: ignore,
   commitSent: ignore,
   commitEnds: ignore,
+  expressBegins: ignore,
   unwritten: ignore,
   changed: null,
   corrupt: ignore,

@@ -27,6 +27,7 @@ const MAX_PROPOSALS = 64;
  */
 const MAX_UNSTORED_BYTES = 24 << 20;
 const SMALL_PROPOSAL_BYTES = 256 * 1024;
+const FEW_CHANGES = 2;
 
 /**
  * An acceptor's reply:
@@ -266,6 +267,17 @@ export class Acceptor {
       if (!this.held.has(proposal)) this.held.hold(row.proposal, changedKeys(row.bytes).length > 0);
     }
     return this.store.putSynced(promiseRow(slot), promiseValue(promised.ballot));
+  }
+
+  /**
+   * Calls `run` when few decided proposals hold changes of large values. Telling a peer of such a proposal
+   * may encode the whole value, so their data rows are committed first.
+   */
+  whenFewChangesWait(run: () => void): void {
+    let waiting = 0;
+    this.held.forEach(({ open, isChange }) => void (!open && isChange && waiting++));
+    if (waiting <= FEW_CHANGES) run();
+    else this.store.whenSettled(run);
   }
 
   /** Whether this node holds a promise or a proposal for the slot. */

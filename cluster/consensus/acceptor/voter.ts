@@ -54,7 +54,8 @@ export class Voter {
     const { request, epoch, slot, ballot, keys, since } = asked;
     const refuse = (vote: Vote): void => this.wire.sendPromise(peer, request, vote, [], [], []);
     if (!this.isAcceptorFor(slot, epoch)) return refuse(NO_VOTE);
-    if (ballot.round === 0) return this.answerRecoveryRead(peer, asked);
+    if (ballot.round === 0)
+      return this.acceptor.whenFewChangesWait(() => this.answerRecoveryRead(peer, asked));
     const isKnown = ({ ballot: { proposer, round } }: Proposal): boolean =>
       since !== undefined && proposer === ballot.proposer && round >= since;
     this.acceptor.prepare(slot, ballot, (vote) => {

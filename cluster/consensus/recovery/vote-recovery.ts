@@ -176,16 +176,20 @@ export class VoteRecovery {
   private onAsk(peer: number, body: FrameReader): boolean {
     const ask = readAsk(body);
     if (ask === undefined) return false;
-    const remembered = ifReadable(() => this.remembered(peer, ask.from));
+    this.options.acceptor().whenFewChangesWait(() => this.tell(peer, ask.request, ask.from));
+    return true;
+  }
+
+  private tell(peer: number, request: number, from: number): void {
+    const remembered = ifReadable(() => this.remembered(peer, from));
     // A page is unreadable, so send no reply. The peer will ask again.
-    if (remembered === undefined) return true;
+    if (remembered === undefined) return;
     sendTold(this.options.transport, peer, {
-      request: ask.request,
+      request,
       fresh: !this.whole || this.knownEmpty.has(peer),
       whole: this.complete,
       ...remembered,
     });
-    return true;
   }
 
   /**

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { promiseRow, promiseValue } from '../../../cluster/consensus/acceptor/register-rows.js';
 import { Gathering } from '../../../cluster/consensus/leader/gathering.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { replace } from '../mutants/mutant.js';
@@ -18,8 +19,40 @@ it('a key that many rounds rewrite is committed once for 32 of them', () => {
 it('while a node may be downgraded, each vote is a commit with its promise', () => {
   const scene = new ThreeNodes(1, {}, ClusterLevel.BareVotes - 1);
   expect(scene.ask(scene.first, 'INCR n')).toBe('1');
-  const { batches, committedSeq } = scene.second.instance!.assembly.store;
-  expect(batches).toBe(committedSeq);
+  const { store, registers } = scene.second.instance!.assembly;
+  expect(store.engine.getManyNow([promiseRow(0)])).toEqual([promiseValue(registers.acceptor.promised(0))]);
+});
+
+it('a disk that stalls during a vote holds no plain write up', () => {
+  const scene = new ThreeNodes(1, { sharding: 'yes' });
+  const { world, first, second } = scene;
+  const [own, other] = [first, second].map((node) =>
+    [...'abcdefghijklmnop'].find((key) => world.replicasOf(key)[0] === node),
+  );
+  scene.ask(first, `SET ${own} 0`, `KV.AT SERIAL INCR ${other}`);
+  world.runFor(200);
+  first.disk.delay = () => 20_000;
+  expect(scene.ask(second, `KV.AT SERIAL INCR ${other}`)).toBe('2');
+  const begunMs = world.queue.now;
+  expect(scene.ask(first, `SET ${own} 1`)).toBe('OK');
+  expect(world.queue.now - begunMs).toBeLessThan(500);
+});
+
+it('a node that asks for votes does not get a large list once for each waiting round', () => {
+  const scene = new WaitingRows(1, `RPUSH list${` ${'x'.repeat(1000)}`.repeat(100)}`);
+  scene.rounds((round) => `RPUSH list ${round}`);
+  let [bytes, isTold] = [0, false];
+  scene.world.watchers.add((_from, _to, parcel) => {
+    if (parcel.kind === 'frame') bytes += parcel.bytes.length;
+  });
+  const { assembly, node } = scene.second.instance!;
+  assembly.voteRecovery.takeOver(
+    node.topology.peers[0],
+    () => true,
+    () => (isTold = true),
+  );
+  expect(scene.world.runUntil(() => isTold)).toBe(true);
+  expect(bytes).toBeLessThan(300_000);
 });
 
 it('four clients that wait for their replies share one round', () => {
