@@ -37,3 +37,11 @@ test.each([
 ])('FT.CREATE refuses %s', (words, error) => {
   expect(() => defined(words)).toThrow(error);
 });
+
+test.each([
+  ['t TEXT SORTABLE weight NUMERIC', 't weight'],
+  ['t TEXT phonetic TAG separator TEXT unf TAG tag TAG', 't phonetic separator unf tag'],
+  ['t TEXT SORTABLE text TEXT NOSTEM tag AS c TAG', 't text c'],
+])('the schema %s has the fields %s', (schema, names) => {
+  expect(defined(`SCHEMA ${schema}`).fields.map(({ name }) => name)).toEqual(names.split(' '));
+});

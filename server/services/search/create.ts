@@ -21,6 +21,8 @@ const FIELD_FLAGS: Readonly<Record<Field['type'], readonly string[]>> = {
   VECTOR: ['INDEXMISSING'],
 };
 const FIELD_TYPES = Object.keys(FIELD_FLAGS) as readonly Field['type'][];
+/** A longer row of types in a schema would repeat the name of a field. */
+const MOST_TYPE_WORDS = 2 * MAX_FIELDS;
 const VECTOR_HINTS: Readonly<Record<VectorField['algorithm'], readonly string[]>> = {
   FLAT: ['INITIAL_CAP', 'BLOCK_SIZE'],
   HNSW: ['INITIAL_CAP', 'BLOCK_SIZE', 'M', 'EF_CONSTRUCTION', 'EF_RUNTIME', 'EPSILON'],
@@ -100,9 +102,16 @@ function withFields(definition: IndexDefinition, words: Words): IndexDefinition 
   return { ...definition, fields };
 }
 
-/** Recognizes `identifier AS name TYPE`, even if the identifier reads like an option, as `weight` does. */
+/** Recognizes the start of a field, even if its identifier reads like an option, as `weight` does. */
 function isAtField(words: Words): boolean {
-  return words.peek(1) === 'AS' && Object.hasOwn(FIELD_FLAGS, words.peek(3));
+  const isType = (ahead: number): boolean =>
+    Object.hasOwn(FIELD_FLAGS, words.peek(ahead)) || words.peek(ahead) === 'GEOSHAPE';
+  if (words.peek(1) === 'AS') return isType(3);
+  let types = 0;
+  while (types < MOST_TYPE_WORDS && isType(types + 1)) types++;
+  if (['WEIGHT', 'SEPARATOR', 'PHONETIC'].includes(words.peek())) return types > 0;
+  // A field may also be named like a type, as in `SORTABLE text TEXT`. Such words come in pairs.
+  return types % 2 === 1 && words.peek(types + 1) !== 'AS';
 }
 
 function readField(words: Words, id: number, on: IndexDefinition['on']): Field {

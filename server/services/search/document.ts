@@ -53,7 +53,12 @@ export interface Document {
   /** The number of words in all text fields, each with its field's weight. Oversized ones are estimated. */
   readonly length: number;
   /** Gives the terms and tags of oversized fields. Without it, they are split whole. */
-  sieve?: { terms(field: TextField | TagField, values: readonly string[], node?: object): Terms };
+  sieve?: {
+    terms(field: TextField | TagField, values: readonly string[], node?: object): Terms;
+    wordCount(field: TextField, values: readonly string[]): number;
+  };
+  /** Returns the position of the field's first word. The text fields follow each other without a gap. */
+  startOf(field: TextField): number;
   has(field: Field): boolean;
   /** With a query's node, `terms` and `tags` may leave out those that the node does not need. */
   terms(field: TextField, node?: object): Terms;

@@ -35,7 +35,7 @@ import type {
   TextField,
   VectorField,
 } from './schema.js';
-import { foldCase, type SplitText, splitTags, splitText, stopWordsOf } from './text.js';
+import { foldCase, type SplitText, splitTags, splitText, stopWordsOf, VALUE_GAP } from './text.js';
 import { blobBytes, vectorOf } from './vectors.js';
 import { shown } from './words.js';
 
@@ -171,6 +171,7 @@ class LazyDocument implements Document {
   private readonly tagLists: (string[] | undefined)[] = [];
   private readonly pointLists: (Point[] | undefined)[] = [];
   private readonly vectorLists: (Vector[] | undefined)[] = [];
+  private starts: number[] | undefined;
   private splitBytes = 0;
 
   constructor(
@@ -202,6 +203,14 @@ class LazyDocument implements Document {
         field.weight * (bytes === undefined ? this.text(field).wordCount : Math.ceil(bytes / WORD_BYTES));
     }
     return length;
+  }
+
+  startOf({ id }: TextField): number {
+    this.starts ??= [0];
+    const { starts, definition } = this;
+    for (let at = starts.length - 1; at < id; at++)
+      starts.push(starts[at] + this.extentOf(definition.fields[at]));
+    return starts[id];
   }
 
   has(field: Field): boolean {
@@ -244,6 +253,14 @@ class LazyDocument implements Document {
       field.isUnnormalized ||
       (field.type === 'TAG' && field.isCaseSensitive);
     return typeof value === 'string' && !keepsCase ? foldCase(value) : value;
+  }
+
+  /** Returns the number of positions that the field takes. */
+  private extentOf(field: Field): number {
+    if (field.type !== 'TEXT' || !field.isIndexed || !this.has(field)) return 0;
+    const values = this.valuesOf(field) as readonly string[];
+    const sifted = this.oversized.has(field) ? this.sieve?.wordCount(field, values) : undefined;
+    return (sifted ?? this.text(field).wordCount) + (values.length - 1) * (VALUE_GAP - 1);
   }
 
   private sifted(field: TextField | TagField, node?: object): Terms | undefined {

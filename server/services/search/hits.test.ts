@@ -46,8 +46,8 @@ test('a reply has the parts that were asked for, in RESP2 and RESP3', () => {
   const options = 'WITHSCORES SCORER DISMAX WITHSORTKEYS SORTBY n RETURN 6 t AS name name none n';
   expect(hashes.reply(2, 'wolf', options)).toBe('*5 :1 b 2 #9 *4 n 9 name Wolf');
   expect(hashes.reply(3, 'wolf', options)).toBe(
-    '%5 +attributes *0 +total_results :1 +format +STRING +results *1 ' +
-      '%5 +id b +score ,2 +sortkey #9 +extra_attributes %2 n 9 name Wolf +values *0 +warning *0',
+    '%5 +attributes *0 +format +STRING +results *1 ' +
+      '%5 +id b +score ,2 +sortkey #9 +extra_attributes %2 n 9 name Wolf +values *0 +total_results :1 +warning *0',
   );
   expect(hashes.reply(2, 'wolf')).toBe('*3 :1 b *4 t Wolf n 9');
   for (const bare of ['NOCONTENT', 'RETURN 0'])

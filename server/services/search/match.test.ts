@@ -61,3 +61,34 @@ test('a large query on a large document is refused, and a small one is answered'
   expect(() => index.found(`"${'x '.repeat(5000)}"`)).toThrow('steps for one document');
   expect(index.found('"x x x"')).toBe('a');
 });
+
+const cars = new PlainIndex('SCHEMA make TEXT c TAG trim TEXT model TEXT', {
+  a: { make: 'Acme', model: 'Roadster', c: 'red' },
+  b: { make: 'Acme', trim: 'running shoes', model: 'Roadster', c: 'red,green,blue' },
+});
+
+test.each([
+  ['-@keep:{yes}', ''],
+  ['-@keep:[1 2]', ''],
+  ['-(@keep:{yes} | @keep:[1 2 3 km])', ''],
+  ['shoes | -@keep:{yes}', 'b'],
+  ['shoes -@keep:{yes}', 'b'],
+])('a negated condition on an unknown field adds no document to %s', (query, keys) => {
+  expect(cars.found(query, 'DIALECT 1')).toBe(keys);
+});
+
+test('the words of neighbouring text fields are near each other', () => {
+  expect([0, 1, 2].map((slop) => cars.found('acme roadster', `SLOP ${slop}`))).toEqual(['a', 'a', 'ab']);
+  expect(cars.found('"acme roadster"')).toBe('a');
+});
+
+test('a fuzzy word finds the words that have it as their stem', () => {
+  expect(cars.found('%run%')).toBe('b');
+});
+
+test.each(['@c:{red|green|blue}', '@c:{red} | @c:{blue}', '@c:{red|gr*}'])(
+  'more tags rank first in %s',
+  (query) => {
+    expect(cars.ranked(query)).toBe('ba');
+  },
+);

@@ -10,9 +10,6 @@ type Matcher = (document: Document) => boolean;
 /** Returns the ascending positions of the words that match, or undefined if the document does not match. */
 type Locator = (document: Document) => readonly number[] | undefined;
 
-/** The positions of two fields are this far apart, so that no phrase spans both. */
-export const FIELD_GAP = 2 ** 32;
-
 export function matcherOf(root: QueryNode): Matcher {
   const effort = new Effort();
   return effort.bounded(conditionOf(root, effort));
@@ -103,9 +100,18 @@ export function needsPositions(node: AndNode): boolean {
   return node.slop !== undefined || node.isInOrder === true;
 }
 
-export function tagTestOf(node: TagNode): (tag: string, effort: Effort) => boolean {
+function tagTestOf(node: TagNode): (tag: string, effort: Effort) => boolean {
   const tags = new Set(node.tags);
   return (tag, effort) => tags.has(tag) || node.patterns.some((pattern) => effort.fits(pattern, tag));
+}
+
+/** Returns the function that picks the tags that score: each named one, and one other that fits a pattern. */
+export function tagPickerOf(node: TagNode): (tags: readonly string[], effort: Effort) => string[] {
+  const named = new Set(node.tags);
+  return (tags, effort) => {
+    const other = tags.find((tag) => !named.has(tag) && node.patterns.some((one) => effort.fits(one, tag)));
+    return tags.filter((tag) => tag === other || named.has(tag));
+  };
 }
 
 /** Returns those terms of a field that the node looks for. */
@@ -122,7 +128,7 @@ export function locatorOf(node: QueryNode, effort: Effort): Locator {
         termsFound(node, document.terms(field, node), effort).map((term) =>
           effort
             .on(document.terms(field, node).get(term)!)
-            .map((position) => field.id * FIELD_GAP + position),
+            .map((position) => document.startOf(field) + position),
         ),
       );
       return lists.length === 0 ? undefined : merged(lists);

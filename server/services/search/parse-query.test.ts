@@ -26,7 +26,7 @@ const IN_BOTH_DIALECTS: Record<string, string> = {
   '"running"': 'a',
   '"red fox"': 'a',
   '"quick and red"': 'b',
-  '"running home"': '',
+  '"running home"': 'a',
   "it's John's": 'd',
   '(red fox)=>{$slop:0}': 'a',
   '(red fox) => { $slop: 1; }': 'ab',

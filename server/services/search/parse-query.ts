@@ -39,6 +39,8 @@ export function parseQuery(definition: IndexDefinition, text: string, options: Q
 
 class Parser {
   private depth = 0;
+  /** The number of `-` and `~` that the present part stands under. */
+  private signs = 0;
 
   constructor(private readonly scanner: Scanner) {}
 
@@ -89,7 +91,11 @@ class Parser {
     }
     if (scanner.next === '@' && (uses.length === 0 || scanner.isLegacy)) return this.inFields();
     const condition = this.condition(uses);
-    if (condition !== undefined) return this.counted(condition);
+    if (condition !== undefined) {
+      scanner.countClause();
+      // A sign would turn a condition on an unknown field into one that finds every document.
+      return condition === NOTHING && scanner.isLegacy && this.signs > 0 ? undefined : condition;
+    }
     if (isAtWord(scanner)) return this.words(scope);
     if (scanner.accept('-')) return this.signed('not', scope, '-~"');
     if (scanner.accept('~')) return this.signed('optional', scope, '~');
@@ -125,7 +131,9 @@ class Parser {
   }
 
   private signed(kind: 'not' | 'optional', scope: Scope, legacyStops: string): Part {
+    this.signs++;
     const child = this.scanner.isLegacy ? this.sequence(scope, legacyStops) : this.operand(scope);
+    this.signs--;
     return child && this.counted({ kind, child });
   }
 

@@ -68,7 +68,12 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
 function isRanked(definition: IndexDefinition, { root, knn }: Query): boolean {
   const nodes = nodesOf(root);
   if (nodes.some((node) => node.kind === 'optional' || node.weight !== undefined)) return true;
-  return knn === undefined && (definition.scoreField !== undefined || nodes.some((node) => 'fields' in node));
+  return knn === undefined && (definition.scoreField !== undefined || nodes.some(scoresUnevenly));
+}
+
+function scoresUnevenly(node: QueryNode): boolean {
+  if (node.kind === 'tag') return node.tags.length + Math.min(1, node.patterns.length) > 1;
+  return node.kind === 'or' ? nodesOf(node).some(({ kind }) => kind === 'tag') : 'fields' in node;
 }
 
 function readReturned(definition: IndexDefinition, words: Words): SearchRequest['returned'] {

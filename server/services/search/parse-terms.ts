@@ -84,7 +84,7 @@ export function readText(scanner: Scanner, fields: readonly TextField[]): QueryN
     const children = words.map((word) => termNode(scanner, fields, word, false));
     return children.length > 1 ? { kind: 'and', children, slop: 0, isInOrder: true } : children[0];
   }
-  const pattern = ofWords(scanner.next === '%' ? readFuzzy(scanner) : readPattern(scanner, foldCase));
+  const pattern = scanner.next === '%' ? readFuzzy(scanner) : ofWords(readPattern(scanner, foldCase));
   return fields.length === 0 ? NOTHING : { kind: 'pattern', fields, pattern };
 }
 

@@ -52,13 +52,13 @@ function fitsWildcard(parts: readonly WildcardPart[], term: ArrayLike<string>): 
   return part === parts.length;
 }
 
-/** Returns the pattern for the terms within a Levenshtein distance of at most 3. */
+/** Returns the pattern for the terms within at most 3 Levenshtein edits. A stem's mark is one edit. */
 export function fuzzyPattern(word: string, edits: number): Pattern {
   const characters = charactersOf(word);
   return {
     prefix: '',
     cost: 3 ** edits,
-    test: (term) => isWithin(edits, characters, 0, charactersOf(term), 0),
+    test: (term) => term !== '' && isWithin(edits, characters, 0, charactersOf(term), 0),
   };
 }
 

@@ -41,7 +41,6 @@ export function writeSearchReply(
   if (isMap) {
     reply.map(5);
     named('attributes').array(0);
-    named('total_results').integer(total);
     named('format').simple('STRING');
     named('results').array(rows.length);
   } else {
@@ -62,7 +61,9 @@ export function writeSearchReply(
     }
     if (isMap) named('values').array(0);
   }
-  if (isMap) named('warning').array(0);
+  if (!isMap) return;
+  named('total_results').integer(total);
+  named('warning').array(0);
 }
 
 function* drain<T>(items: T[]): Iterable<T> {

@@ -2,7 +2,7 @@
 
 import type { Document } from './document.js';
 import { Effort } from './effort.js';
-import { conditionOf, FIELD_GAP, locatorOf, needsPositions, shortestSpan, termsFound } from './match.js';
+import { conditionOf, locatorOf, needsPositions, shortestSpan, tagPickerOf, termsFound } from './match.js';
 import type { PatternNode, QueryNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
 import type { IndexDefinition, TextField } from './schema.js';
@@ -22,8 +22,6 @@ const K1 = 1.2;
 const B = 0.75;
 const TANH_FACTOR = 4;
 const STEM_SHARE = 0.2;
-/** Words in different fields count as this far apart. */
-const FAR_APART = 100;
 
 type Measure = (document: Document) => number;
 /** Returns undefined if the document does not match the part. */
@@ -75,13 +73,18 @@ class TermScores {
 
   private unweighted(node: QueryNode): PartScore {
     if (node.kind === 'term' || node.kind === 'pattern') return (document) => this.ofText(node, document);
+    if (node.kind === 'tag') {
+      const pick = tagPickerOf(node);
+      const { effort } = this;
+      return (document) => this.union(pick(effort.on(document.tags(node.field, node)), effort).map(() => 1));
+    }
     if (node.kind === 'optional') {
       const part = this.of(node.child);
       return (document) => part(document) ?? 0;
     }
     if (node.kind !== 'and' && node.kind !== 'or') {
       const matches = conditionOf(node, this.effort);
-      const score = node.kind === 'tag' || node.kind === 'all' ? 1 : 0;
+      const score = node.kind === 'all' ? 1 : 0;
       return (document) => (matches(document) ? score : undefined);
     }
     const parts = node.children.map((child) => this.of(child));
@@ -171,7 +174,7 @@ function spreadOf(root: QueryNode, effort: Effort): Measure {
       const positions = locate(document);
       if (!positions?.length) continue;
       const span = previous === undefined ? 0 : shortestSpan([previous, positions], effort);
-      squares += (span > FIELD_GAP / 2 ? FAR_APART : span) ** 2;
+      squares += span ** 2;
       previous = positions;
     }
     return Math.floor(Math.sqrt(squares)) || 1;

@@ -65,7 +65,7 @@ test('a sieve gives the hits and scores of the plain split', () => {
     (json, words, options, scorer, pieceBytes) => {
       Object.assign(SPLITTING, { writeBytes: 0, pieceBytes });
       const index = new PlainIndex(
-        `ON JSON SCHEMA $ AS t TEXT INDEXEMPTY $ AS c TAG ${options} INDEXEMPTY`,
+        `ON JSON SCHEMA $ AS t TEXT INDEXEMPTY $[0] AS u TEXT $ AS c TAG ${options} INDEXEMPTY`,
         {},
       );
       const request = index.request(words, `WITHSCORES SCORER ${scorer}`);

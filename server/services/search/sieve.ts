@@ -3,7 +3,7 @@
 import { type Terms, Unjudged, Unsifted } from './document.js';
 import { Effort } from './effort.js';
 import { SPLITTING } from './limits.js';
-import { tagTestOf, termsFound } from './match.js';
+import { tagPickerOf, termsFound } from './match.js';
 import { nodesOf, type PatternNode, type QueryNode, type TagNode, type TermNode } from './query.js';
 import type { IndexDefinition, TagField, TextField } from './schema.js';
 import { foldedWhole, piecesOf, splitTags, splitText, stopWordsOf, traceOf, VALUE_GAP } from './text.js';
@@ -31,6 +31,7 @@ interface Finding {
 export class Sieve {
   private readonly findings = new Map<Split, Map<Finding['node'], Finding>>();
   private readonly stopWords: ReadonlySet<string>;
+  private readonly wordCounts = new Map<TextField, number>();
   private bytes = 0;
 
   constructor(
@@ -47,6 +48,22 @@ export class Sieve {
     if (finding === undefined) throw new Unsifted(this.sift(field, values, node === undefined));
     if (finding.terms === undefined) throw Unjudged.beyond(this.mostBytes);
     return finding.terms;
+  }
+
+  /** Throws `Unsifted` at first. */
+  wordCount(field: TextField, values: readonly string[]): number {
+    const count = this.wordCounts.get(field);
+    if (count === undefined) throw new Unsifted(this.countWords(field, values));
+    return count;
+  }
+
+  private *countWords(field: TextField, values: readonly string[]): Generator<void> {
+    let count = 0;
+    for (const { text } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+      yield;
+      count += splitText(field, [text], this.stopWords, () => false).wordCount;
+    }
+    this.wordCounts.set(field, count);
   }
 
   private *sift(field: Split, values: readonly string[], keepsAll: boolean): Generator<void> {
@@ -66,16 +83,13 @@ export class Sieve {
     traces: RegExp,
     findings: Finding[],
   ): Generator<void> {
-    const tests = findings.map(({ node }) => (node?.kind === 'tag' ? tagTestOf(node) : undefined));
+    const pickers = findings.map(({ node }) => (node?.kind === 'tag' ? tagPickerOf(node) : undefined));
     for (const { text } of piecesOf(field, values, SPLITTING.pieceBytes)) {
       yield;
       if (!mayHave(field, text, traces)) continue;
       const tags = splitTags(field, [text]);
       for (const [i, finding] of findings.entries()) {
-        const [test, effort] = [tests[i], new Effort()];
-        // One tag decides a condition.
-        for (const tag of tags)
-          if (!test || (finding.terms?.size === 0 && test(tag, effort))) this.keep(finding, tag, [], 0);
+        for (const tag of pickers[i]?.(tags, new Effort()) ?? tags) this.keep(finding, tag, [], 0);
         yield;
       }
     }
