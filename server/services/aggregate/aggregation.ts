@@ -3,7 +3,7 @@ import { Budget } from './budget.js';
 import { Plan } from './plan.js';
 import type { AggregateRequest } from './request.js';
 import { Result } from './result.js';
-import type { Row, Value } from './values.js';
+import { HIDDEN, type Row, shownName, type Value } from './values.js';
 
 /** One run of a pipeline: `add` each hit, run `finish` to its end, and read the `result`. */
 export class Aggregation {
@@ -43,8 +43,9 @@ export class Aggregation {
     const { stages, columns } = this.plan;
     for (let at = from; at < stages.length; at++) if (!stages[at].push(row)) return;
     const pairs: Value[] = [];
-    for (const name of columns) if (row.has(name)) pairs.push(name, row.get(name)!);
-    for (const [name, value] of row) if (!columns.has(name)) pairs.push(name, value);
+    for (const name of columns)
+      if (row.has(name)) pairs.push(name, row.get(shownName(name)) ?? row.get(name)!);
+    for (const [name, value] of row) if (!columns.has(name) && name[0] !== HIDDEN) pairs.push(name, value);
     this.budget.keep(this.result.add(pairs));
   }
 }

@@ -155,7 +155,34 @@ describe('an aggregation', () => {
       ['{"n":10,"s":"10"}', '{"n":9,"s":"9"}'].map((text) => ({ json: parseStored(text) })),
     );
     expect(bench.text('* SORTBY 1 @s')).toBe('2; s 10; s 9');
-    expect(bench.text('* LOAD 4 s $.n AS n SORTBY 1 @n DIALECT 3')).toBe('2; s ["9"] n 9; s ["10"] n 10');
+    expect(bench.text('* LOAD 4 s $.n AS n SORTBY 1 @n DIALECT 3')).toBe('2; s ["9"] n [9]; s ["10"] n [10]');
+  });
+
+  it.each([
+    ['@ok', '1; ok 1 n null'],
+    ['!@ok', '1; ok 0'],
+    ['exists(@n)', '1; ok 1 n null'],
+    ['exists(@n)&&(@n+1>0||strlen(@n))', '0'],
+    ['startswith(@ok,"0")', '1; ok 0'],
+  ])('filters the booleans and nulls of JSON by %s', (filter, rows) => {
+    const bench = new Bench('ON JSON SCHEMA $.ok AS ok TAG $.n AS n NUMERIC', [
+      { json: parseStored('{"ok":true,"n":null}') },
+      { json: parseStored('{"ok":false}') },
+    ]);
+    expect(bench.text(`* LOAD 2 @ok @n FILTER ${filter}`)).toBe(rows);
+  });
+
+  it.each([
+    ['LOAD * FILTER @id>0', 'id 1234567890123456789 c Tea'],
+    ['LOAD * SORTBY 2 @id DESC', 'id 1234567890123456789 c Tea'],
+    ['LOAD * APPLY @id*0 AS id', 'id 0 c Tea'],
+    ['FILTER @c=="tea" LOAD 1 c', 'c Tea'],
+    ['FILTER @c=="tea" LOAD *', 'c Tea id 1234567890123456789'],
+  ])('keeps the steps of %s from changing what another sees', (steps, row) => {
+    const bench = new Bench('SCHEMA id NUMERIC SORTABLE c TAG SORTABLE', [
+      hash({ id: '1234567890123456789', c: 'Tea' }),
+    ]);
+    expect(bench.text(`* ${steps}`)).toBe(`1; ${row}`);
   });
 
   it('gives any page of the sorted rows', () => {

@@ -4,7 +4,7 @@ import { shown } from '../search/index.js';
 import type { Budget } from './budget.js';
 import { functionNamed } from './functions.js';
 import { LEVELS, type Operator, operand, power } from './operators.js';
-import { isTrue, type Row, sizeOf, type Value } from './values.js';
+import { isTrue, type Row, shownName, sizeOf, type Value } from './values.js';
 
 /** An expression with deeper parentheses, calls, signs or powers is refused. */
 export const MAX_NESTING = 128;
@@ -136,7 +136,8 @@ class Parser {
     const optional = name === 'exists' ? this.take(LONE_PROPERTY) : undefined;
     if (optional !== undefined) {
       const property = this.required(optional.slice(1));
-      args.push((row) => row.get(property) ?? null);
+      // A stored null exists. A computed one, such as that of a group without a value, does not.
+      args.push((row) => (row.has(shownName(property)) ? 1 : (row.get(property) ?? null)));
     }
     while (!this.skip(')')) {
       if (args.length > 0 && !this.skip(',')) this.fail();

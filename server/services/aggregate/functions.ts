@@ -20,6 +20,9 @@ const ISO_TIME = '%FT%TZ';
 
 function text(value: Value | undefined): string {
   if (typeof value === 'string') return value;
+  // A JSON null passes `exists()`, so it must not fail the function behind that guard.
+  if (value === null) return '';
+  if (typeof value === 'boolean') return textOf(value);
   throw new CommandError('Invalid type for an argument of a function: a string is expected');
 }
 

@@ -1,11 +1,11 @@
 import { CommandError } from '../../protocol/resp/index.js';
-import { compare, isTrue, numberIn, type Value } from './values.js';
+import { compare, isNumeric, isTrue, numberIn, type Value } from './values.js';
 
 /** The right operand is evaluated only if the operator needs it. */
 export type Operator = (left: Value, right: () => Value) => Value;
 
 export function operand(value: Value): number {
-  const number = numberIn(value);
+  const number = value === null ? NaN : numberIn(value);
   if (number === undefined) throw new CommandError('Could not convert value to a number');
   return number;
 }
@@ -16,7 +16,7 @@ function arithmetic(compute: (a: number, b: number) => number): Operator {
 
 /** Beside a number, a string counts as the number that it spells, or else as NaN, which has no order. */
 function orderOf(left: Value, right: Value): number {
-  if (typeof left !== 'number' && typeof right !== 'number') return compare(left, right);
+  if (!isNumeric(left) && !isNumeric(right)) return compare(left, right);
   const [a, b] = [numberIn(left) ?? NaN, numberIn(right) ?? NaN];
   return a === b ? 0 : a - b;
 }

@@ -6,7 +6,7 @@ import { Loader } from './loader.js';
 import { reducerOf } from './reducers.js';
 import { type AggregateRequest, type ArrangeStep, type GroupStep, type Step, withoutAt } from './request.js';
 import { Grouping, Limit, Sort, type Stage } from './stages.js';
-import { isTrue, type Row, sortOrder } from './values.js';
+import { HIDDEN, isTrue, type Row, shownName, sortOrder } from './values.js';
 
 /** The number of rows that a SORTBY without MAX or LIMIT gives. */
 const DEFAULT_SORTED = 10;
@@ -19,6 +19,9 @@ export class Plan {
   columns: Set<string>;
   /** The number of stages up to and including the last grouping. */
   grouped = 0;
+  /** The properties that the steps so far have read. */
+  private readonly used = new Set<string>();
+  private hasLoadedAll = false;
 
   constructor(
     private readonly request: AggregateRequest,
@@ -33,7 +36,8 @@ export class Plan {
   private add(step: Step): void {
     if (step.kind === 'group') this.addGrouping(step);
     else if (step.kind === 'arrange') this.addArrangement(step);
-    else if (step.kind === 'load') this.loader.load(step.identifier, step.alias);
+    else if (step.kind === 'load') this.addLoad(step.identifier, step.alias);
+    else if (step.kind === 'loadAll') this.addLoadAll();
     else if (step.kind === 'apply') this.addApply(this.expression(step.text), step.alias);
     else {
       const condition = this.expression(step.text);
@@ -42,10 +46,35 @@ export class Plan {
     if ('alias' in step) this.columns.add(step.alias);
   }
 
+  /** A value that would replace one which earlier steps read stays hidden until this step. */
+  private addLoad(identifier: string, alias: string): void {
+    const { loader, stages } = this;
+    if (!this.used.has(alias)) return loader.load(identifier, alias);
+    const hidden = HIDDEN + stages.length;
+    loader.load(identifier, hidden);
+    loader.computeWith(hidden);
+    loader.sortForms.delete(alias);
+    stages.push({
+      push(row) {
+        if (!row.has(hidden)) return true;
+        move(row, hidden, alias);
+        move(row, shownName(hidden), shownName(alias));
+        return true;
+      },
+    });
+  }
+
+  private addLoadAll(): void {
+    this.hasLoadedAll = true;
+    for (const name of this.loader.sortForms) this.addLoad(name, name);
+  }
+
   private addApply(expression: Expression, alias: string): void {
+    this.loader.sortForms.delete(alias);
     this.stages.push({
       push(row) {
         row.set(alias, expression(row));
+        row.delete(shownName(alias));
         return true;
       },
     });
@@ -93,9 +122,16 @@ export class Plan {
   }
 
   private require(name: string, where: 'schema' | 'pipeline'): void {
-    this.loader.operands.add(name);
-    if (this.columns.has(name) || (this.grouped === 0 && this.loader.loadImplicitly(name)))
+    this.used.add(name);
+    this.loader.computeWith(name);
+    if (this.columns.has(name) || (this.grouped === 0 && this.loader.loadImplicitly(name, this.hasLoadedAll)))
       this.columns.add(name);
     else throw new CommandError(`Property \`${shown(name)}\` not loaded nor in ${where}`);
   }
+}
+
+function move(row: Row, from: string, to: string): void {
+  if (row.has(from)) row.set(to, row.get(from)!);
+  else row.delete(to);
+  row.delete(from);
 }

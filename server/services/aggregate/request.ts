@@ -34,6 +34,7 @@ export interface ArrangeStep {
 export type Step =
   | GroupStep
   | ArrangeStep
+  | { readonly kind: 'loadAll' }
   | { readonly kind: 'load'; readonly identifier: string; readonly alias: string }
   | { readonly kind: 'apply'; readonly text: string; readonly alias: string }
   | { readonly kind: 'filter'; readonly text: string };
@@ -117,6 +118,7 @@ export class AggregateRequest {
       throw new CommandError('ERR LOAD must come before GROUPBY');
     if (this.words.accept('*')) {
       this.loadsAll = true;
+      this.steps.push({ kind: 'loadAll' });
       return;
     }
     const fields = new Words(this.words.list('LOAD'), 0);

@@ -1,10 +1,19 @@
 import { strtod } from '../../protocol/formats/index.js';
 import { numberText } from '../search/index.js';
 
-export type Value = null | number | string | Value[];
+/** A boolean comes from JSON, and stands for the number 1 or 0. */
+export type Value = null | boolean | number | string | Value[];
 
 /** A property that a document lacks is not in its row. */
 export type Row = Map<string, Value>;
+
+/** A row's entry whose name begins with this character is no property. Names have only single bytes. */
+export const HIDDEN = '\u0100';
+
+/** Names the entry that the reply shows in place of the value that steps compute with. */
+export function shownName(property: string): string {
+  return `${HIDDEN}=${property}`;
+}
 
 /** The estimated memory of a value and its entry in a map, apart from its text. */
 export const VALUE_BYTES = 64;
@@ -21,19 +30,23 @@ export function sizeOfRow(row: Row): number {
   return bytes;
 }
 
+export function isNumeric(value: Value | undefined): value is number | boolean {
+  return typeof value === 'number' || typeof value === 'boolean';
+}
+
 export function numberIn(value: Value | undefined): number | undefined {
   if (typeof value === 'string') return strtod(value);
-  return typeof value === 'number' ? value : undefined;
+  return isNumeric(value) ? Number(value) : undefined;
 }
 
 export function textOf(value: Value): string {
   if (typeof value === 'string') return value;
   if (value === null) return '(null)';
-  return Array.isArray(value) ? value.map(textOf).join() : numberText(value);
+  return Array.isArray(value) ? value.map(textOf).join() : numberText(Number(value));
 }
 
 export function isTrue(value: Value): boolean {
-  return typeof value === 'number' ? value !== 0 : value !== null && value.length > 0;
+  return isNumeric(value) ? Number(value) !== 0 : value !== null && value.length > 0;
 }
 
 /** A total order: null, numbers, NaN, strings by their bytes, lists. */
@@ -49,7 +62,7 @@ export function compare(a: Value, b: Value): number {
 }
 
 function kindOf(value: Value): number {
-  if (typeof value === 'number') return Number.isNaN(value) ? 2 : 1;
+  if (isNumeric(value)) return Number.isNaN(value) ? 2 : 1;
   if (typeof value === 'string') return 3;
   return value === null ? 0 : 4;
 }
@@ -63,5 +76,5 @@ export function sortOrder(a: Value | undefined, b: Value | undefined, isDescendi
 /** Returns a text that only equal values share. */
 export function identityOf(value: Value): string {
   if (Array.isArray(value)) return `[${value.map(identityOf).join()}]`;
-  return typeof value === 'string' ? `${value.length}:${value}` : String(value);
+  return typeof value === 'string' ? `${value.length}:${value}` : String(numberIn(value) ?? value);
 }

@@ -20,14 +20,14 @@ function withObjects(count: number, schema: string): IndexBench {
 
 it('a search builds only those members of a long JSON document that it names', () => {
   const bench = withObjects(200_000, '$.in.t AS t TAG');
-  const returned = (name: string): string | undefined =>
+  const returned = (name: string): string | null | undefined =>
     fieldReader(
       bench.index.definition,
       name,
       2,
-    )(bench.search('@t:{x}', 'RETURN', '1', name).page[0].document);
+    )(bench.search('@t:{x}', 'RETURN', '1', name).page[0].document.source);
   bench.mostSearchBytes = 1 << 20;
-  expect(allFields(bench.search('@t:{x}').page[0].document, 2)[0][1]).toHaveLength(600_031);
+  expect(allFields(bench.search('@t:{x}').page[0].document.source, 2)[0][1]).toHaveLength(600_031);
   expect(returned('$')).toHaveLength(600_031);
   expect(() => returned('$.in.many[0]')).toThrow(Refusal);
   bench.mostSearchBytes = 10_000;
@@ -200,6 +200,6 @@ it('the hits of a search keep only those fields of a small hash that it needs', 
   bench.rest();
   bench.mostSearchBytes = 50_000;
   const { page } = bench.search('*', 'RETURN', '1', 'name', 'SORTBY', 'n', 'LIMIT', '0', '50');
-  expect(fieldReader(bench.index.definition, 'name', 2)(page[49].document)).toBe('name 49');
+  expect(fieldReader(bench.index.definition, 'name', 2)(page[49].document.source)).toBe('name 49');
   expect(() => bench.search('*', 'LIMIT', '0', '50')).toThrow(Refusal);
 });

@@ -5,7 +5,7 @@
 //     'n' field:u16 number              a number
 //     'g' field:u16 latitude longitude  a point
 //     'v' field:u16                     the value holds the sketches of the field's vectors
-//     'm' field:u16                     the field is missing
+//     'm' field:u16                     the field has no value: it is missing, null or an empty list
 //     'o' field:u16                     the field is oversized, and has no other rows
 //     'p' hash:u16                      the value holds hashes of words and tags: see packed-terms.ts
 //

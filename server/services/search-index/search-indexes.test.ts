@@ -141,11 +141,11 @@ it('a large hash is returned whole, or in the fields that are asked for if it is
   bench.write('doc:large', bench.hash({ ...many, t: 'large' }));
   bench.rest();
   bench.evict();
-  expect(allFields(bench.search('@t:{large}').page[0].document, 2)).toHaveLength(3001);
+  expect(allFields(bench.search('@t:{large}').page[0].document.source, 2)).toHaveLength(3001);
   bench.mostSearchBytes = 50_000;
   expect(() => bench.search('@t:{large}')).toThrow(Refusal);
   const [{ document }] = bench.search('@t:{large}', 'RETURN', '1', 'f9').page;
-  expect(fieldReader(bench.index.definition, 'f9', 2)(document)).toBe('x');
+  expect(fieldReader(bench.index.definition, 'f9', 2)(document.source)).toBe('x');
 });
 
 it('a key outside the indexes costs no further row, and a write only the rows that it changes', () => {

@@ -60,6 +60,8 @@ export interface Document {
   /** Returns the position of the field's first word. The text fields follow each other without a gap. */
   startOf(field: TextField): number;
   has(field: Field): boolean;
+  /** A JSON null or empty list has no values, but is not missing. */
+  isMissing(field: Field): boolean;
   /** With a query's node, `terms` and `tags` may leave out those that the node does not need. */
   terms(field: TextField, node?: object): Terms;
   /** The distinct tags, in lower case unless the field is case-sensitive. */

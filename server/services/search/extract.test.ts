@@ -24,7 +24,7 @@ test.each([{ t: 1 }, { t: [['x']] }, { c: 1 }, { c: {} }, { n: '1' }, { v: [[1]]
   },
 );
 
-test('each value of a JSON path is indexed by itself, and null is missing', () => {
+test('each value of a JSON path is indexed by itself, and null is no value', () => {
   const index = new PlainIndex(JSON_SCHEMA, {
     a: {
       t: ['red', null, 'fox'],
@@ -42,7 +42,7 @@ test('each value of a JSON path is indexed by itself, and null is missing', () =
     expect(index.found(query), query).toBe('a');
   for (const query of ['(red fox)=>{$slop:98}', '@c:{x}', '@n:[2 8]'])
     expect(index.found(query), query).toBe('');
-  expect(index.found('ismissing(@c)')).toBe('b');
+  expect(index.found('ismissing(@c)')).toBe('');
   expect(index.found('@v:[VECTOR_RANGE 1 $v]', 'PARAMS 2 v', floats(0, 0))).toBe('a');
 });
 

@@ -39,6 +39,7 @@ import { foldCase, type SplitText, splitTags, splitText, stopWordsOf, VALUE_GAP 
 import { blobBytes, vectorOf } from './vectors.js';
 import { shown } from './words.js';
 
+/** The values of a missing field. Any other empty list belongs to a field that is present. */
 const NONE: readonly Checked[] = [];
 /** Towards `SPLITTING.writeBytes`, a number counts as this many bytes, and no value as fewer. */
 const VALUE_BYTES = 4;
@@ -132,6 +133,7 @@ function valuesOf(field: Field, source: Source, mostBytes = Infinity): readonly 
   }
   if (!paths.has(field)) paths.set(field, parsePath(field.identifier));
   const matches = selectValues(paths.get(field)!, source.json, matchBudget(source, mostBytes));
+  if (matches.length === 0) return NONE;
   const [first] = matches;
   const isList = field.type !== 'VECTOR' && matches.length === 1 && Array.isArray(first);
   return (isList ? first : matches)
@@ -215,6 +217,10 @@ class LazyDocument implements Document {
 
   has(field: Field): boolean {
     return this.valuesOf(field).length > 0;
+  }
+
+  isMissing(field: Field): boolean {
+    return this.valuesOf(field) === NONE;
   }
 
   terms(field: TextField, node?: object): Terms {

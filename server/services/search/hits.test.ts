@@ -144,3 +144,13 @@ test('the work of RETURN is bounded for the whole reply, even if it finds nothin
     ),
   ).toThrow('fields: lower LIMIT');
 });
+
+test('a null or an empty list is not missing, and RETURN shows the null', () => {
+  const index = new PlainIndex('ON JSON SCHEMA $.x AS x TAG INDEXMISSING', {
+    a: { x: null },
+    b: { x: [] },
+    c: {},
+  });
+  expect(index.found('ismissing(@x)')).toBe('c');
+  expect(index.reply(2, '*', 'INKEYS 1 a RETURN 1 x')).toBe('*3 :1 a *2 x $-1');
+});

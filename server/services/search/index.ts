@@ -1,7 +1,14 @@
 // What a search means: schemas, documents, queries, matching, scores and replies. It knows no storage.
 
 export { Best } from './best.js';
-export { allFields, fieldReader, MAX_PATHS_BYTES, numberText, valuesAt } from './content.js';
+export {
+  ARRAYS_DIALECT,
+  allFields,
+  fieldReader,
+  MAX_PATHS_BYTES,
+  numberText,
+  operandReader,
+} from './content.js';
 export { createArguments, parseAlter, parseCreate } from './create.js';
 export {
   type Document,

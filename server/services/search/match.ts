@@ -46,7 +46,7 @@ export function conditionOf(node: QueryNode, effort: Effort): Matcher {
       return (document) => !matches(document);
     }
     case 'missing':
-      return (document) => !document.has(node.field);
+      return (document) => document.isMissing(node.field);
     case 'term':
     case 'pattern': {
       const fields = node.fields.map(

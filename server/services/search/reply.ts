@@ -72,7 +72,7 @@ function* drain<T>(items: T[]): Iterable<T> {
 }
 
 /** As in Redis, the distances come first, and then the field of SORTBY. */
-function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) => Map<string, string> {
+function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) => Map<string, string | null> {
   const { definition, dialect, query, returned, sortBy } = request;
   const leading = new Set(query.distanceNames);
   if (sortBy !== undefined) leading.add(sortBy.name);
@@ -83,18 +83,18 @@ function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) =>
   const budget = new Budget();
   let bytes = 0;
   return ({ document, distances }) => {
-    const content = new Map<string, string>();
+    const content = new Map<string, string | null>();
     for (const { name, identifier, read } of columns) {
       const distance = distances.get(identifier);
-      const value = distance === undefined ? read(document, budget) : numberText(distance);
+      const value = distance === undefined ? read(document.source, budget) : numberText(distance);
       if (value === undefined) continue;
-      bytes += FIELD_BYTES + name.length + value.length;
+      bytes += FIELD_BYTES + name.length + (value?.length ?? 0);
       if (bytes > mostBytes)
         throw new Refusal(`ERR the reply needs more than ${mostBytes} bytes: lower LIMIT or RETURN less`);
       content.set(name, value);
     }
     if (returned === undefined)
-      for (const [name, value] of allFields(document, dialect))
+      for (const [name, value] of allFields(document.source, dialect))
         if (!distances.has(name)) content.set(name, value);
     return content;
   };
