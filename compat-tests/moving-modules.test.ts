@@ -137,13 +137,28 @@ it('a backup with an index loads in a Redis without modules, and is not restored
   expect(await ask(member, 'FT._LIST')).toEqual(['hashes']);
 });
 
+it('a restored index has its filter and language, and skips no key', async () => {
+  await play(
+    single,
+    'HSET a t Zeitungen n 3; FT.CREATE i FILTER @n>2 LANGUAGE german SKIPINITIALSCAN SCHEMA t TEXT',
+  );
+  await play(single, 'HSET b t Zeitungen n 3; HSET c t Zeitungen n 1; SAVE');
+  const [, dir] = (await ask(single, 'CONFIG GET dir')) as string[];
+  await succeeded(`ringkv restore ${dir}/dump.rdb --port ${member.port}`);
+  expect(await ask(member, 'FT.SEARCH i Zeitung NOCONTENT')).toEqual([2, 'a', 'b']);
+});
+
 it('an import names an index that RingKV cannot have, with its definition, before it writes', async () => {
-  const indexes = searchAux(23, { name: 'adults', filter: '@age > 17' }, { name: 'plain' });
+  const indexes = searchAux(
+    23,
+    { name: 'adults', filter: '@age > 17', flags: 0x200 },
+    { name: 'plain', filter: '@__key == "doc:1"' },
+  );
   const log = commands('FT._ALTERIFNX adults SCHEMA ADD $.a TAG; JSON.NUMINCRBY doc:1 $.n 1').map(encode);
   const file = Buffer.concat([rdbFile(12, indexes, key(7, 'doc:1', RED_DOCUMENT)), ...log.map(bytesOf)]);
   const line = `ringkv import ${fileWith('filter.aof', file)} --port ${single.port}`;
   expect((await ran(line)).said).toMatch(
-    /cannot load the search index "adults": .*FILTER.* FT.CREATE adults ON JSON PREFIX 1 doc: FILTER "@age > 17" .*nothing was written/s,
+    /cannot load the search index "adults": .*TEMPORARY.* FT.CREATE adults ON JSON PREFIX 1 doc: FILTER "@age > 17" .*nothing was written/s,
   );
   expect(await succeeded(`${line} --partial`)).toContain('2 items left out');
   expect([await red(single, 'plain'), await ask(single, 'JSON.GET doc:1 n')]).toEqual([[1, 'doc:1'], '2.0']);

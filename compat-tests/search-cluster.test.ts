@@ -79,6 +79,39 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       ${RED} -> -idx: no such index
       FT.SPELLCHECK idx a -> -ERR unknown command 'FT.SPELLCHECK'...`));
 
+  it('an index covers the keys that pass its filter, in its language', () =>
+    everywhere(`
+      FT.CREATE bad FILTER @n> SCHEMA t TEXT -> -Syntax error...
+      FT.CREATE de FILTER @n>=18&&@__key!="c" LANGUAGE German SCHEMA t TEXT -> OK
+      HSET a n 12 t Zeitungen -> 2
+      HSET b n 30 t Zeitungen -> 2
+      HSET c n 30 t Zeitungen -> 2
+      FT.SEARCH de Zeitung NOCONTENT -> [1 b]
+      HSET a n 18 -> 0
+      HDEL b n -> 1
+      FT.SEARCH de * NOCONTENT -> [1 a]
+      FT.DROPINDEX de DD -> OK
+      EXISTS a b c -> 2`));
+
+  it('SKIPINITIALSCAN leaves a key out until its next write', () =>
+    everywhere(`
+      HSET doc:2 color red -> 1
+      FT.CREATE late SKIPINITIALSCAN SCHEMA color TAG -> OK
+      HSET doc:3 color red -> 1
+      FT.SEARCH late * NOCONTENT -> [1 doc:3]
+      FT.ALTER late SKIPINITIALSCAN SCHEMA ADD n NUMERIC -> OK
+      HSET doc:1 n 6 -> 0
+      FT.SEARCH late @color:{red} NOCONTENT -> [2 doc:1 doc:3]
+      MULTI -> OK
+      FT.CREATE later SKIPINITIALSCAN SCHEMA color TAG -> QUEUED
+      HSET doc:4 color red -> QUEUED
+      EXEC -> -EXECABORT...
+      MULTI -> OK
+      HSET doc:4 color red -> QUEUED
+      FT.CREATE later SKIPINITIALSCAN SCHEMA color TAG -> QUEUED
+      EXEC -> [1 OK]
+      FT.SEARCH later * -> [0]`));
+
   it('an alias names one index, moves in one step, and goes with its index', () =>
     everywhere(`
       FT.CREATE other PREFIX 1 none: SCHEMA color TAG -> OK
@@ -266,6 +299,7 @@ it('an index outlives a restart, joins, the death of each node, a refill and a r
   let documents = 100;
   const writeAndFind = async (some: readonly RingNode[]): Promise<void> => {
     for (const node of some) await talk(node, `${COUNT.replace('idx', 'a')} -> [${documents}]`);
+    await talk(some[0], `FT.SEARCH late reden LIMIT 0 0 -> [${documents - 1}]`);
     await talk(some[0], `HSET doc:${documents++} color red -> 1`);
   };
   const settled = async (): Promise<void> => {
@@ -275,6 +309,11 @@ it('an index outlives a restart, joins, the death of each node, a refill and a r
     }
   };
   await talk(nodes[0], `${CREATE} -> OK\nFT.ALIASADD a idx -> OK`);
+  await talk(
+    nodes[0],
+    `HSET old color red -> 1
+    FT.CREATE late FILTER @__key!="doc:0" LANGUAGE german SKIPINITIALSCAN SCHEMA color TEXT -> OK`,
+  );
   await fill(nodes[0], documents);
   await nodes[0].process.stop('SIGKILL');
   await nodes[0].start({ sharding: 'yes' });

@@ -267,6 +267,7 @@ export class Frontend {
       fact: searchIndexes,
       indexes: new SearchIndexes({ store, clock, log, work: new LongWork(clock), memoryBytes }),
       leader: leaderReads,
+      hlc: cluster.node.hlc,
       ledger,
       clock,
       random,

@@ -61,6 +61,8 @@ export const ClusterLevel = {
   SerialWrites: 14,
   /** From this level, there may be JSON documents, Bloom filters and search indexes (folder format 7). */
   Modules: 15,
+  /** From this level, a search index may have a `FILTER`, a `LANGUAGE` or `SKIPINITIALSCAN`. */
+  IndexOptions: 17,
   /** From this level, `replica-priority` has a say in which member coordinates (`priorities.ts`). */
   Priorities: 16,
   /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */

@@ -1,8 +1,9 @@
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
-import { parseAlter, parseCreate } from '../../services/search/index.js';
+import { parseAlter, parseCreate, SKIP_SCAN, unlessRefused } from '../../services/search/index.js';
 import type { Catalog } from '../../services/search-catalog/index.js';
+import { askLeaderForMark } from './index-read.js';
 import { checkRights, replyInOrder, SEARCH_ROW, statusReply, UNKNOWN_INDEX } from './search-row.js';
 
 const EXISTS = 'Index already exists';
@@ -17,17 +18,21 @@ export const CHANGE_ROW = {
 
 interface Change extends Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'syntax' | 'note'> {
   readonly flags?: ServerCommandSpec['flags'];
-  edit(catalog: Catalog, call: ServerCall): Catalog;
+  /** Whether the edit needs a `mark`: the reading of the leader's clock. */
+  needsMark?(call: ServerCall): boolean;
+  edit(catalog: Catalog, call: ServerCall, mark?: number): Catalog;
 }
 
-function changing({ edit, ...row }: Change, excused?: string): ServerCommandSpec {
+function changing({ edit, needsMark, ...row }: Change, excused?: string): ServerCommandSpec {
   const run = (call: ServerCall): void =>
-    replyInOrder(call, (done) =>
-      call.server.search.change(
-        (catalog) => edit(catalog, call),
-        (failure) => done(statusReply(excused && failure?.startsWith(excused) ? null : failure)),
-      ),
-    );
+    replyInOrder(call, (done) => {
+      const end = (failure: string | null): void =>
+        done(statusReply(excused && failure?.startsWith(excused) ? null : failure));
+      const change = (mark?: number): void =>
+        call.server.search.change((catalog) => edit(catalog, call, mark), end);
+      if (!needsMark?.(call)) change();
+      else askLeaderForMark(call, (failure, mark) => (failure === null ? change(mark) : end(failure)));
+    });
   return { ...CHANGE_ROW, ...row, run };
 }
 
@@ -47,16 +52,27 @@ export function replicated<Row extends Pick<Change, 'name' | 'syntax'>>(row: Row
  * Returns why the cluster cannot have an index, or null. Each member looks for an index in the `sealed` phase
  * of sharding, so one that this node proposes before that phase makes it roll the sharding back.
  */
-export function creationObjection(server: ServerContext): string | null {
+export function creationObjection(server: ServerContext, argv: readonly string[]): string | null {
   const topology = server.topology();
   if (topology === null) return server.formingText();
   if (topology.clusterLevel < ClusterLevel.Modules)
     return 'ERR a member runs a version of RingKV without search: upgrade all nodes';
+  if (topology.clusterLevel < ClusterLevel.IndexOptions && hasNewerOptions(argv))
+    return 'ERR a member runs a version of RingKV without FILTER, LANGUAGE and SKIPINITIALSCAN: upgrade all nodes';
   if (topology.ring.regrouping && topology.ring.phase === 'sealed')
     return 'TRYAGAIN the cluster is switching between sharded and unsharded mode';
   if (topology.unsharded) return null;
   const advice = topology.alone ? 'start the node without sharding yes or consensus' : 'see ringkv unshard';
   return `ERR a sharded cluster cannot have search indexes: ${advice}`;
+}
+
+function hasNewerOptions(argv: readonly string[]): boolean {
+  const definition = unlessRefused(() => parseCreate(argv));
+  return (definition?.filter ?? definition?.language) !== undefined || skipsScan(argv);
+}
+
+export function skipsScan(argv: readonly string[]): boolean {
+  return unlessRefused(() => parseCreate(argv))?.flags.includes(SKIP_SCAN) === true;
 }
 
 const create: Change = {
@@ -66,13 +82,16 @@ const create: Change = {
   summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
   note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
   syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
-  edit(catalog, call) {
+  needsMark: ({ server, argv }) => skipsScan(argv) && creationObjection(server, argv) === null,
+  edit(catalog, call, skipsUpTo) {
     const { argv, db, server } = call;
     if (db !== 0) throw new CommandError('Cannot create index on db != 0');
-    const objection = creationObjection(server);
+    const objection = creationObjection(server, argv);
     if (objection !== null) throw new Refusal(objection);
     if (catalog.find(argv[1]) !== undefined) throw new CommandError(EXISTS);
-    const index = { id: server.search.newId(), definition: parseCreate(argv), aliases: [] };
+    if (skipsUpTo === undefined && skipsScan(argv))
+      throw new Refusal('TRYAGAIN the cluster has changed during the command');
+    const index = { id: server.search.newId(), definition: { ...parseCreate(argv), skipsUpTo }, aliases: [] };
     checkRights(call, index);
     return catalog.with(index);
   },

@@ -3,9 +3,9 @@
 import { Refusal } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
-import { coversKey, type IndexDefinition } from '../../services/search/index.js';
+import { coversKey, type IndexDefinition, parseCreate } from '../../services/search/index.js';
 import type { CommandRow } from '../../services/table/index.js';
-import { creatingCommands, creationObjection } from './definitions.js';
+import { creatingCommands, creationObjection, skipsScan } from './definitions.js';
 import { deletesDocuments } from './drop.js';
 import type { ReadingSpec } from './index-read.js';
 
@@ -15,7 +15,7 @@ export function searchRefusalInMulti(
   argv: readonly string[],
 ): string | null {
   if (group !== 'search') return null;
-  if (creatingCommands.some((spec) => spec.name === name)) return creationObjection(server);
+  if (creatingCommands.some((spec) => spec.name === name)) return creationObjection(server, argv);
   return deletesDocuments(name, argv)
     ? 'ERR a transaction cannot drop an index with its documents: send that command separately'
     : null;
@@ -29,13 +29,19 @@ export function searchRefusalAtExec(
   /** The indexes that have been read. Undefined stands for one that may cover any key. */
   let read: Set<IndexDefinition | undefined> | undefined;
   let hasChangedIndexes = false;
+  const skipping: IndexDefinition[] = [];
   for (const command of queued) {
     const { row, argv } = command;
     if (row.spec.group !== 'search') {
+      if (skipping.length > 0 && mayWriteTo(skipping, command))
+        return 'ERR a transaction cannot write to the keys of an index that it creates with SKIPINITIALSCAN';
       if (read !== undefined && mayWriteTo([...read], command))
         return 'ERR a transaction cannot write to the keys of an index after reading that index: search last, or use a script';
-    } else if (row.isWrite) hasChangedIndexes = true;
-    else if ('answer' in row.spec && !row.spec.name.startsWith('ft.cursor')) {
+    } else if (row.isWrite) {
+      hasChangedIndexes = true;
+      if (creatingCommands.some(({ name }) => name === row.spec.name) && skipsScan(argv))
+        skipping.push(parseCreate(argv));
+    } else if ('answer' in row.spec && !row.spec.name.startsWith('ft.cursor')) {
       read ??= new Set();
       read.add(hasChangedIndexes ? undefined : search.catalog.find(argv[1])?.definition);
     }

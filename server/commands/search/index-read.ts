@@ -3,7 +3,14 @@
 import type { ReadJob } from '../../../cluster/consensus/index.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
-import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import {
+  CommandError,
+  isError,
+  joined,
+  Refusal,
+  type ReplyBytes,
+  ReplyWriter,
+} from '../../protocol/resp/index.js';
 import { rightsFrom } from '../../services/acl/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import type { SearchIndex } from '../../services/search-index/index.js';
@@ -16,6 +23,9 @@ const MOST_REQUEST_BYTES = 16 << 20;
 const MOST_REPLY_BYTES = 256 << 20;
 /** A read that a dropped index or a failed disk write has interrupted runs again this often. */
 const MOST_RETRIES = 3;
+
+/** The request for a reading of the leader's clock. No command has this name. */
+const MARK_REQUEST = 'clock mark';
 
 /** One run of a command on the leader. It ends with one call of `done` or `fail`. */
 export interface IndexRead {
@@ -89,9 +99,25 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: Told)
   askWithRoom(call, isRepeatable ? 'small' : 'large', ask, done);
 }
 
+/** Gets a clock reading above all acknowledged writes, and below the leader's later ones. */
+export function askLeaderForMark(
+  { server, isInner }: ServerCall,
+  done: (failure: string | null, mark: number) => void,
+): void {
+  server.search.leader.start({
+    request: packStrings([MARK_REQUEST])!,
+    isRepeatable: true,
+    isEnclosed: isInner,
+    isWanted: () => true,
+    done: (failure, reply) =>
+      done(failure ?? (isError(reply) ? joined(reply).slice(1, -2) : null), Number(reply)),
+  });
+}
+
 /** Runs a request of `askLeader` on this node, which has caught up. */
 export function runIndexRead(server: ServerContext, job: ReadJob): void {
   const [name = '', resp, size, rights, ...argv] = unpackStrings(job.request) ?? [];
+  if (name === MARK_REQUEST) return job.done(String(server.search.newMark()));
   const row = server.table.named(name);
   if (row === undefined || !('answer' in row.spec))
     return job.done(statusReply(`ERR the leader runs a version of RingKV without ${name}`));

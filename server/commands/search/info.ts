@@ -35,7 +35,7 @@ export const infoCommand: ReadingSpec = indexRead({
 
 /** node-redis 4 reads the fields by their positions, up to `stopwords_list`. */
 function infoOf(definition: IndexDefinition, figures: IndexStatistics, cursors: Items, resp: number): Items {
-  const { name, flags, on, prefixes, score, scoreField, stopWords, fields } = definition;
+  const { name, flags, on, prefixes, score, scoreField, stopWords, fields, filter, language } = definition;
   const { documents, rows, bytes, failures, isFilling, filledShare } = figures;
   return {
     index_name: name,
@@ -43,6 +43,8 @@ function infoOf(definition: IndexDefinition, figures: IndexStatistics, cursors: 
     index_definition: {
       key_type: on,
       prefixes,
+      ...(filter !== undefined && { filter }),
+      ...(language !== undefined && { default_language: language }),
       default_score: score,
       ...(scoreField !== undefined && { score_field: scoreField }),
     },

@@ -4,7 +4,7 @@ import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
-import { createArguments } from '../../services/search/index.js';
+import { copyArguments } from '../../services/search/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 import { KeyWriter } from './key-writer.js';
@@ -121,7 +121,7 @@ export class Backup {
     if (contents !== 'nothing') for (const { code } of scripts.functions.all.values()) file.library(code);
     if (contents === 'all') {
       for (const { definition, aliases } of search.catalog.indexes)
-        file.ownField({ kind: 'index', create: createArguments(definition), aliases });
+        file.ownField({ kind: 'index', create: copyArguments(definition), aliases });
       this.writer = new KeyWriter(file, policies, writers, snapshot.now);
       yield* this.writeKeys(snapshot, this.writer);
       for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });

@@ -12,7 +12,7 @@ import {
 } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { AggregateRequest } from './request.js';
-import { type Row, shownName, sizeOf, type Value } from './values.js';
+import { type Row, setStored, shownName, sizeOf, type Value } from './values.js';
 
 type Reader = (hit: Hit) => Value | undefined;
 
@@ -83,8 +83,7 @@ export class Loader {
     const set = (name: string, value: ReturnType<Reader>): void => {
       if (value === undefined) return;
       this.budget.work(sizeOf(value));
-      if (value === null) row.set(shownName(name), null);
-      row.set(name, typeof value === 'string' ? copyOf(value) : value);
+      setStored(row, name, typeof value === 'string' ? copyOf(value) : value);
     };
     for (const [name, read] of this.readers) set(name, read(hit));
     if (this.request.loadsAll)

@@ -67,7 +67,7 @@ function propertyOf(option: string, word: string): string {
 }
 
 export class AggregateRequest {
-  readonly options = new QueryOptions();
+  readonly options: QueryOptions;
   readonly selection: Selection;
   readonly steps: Step[] = [];
   loadsAll = false;
@@ -82,6 +82,7 @@ export class AggregateRequest {
   constructor(definition: IndexDefinition, argv: readonly string[]) {
     if (argv.length > MAX_ARGUMENTS)
       throw new CommandError(`ERR an aggregation may have at most ${MAX_ARGUMENTS} arguments`);
+    this.options = new QueryOptions(definition.language);
     this.words = new Words(argv, 3);
     while (!this.words.isDone) this.readOption();
     const query = parseQuery(definition, argv[2], this.options);

@@ -15,6 +15,12 @@ export function shownName(property: string): string {
   return `${HIDDEN}=${property}`;
 }
 
+/** Sets a value that a document has. A null is marked, so that `exists()` tells it from a computed one. */
+export function setStored(row: Row, name: string, value: Value): void {
+  row.set(name, value);
+  if (value === null) row.set(shownName(name), null);
+}
+
 /** The estimated memory of a value and its entry in a map, apart from its text. */
 export const VALUE_BYTES = 64;
 const ROW_BYTES = 160;

@@ -1,4 +1,5 @@
 import { Refusal } from '../../protocol/resp/index.js';
+import { filterOf } from '../aggregate/index.js';
 import { createArguments, type IndexDefinition, parseCreate, unlessRefused } from '../search/index.js';
 
 /** Every write is compared with the prefixes of all indexes. A further index is refused. */
@@ -16,6 +17,7 @@ export interface ListedIndex {
 /** An index on disk and on the wire. `words` is the FT.CREATE that makes it. */
 interface StoredIndex extends Omit<ListedIndex, 'definition'> {
   readonly words: readonly string[];
+  readonly skipsUpTo?: number;
 }
 
 /** All search indexes, in the order of their creation. An edit returns a new catalog. */
@@ -29,10 +31,10 @@ export class Catalog {
     const stored: readonly StoredIndex[] = text === '' ? [] : JSON.parse(text);
     const known = new Map(this.indexes.map(({ id, definition }) => [id, definition]));
     return new Catalog(
-      stored.map(({ id, aliases, words }) => {
+      stored.map(({ id, aliases, words, skipsUpTo }) => {
         const own = known.get(id);
         const isSame = own !== undefined && JSON.stringify(createArguments(own)) === JSON.stringify(words);
-        return { id, aliases, definition: isSame ? own : parseCreate(words) };
+        return { id, aliases, definition: isSame ? own : { ...parseCreate(words), skipsUpTo } };
       }),
     );
   }
@@ -40,7 +42,12 @@ export class Catalog {
   /** The text of the voted fact. It is empty without an index, which is how the ring knows. */
   get text(): string {
     const stored = this.indexes.map(
-      ({ id, aliases, definition }): StoredIndex => ({ id, aliases, words: createArguments(definition) }),
+      ({ id, aliases, definition }): StoredIndex => ({
+        id,
+        aliases,
+        words: createArguments(definition),
+        skipsUpTo: definition.skipsUpTo,
+      }),
     );
     return stored.length === 0 ? '' : JSON.stringify(stored);
   }
@@ -60,6 +67,7 @@ export class Catalog {
   /** Adds the index, or replaces the one with its id. */
   with(index: ListedIndex): Catalog {
     expectReadable(index.definition);
+    filterOf(index.definition);
     const at = this.indexes.findIndex(({ id }) => id === index.id);
     const next = new Catalog(at === -1 ? [...this.indexes, index] : this.indexes.with(at, index));
     if (next.indexes.length > MOST_INDEXES)
@@ -85,7 +93,7 @@ export class Catalog {
  */
 function expectReadable(definition: IndexDefinition): void {
   const reread = unlessRefused(() => parseCreate(createArguments(definition)));
-  if (JSON.stringify(reread) !== JSON.stringify(definition))
+  if (JSON.stringify(reread) !== JSON.stringify({ ...definition, skipsUpTo: undefined }))
     throw new Refusal(
       'ERR the schema is ambiguous: rename the field whose name is a keyword, such as AS or TAG',
     );

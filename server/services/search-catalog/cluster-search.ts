@@ -4,9 +4,10 @@ import type { VotedFact } from '../../../cluster/facts/index.js';
 import { randomId } from '../../../cluster/membership/index.js';
 import type { MemoryLedger } from '../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
+import type { HybridClock } from '../../../cluster/versions/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import type { ClientState } from '../client/index.js';
-import { createArguments } from '../search/index.js';
+import { copyArguments } from '../search/index.js';
 import type { SearchIndex, SearchIndexes } from '../search-index/index.js';
 import { Catalog, type ListedIndex } from './catalog.js';
 import { Lines, ReadTurns } from './read-turns.js';
@@ -28,6 +29,7 @@ interface SearchWorld {
   readonly leader: Pick<LeaderReads, 'start'>;
   readonly ledger: Pick<MemoryLedger, 'reserveAll'>;
   readonly clock: Clock;
+  readonly hlc: Pick<HybridClock, 'next' | 'observe'>;
   readonly random: Random;
   /** Returns the stored database that clients know as database 0. */
   readonly database: () => number;
@@ -53,8 +55,10 @@ export class ClusterSearch {
 
   /** Gives this node the indexes of the fact. After a SWAPDB they are built anew. */
   define(): void {
-    const { fact, indexes, database } = this.world;
+    const { fact, indexes, database, hlc, clock } = this.world;
     this.catalog = this.catalog.reread(fact.text);
+    // This node's later writes must not be skipped, even if its clock is behind.
+    for (const { definition } of this.catalog.indexes) hlc.observe(definition.skipsUpTo ?? 0, clock.now());
     const db = database();
     indexes.define(this.catalog.indexes.map((index) => ({ ...index, id: this.localId(index), db })));
   }
@@ -64,6 +68,11 @@ export class ClusterSearch {
     return this.world.indexes.get(this.localId(index), isAbandoned)!;
   }
 
+  /** Returns a clock reading between the writes that this node has seen and those that it will make. */
+  newMark(): number {
+    return this.world.hlc.next(this.world.clock.now(), 0);
+  }
+
   newId(): string {
     return randomId(this.world.random);
   }
@@ -71,7 +80,7 @@ export class ClusterSearch {
   /** Returns the commands that create all indexes and aliases. */
   commands(): string[][] {
     return this.catalog.indexes.flatMap(({ definition, aliases }) => [
-      [...createArguments(definition)],
+      copyArguments(definition),
       ...aliases.map((alias) => ['FT.ALIASADD', alias, definition.name]),
     ]);
   }

@@ -30,11 +30,12 @@ const DIGESTED_BYTES = 8192;
 /** Returns rows that lead to the record from every query that it matches at any time. */
 export function rowsOfRecord(
   definition: IndexDefinition,
+  key: string,
   record: KeyRecord,
   writers: WriterTable,
   old?: Derivation,
 ): Derivation | undefined {
-  const plain = plainRows(definition, record, writers, old);
+  const plain = plainRows(definition, key, record, writers, old);
   // The split texts are garbage by this point, and packing needs about as much memory.
   if (plain === undefined || plain === old || plain.rows.size <= PACKING.rows) return plain;
   return { ...plain, rows: packed(plain.rows) };
@@ -42,6 +43,7 @@ export function rowsOfRecord(
 
 function plainRows(
   definition: IndexDefinition,
+  key: string,
   record: KeyRecord,
   writers: WriterTable,
   old?: Derivation,
@@ -50,11 +52,13 @@ function plainRows(
   if (!siblings.some(({ type }) => type === typeOf(definition))) return undefined;
   const expires = siblings.some((version) => version.expireAt !== 0 || expiriesOf(version).length > 0);
   const losesFields = expires && firstFieldExpiry(siblings[0]) !== 0;
-  const document = storedDocument(definition, record, BEFORE_ALL_EXPIRIES, writers);
+  const document = storedDocument(definition, key, record, BEFORE_ALL_EXPIRIES, writers);
   const hasFailed = document instanceof IndexingFailure;
+  const isLeftOut = document === undefined && (definition.filter ?? definition.skipsUpTo) !== undefined;
   const rows = new Map<string, string>();
-  // An expiry can uncover a sibling, or remove the field that does not fit.
-  if ((expires && siblings.length > 1) || (losesFields && hasFailed)) rows.set(UNSURE, '');
+  // An expiry can uncover a sibling, or remove the field that does not fit the schema or the filter.
+  if ((expires && siblings.length > 1) || (losesFields && (hasFailed || isLeftOut))) rows.set(UNSURE, '');
+  if (isLeftOut && rows.size === 0) return undefined;
   if (document === undefined || hasFailed)
     return { rows, counts: [0, Number(hasFailed), 0, Number(expires)] };
   const digest = digestOf(definition, document, [expires, losesFields, rows.has(UNSURE)]);

@@ -32,6 +32,7 @@ export class IndexBench extends StoreBench {
   vectorBytes = 1 << 24;
   mostSearchBytes = 1 << 26;
   hlc = 10;
+  skipsUpTo: number | undefined;
   rowsRead = 0;
   /** The time that passes with each look at the clock. */
   msPerLook = 0;
@@ -85,7 +86,12 @@ export class IndexBench extends StoreBench {
   /** Returns the next process after a power loss. Its indexes are not defined yet. */
   restarted(): IndexBench {
     const next = new IndexBench(this.diskAfterPowerLoss(), this.marks, this.life + 1);
-    return Object.assign(next, { hlc: this.hlc, now: this.now, syncMode: this.syncMode });
+    return Object.assign(next, {
+      hlc: this.hlc,
+      skipsUpTo: this.skipsUpTo,
+      now: this.now,
+      syncMode: this.syncMode,
+    });
   }
 
   /** Defines an index for each list of FT.CREATE's words. */
@@ -94,7 +100,7 @@ export class IndexBench extends StoreBench {
       schemas.map((words, i) => ({
         id: `${i}`,
         db: 0,
-        definition: parseCreate(['FT.CREATE', 'idx', ...words.split(' ')]),
+        definition: { ...parseCreate(['FT.CREATE', 'idx', ...words.split(' ')]), skipsUpTo: this.skipsUpTo },
       })),
     );
   }

@@ -12,6 +12,7 @@ import {
   type Version,
   writerId,
 } from '../../../storage/values/index.js';
+import { toWire } from '../../protocol/resp/index.js';
 import { plainHits } from '../search/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../search/index.js';
 import { SPLITTING } from '../search/limits.js';
@@ -23,7 +24,18 @@ import { storedDocument } from './stored-source.js';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `doc:${i}`);
 const LONG = 'l'.repeat(130);
-const WORDS = ['run', 'running', 'runs', 'red', 'read', 'blue', `${LONG}a`, `${LONG}b`];
+const WORDS = [
+  'run',
+  'running',
+  'runs',
+  'red',
+  'read',
+  'blue',
+  'reden',
+  toWire('北京大学'),
+  `${LONG}a`,
+  `${LONG}b`,
+];
 const TAGS = ['aa', 'aab', 'bb', 'cc', `${LONG}a`, `${LONG}b`];
 const NUMBERS = [-1e300, -2.5, -1, 0, 1, 2, 255, 1e300];
 const { INDEX_RUNS = '15' } = process.env;
@@ -42,12 +54,17 @@ class Play {
   private readonly isJson: boolean;
   private readonly fields: string[];
   private fieldCount: number;
+  private readonly options: string;
 
   constructor(private state: number) {
     this.isJson = this.below(3) === 0;
     const vector = `v VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC ${this.one(['L2', 'IP', 'COSINE'])}`;
     this.fields = ['t TAG INDEXMISSING', 'a TEXT', 'n NUMERIC', vector, 'g GEO', 'b TEXT WEIGHT 2'];
     this.fieldCount = this.one([2, 6]);
+    this.options =
+      this.one(['', '', 'LANGUAGE german ', 'LANGUAGE chinese ']) +
+      this.one(['', '', 'FILTER @n<2 ', 'FILTER !exists(@b)||@__key<"doc:2" ']);
+    this.bench.skipsUpTo = this.one([undefined, undefined, 25]);
     const seenKeys = this.one([6, 1000, 1000]);
     Object.assign(READING, usual[0], {
       rows: this.one([2, 5]),
@@ -83,7 +100,7 @@ class Play {
     const fields = this.fields
       .slice(0, this.fieldCount)
       .map((field) => (this.isJson ? `$.${field[0]} AS ${field}` : field));
-    return `ON ${this.isJson ? 'JSON' : 'HASH'} PREFIX 1 doc: SCHEMA ${fields.join(' ')}`;
+    return `ON ${this.isJson ? 'JSON' : 'HASH'} PREFIX 1 doc: ${this.options}SCHEMA ${fields.join(' ')}`;
   }
 
   start(): void {
@@ -104,7 +121,7 @@ class Play {
     const text = (): string => this.some(() => this.one(WORDS)).join(' ');
     const numbers = this.below(12) === 0 ? ['wrong'] : this.some(() => this.one(NUMBERS));
     const all = {
-      t: this.some(() => this.one([...TAGS, 'aa\x00z'])),
+      t: this.below(8) === 0 ? this.one([null, []]) : this.some(() => this.one([...TAGS, 'aa\x00z'])),
       a: text(),
       b: text(),
       n: this.isJson ? numbers : numbers[0],
@@ -184,7 +201,7 @@ class Play {
     const byField = [
       () => this.one([`@t:{${this.some(() => this.one([...TAGS, 'aa*'])).join('|')}}`, 'ismissing(@t)']),
       () =>
-        `${this.one(['', '@a:'])}${this.one([...WORDS, 'ru*', '%rad%', '*ue', `${LONG}*`, '"red blue"'])}`,
+        `${this.one(['', '@a:'])}${this.one([...WORDS, 'ru*', '%rad%', '%run%', '*ue', `${LONG}*`, '"red blue"'])}`,
       () => `@n:[${this.one([bound(), '-inf'])} ${this.one([bound(), '+inf'])}]`,
       () => `@v:[VECTOR_RANGE ${this.one([0, 1, 5])} $v]`,
       () => `@g:[${this.one([180, 0])} 0.1 ${this.one([1, 12, 30])} km]`,
@@ -205,14 +222,14 @@ class Play {
     ];
   }
 
-  documentOf(record: KeyRecord | null): Document | undefined {
+  documentOf(key: string, record: KeyRecord | null): Document | undefined {
     const { index, now, writers } = this.bench;
-    const document = storedDocument(index.definition, record, now, writers);
+    const document = storedDocument(index.definition, key, record, now, writers);
     return document instanceof IndexingFailure ? undefined : document;
   }
 
   documents(): Map<string, Document> {
-    const all = KEYS.map((key) => [key, this.documentOf(this.bench.stored(key))] as const);
+    const all = KEYS.map((key) => [key, this.documentOf(key, this.bench.stored(key))] as const);
     return new Map(all.flatMap(([key, document]) => (document ? [[key, document]] : [])));
   }
 

@@ -235,7 +235,7 @@ export class Reading implements RowWatcher {
     this.postponed = undefined;
     try {
       const document =
-        known ?? storedDocument(this.definition, record, this.now, writers, this.mostBytes, mayMatch);
+        known ?? storedDocument(this.definition, key, record, this.now, writers, this.mostBytes, mayMatch);
       if (document === undefined || document instanceof IndexingFailure) return true;
       if (document.unread.size === 0) {
         this.postponed = { record, document };

@@ -3,7 +3,15 @@ import type { Log } from '../../../cluster/environment.js';
 import { type DerivedSet, parseDataKey, SUMS } from '../../../storage/records/index.js';
 import { SLOTS, UnreadablePage } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
-import type { Hit, IndexDefinition, SearchRequest, Selection, TagField } from '../search/index.js';
+import {
+  CHINESE,
+  CHINESE_DICTIONARY,
+  type Hit,
+  type IndexDefinition,
+  type SearchRequest,
+  type Selection,
+  type TagField,
+} from '../search/index.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
 import { Hits } from './hits.js';
 import { ABANDONED, type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
@@ -55,7 +63,7 @@ export class SearchIndexes {
     derived.define(
       all.map(({ id, db, definition }) => [
         { name: id, db, prefixes: definition.prefixes, parts: this.byId.get(id)!.parts },
-        (record, old) => rowsOfRecord(definition, record, writers, old),
+        (record, old, key) => rowsOfRecord(definition, key, record, writers, old),
       ]),
     );
   }
@@ -69,7 +77,11 @@ export class SearchIndexes {
 
 /** Returns the digests of the index's options, and of each field. */
 function partsOf({ fields, ...options }: IndexDefinition): string[] {
-  return [[ROW_LAYOUT, options], ...fields].map((part) =>
+  const whole: unknown[] = [ROW_LAYOUT, options];
+  if (options.language === CHINESE) whole.push(CHINESE_DICTIONARY);
+  // A field that FT.ALTER adds can change which keys pass the filter, so the old rows cannot stay.
+  if (options.filter !== undefined) whole.push(fields);
+  return [whole, ...fields].map((part) =>
     createHash('sha256').update(JSON.stringify(part)).digest('base64').slice(0, 12),
   );
 }

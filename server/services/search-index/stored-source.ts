@@ -1,3 +1,4 @@
+import { highestHlc } from '../../../cluster/versions/index.js';
 import {
   collectionOf,
   copyOf,
@@ -13,6 +14,7 @@ import {
   type WriterTable,
 } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { filterOf } from '../aggregate/index.js';
 import {
   type Budget,
   type JsonPath,
@@ -135,11 +137,12 @@ export function typeOf({ on }: IndexDefinition): Version['type'] {
 }
 
 /**
- * Returns the document that clients see at `now`, or undefined if there is none of the index's type. If its
+ * Returns the document that clients see at `now`, or undefined if the index does not cover the key. If its
  * tree is large, only the small fields are read. `mayMatch` then decides between all of it and undefined.
  */
 export function storedDocument(
   definition: IndexDefinition,
+  key: string,
   record: KeyRecord | null,
   now: number,
   writers: WriterTable,
@@ -148,27 +151,27 @@ export function storedDocument(
 ): Document | IndexingFailure | undefined {
   const version = visible(record, now, writers);
   if (version?.type !== typeOf(definition)) return undefined;
+  if (definition.skipsUpTo !== undefined && highestHlc(record) <= definition.skipsUpTo) return undefined;
+  const filtered = (source: Source): Document | IndexingFailure | undefined => {
+    const passes = filterOf(definition)?.(key, source) ?? true;
+    return passes === true ? documentOf(definition, source, mostBytes) : passes || undefined;
+  };
   if (version.type === HASH) {
     const { elements } = collectionOf(version, writers);
-    return documentOf(
-      definition,
-      { hash: new StoredHash(elements, memoryOf(version), mostBytes) },
-      mostBytes,
-    );
+    return filtered({ hash: new StoredHash(elements, memoryOf(version), mostBytes) });
   }
   const text = version.payload;
-  if (text.length <= SHORT_JSON_BYTES)
-    return documentOf(definition, { json: parseStored(text), text }, mostBytes);
+  if (text.length <= SHORT_JSON_BYTES) return filtered({ json: parseStored(text), text });
   const indexed = prunedText(text, schemaReach(definition));
   const treeBytes = treeBytesOf(indexed);
   const room = Math.min(MOST_TREE_BYTES, mostBytes);
   if (treeBytes > room) {
-    const partial = documentOf(definition, smallMembers(definition, indexed, room), mostBytes);
-    if (partial instanceof IndexingFailure || mayMatch === undefined) return partial;
+    const partial = filtered(smallMembers(definition, indexed, room));
+    if (partial === undefined || partial instanceof IndexingFailure || mayMatch === undefined) return partial;
     if (!mayMatch(partial)) return undefined;
     if (treeBytes > mostBytes) throw Unjudged.beyond(mostBytes);
   }
-  return documentOf(definition, new LongJson(text, indexed, treeBytes, mostBytes), mostBytes);
+  return filtered(new LongJson(text, indexed, treeBytes, mostBytes));
 }
 
 /** Parses the members of those fields that fit into an equal share of `room`. */

@@ -3,7 +3,8 @@ import { createArguments, parseAlter, parseCreate } from './create.js';
 import { defined } from './plain-index.test-support.js';
 
 test('a definition gives back every option that made it', () => {
-  const words = `ON JSON PREFIX 2 a: b: SCORE 0.5 SCORE_FIELD $.s NOFREQS STOPWORDS 1 der SCHEMA
+  const words = `ON JSON PREFIX 2 a: b: FILTER @n>1 LANGUAGE german
+    SCORE 0.5 SCORE_FIELD $.s NOFREQS SKIPINITIALSCAN STOPWORDS 1 der SCHEMA
     $.t AS t TEXT WEIGHT 2 NOSTEM WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF
     $.c[*] AS c TAG SEPARATOR | CASESENSITIVE $.d AS d TAG $.n AS n NUMERIC SORTABLE NOINDEX $.g AS g GEO
     $.v AS v VECTOR HNSW 8 TYPE BFLOAT16 DIM 3 DISTANCE_METRIC IP M 8 INDEXMISSING`;
@@ -30,8 +31,8 @@ test.each([
   ['ON JSON SCHEMA $.a[ TAG', 'Invalid JSONPath'],
   ['SCHEMA v VECTOR FLAT 4 TYPE INT8 DIM 2', 'Missing mandatory parameter'],
   ['SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 99999 DISTANCE_METRIC L2', '1 to 32768'],
-  ['FILTER @n>1 SCHEMA n NUMERIC', 'FILTER is not supported'],
-  ['LANGUAGE german SCHEMA t TEXT', 'LANGUAGE german is not supported'],
+  ['TEMPORARY 9 SCHEMA n NUMERIC', 'TEMPORARY is not supported'],
+  ['LANGUAGE latin SCHEMA t TEXT', 'LANGUAGE latin is not supported'],
   ['SCHEMA t TEXT PHONETIC dm:en', 'PHONETIC is not supported'],
   ['SCHEMA s GEOSHAPE', 'GEOSHAPE is not supported'],
 ])('FT.CREATE refuses %s', (words, error) => {

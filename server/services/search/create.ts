@@ -3,15 +3,23 @@
 import { CommandError } from '../../protocol/resp/index.js';
 import { parsePath } from '../json/index.js';
 import { unlessRefused } from './extract.js';
+import { type Language, readLanguage } from './languages.js';
 import { MAX_DIMENSIONS, MAX_FIELDS } from './limits.js';
-import type { ElementType, Field, IndexDefinition, Metric, VectorField } from './schema.js';
-import { foldCase, readLanguage } from './text.js';
+import {
+  type ElementType,
+  type Field,
+  type IndexDefinition,
+  type Metric,
+  SKIP_SCAN,
+  type VectorField,
+} from './schema.js';
+import { foldCase } from './text.js';
 import { ELEMENT_TYPES } from './vectors.js';
 import { badArguments, shown, Words } from './words.js';
 
 /** These options only save memory in Redis. */
 const INDEX_HINTS = ['MAXTEXTFIELDS', 'NOOFFSETS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
-const UNSUPPORTED = ['FILTER', 'LANGUAGE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY', 'SKIPINITIALSCAN'];
+const UNSUPPORTED = ['LANGUAGE_FIELD', 'PAYLOAD_FIELD', 'TEMPORARY'];
 const COMMON_FLAGS = ['INDEXMISSING', 'SORTABLE', 'UNF', 'NOINDEX'];
 const FIELD_FLAGS: Readonly<Record<Field['type'], readonly string[]>> = {
   TEXT: ['NOSTEM', 'WITHSUFFIXTRIE', 'INDEXEMPTY', ...COMMON_FLAGS],
@@ -32,6 +40,8 @@ export function parseCreate(argv: readonly string[]): IndexDefinition {
   const words = new Words(argv, 2);
   let on: IndexDefinition['on'] = 'HASH';
   let prefixes: string[] = [];
+  let language: Language;
+  let filter: string | undefined;
   let score = 1;
   let scoreField: string | undefined;
   let stopWords: string[] | undefined;
@@ -39,11 +49,12 @@ export function parseCreate(argv: readonly string[]): IndexDefinition {
   while (!words.accept('SCHEMA')) {
     if (words.isDone) throw new CommandError('No schema found');
     words.refuse(UNSUPPORTED);
-    const hint = words.acceptAny(INDEX_HINTS);
-    if (hint !== undefined) flags.add(hint);
+    const flag = words.acceptAny([...INDEX_HINTS, SKIP_SCAN]);
+    if (flag !== undefined) flags.add(flag);
     else if (words.accept('ON')) on = choice(words, 'ON', ['HASH', 'JSON']);
     else if (words.accept('PREFIX')) prefixes = words.list('PREFIX');
-    else if (words.accept('LANGUAGE')) readLanguage(words);
+    else if (words.accept('LANGUAGE')) language = readLanguage(words);
+    else if (words.accept('FILTER')) filter = words.next('FILTER');
     else if (words.accept('SCORE')) score = words.number('SCORE');
     else if (words.accept('SCORE_FIELD')) scoreField = words.next('SCORE_FIELD');
     else if (words.accept('STOPWORDS')) stopWords = words.list('STOPWORDS').map(foldCase);
@@ -53,14 +64,26 @@ export function parseCreate(argv: readonly string[]): IndexDefinition {
   if (score < 0 || score > 1) throw new CommandError('Invalid score');
   if (prefixes.length === 0) prefixes = [''];
   return withFields(
-    { name: argv[1], on, prefixes, score, scoreField, stopWords, flags: [...flags], fields: [] },
+    {
+      name: argv[1],
+      on,
+      prefixes,
+      score,
+      scoreField,
+      stopWords,
+      flags: [...flags],
+      language,
+      filter,
+      fields: [],
+    },
     words,
   );
 }
 
 export function parseAlter(definition: IndexDefinition, argv: readonly string[]): IndexDefinition {
   const words = new Words(argv, 2);
-  words.refuse(['SKIPINITIALSCAN']);
+  // Each node derives its rows from the records alone, so the old documents get the new fields too.
+  words.accept(SKIP_SCAN);
   if (!words.accept('SCHEMA')) throw new CommandError('ALTER must be followed by SCHEMA');
   if (!words.accept('ADD')) throw new CommandError('Unknown action passed to ALTER SCHEMA');
   return withFields(definition, words);
@@ -181,9 +204,11 @@ function readVectorOptions(outer: Words): Omit<VectorField, keyof Field> {
 
 /** Returns the whole FT.CREATE command that makes this definition, in RingKV or in Redis. */
 export function createArguments(definition: IndexDefinition): string[] {
-  const { name, on, prefixes, score, scoreField, stopWords, flags, fields } = definition;
+  const { name, on, prefixes, score, scoreField, stopWords, flags, language, filter, fields } = definition;
   return [
     ['FT.CREATE', name, 'ON', on, 'PREFIX', ...counted(prefixes)],
+    filter === undefined ? [] : ['FILTER', filter],
+    language === undefined ? [] : ['LANGUAGE', language],
     score === 1 ? [] : ['SCORE', String(score)],
     scoreField === undefined ? [] : ['SCORE_FIELD', scoreField],
     flags,
@@ -198,6 +223,11 @@ export function createArguments(definition: IndexDefinition): string[] {
       ...flagsOf(field),
     ]),
   ].flat();
+}
+
+/** Returns the FT.CREATE for a backup or an export. Their keys are written anew, so the copy skips none. */
+export function copyArguments(definition: IndexDefinition): string[] {
+  return createArguments({ ...definition, flags: definition.flags.filter((flag) => flag !== SKIP_SCAN) });
 }
 
 function counted(words: readonly string[]): string[] {

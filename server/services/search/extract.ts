@@ -35,7 +35,7 @@ import type {
   TextField,
   VectorField,
 } from './schema.js';
-import { foldCase, type SplitText, splitTags, splitText, stopWordsOf, VALUE_GAP } from './text.js';
+import { foldCase, type SplitText, splitTags, splitText, VALUE_GAP } from './text.js';
 import { blobBytes, vectorOf } from './vectors.js';
 import { shown } from './words.js';
 
@@ -275,7 +275,7 @@ class LazyDocument implements Document {
   }
 
   private text(field: TextField): SplitText {
-    this.texts[field.id] ??= splitText(field, this.strings(field), stopWordsOf(this.definition));
+    this.texts[field.id] ??= splitText(field, this.strings(field), this.definition);
     return this.texts[field.id]!;
   }
 

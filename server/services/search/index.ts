@@ -1,6 +1,7 @@
 // What a search means: schemas, documents, queries, matching, scores and replies. It knows no storage.
 
 export { Best } from './best.js';
+export { CHINESE_DICTIONARY } from './chinese.js';
 export {
   ARRAYS_DIALECT,
   allFields,
@@ -9,7 +10,7 @@ export {
   numberText,
   operandReader,
 } from './content.js';
-export { createArguments, parseAlter, parseCreate } from './create.js';
+export { copyArguments, createArguments, parseAlter, parseCreate } from './create.js';
 export {
   type Document,
   type HashFields,
@@ -21,6 +22,7 @@ export {
 } from './document.js';
 export { documentOf, unlessRefused } from './extract.js';
 export { byDistance, hitMaker, hitOrder } from './hits.js';
+export { CHINESE } from './languages.js';
 export { parseQuery } from './parse-query.js';
 export { parseSearch } from './parse-search.js';
 export type {
@@ -36,7 +38,14 @@ export type {
 export { QueryOptions } from './query-options.js';
 export { writeSearchReply } from './reply.js';
 export type { Corpus, Hit, Rank, SearchRequest, Selection } from './request.js';
-export { coversKey, type Field, fieldNamed, type IndexDefinition, type TagField } from './schema.js';
+export {
+  coversKey,
+  type Field,
+  fieldNamed,
+  type IndexDefinition,
+  SKIP_SCAN,
+  type TagField,
+} from './schema.js';
 export { Sieve } from './sieve.js';
 export { ELEMENTS } from './vectors.js';
 export { badArguments, shown, unsupported, Words } from './words.js';

@@ -18,7 +18,7 @@ const UNSUPPORTED = ['HIGHLIGHT', 'SUMMARIZE', 'EXPLAINSCORE', 'EXPANDER', 'PAYL
 export function parseSearch(definition: IndexDefinition, argv: readonly string[]): SearchRequest {
   const words = new Words(argv, 2);
   const text = words.next('the query');
-  const options = new QueryOptions();
+  const options = new QueryOptions(definition.language);
   const flags = new Set<(typeof FLAGS)[number]>();
   const filters: QueryNode[] = [];
   let [offset, limit] = [0, 10];

@@ -1,6 +1,7 @@
 // The parts of a query that look for strings: words, phrases, patterns and tags.
 
 import { CommandError } from '../../protocol/resp/index.js';
+import { CHINESE } from './languages.js';
 import { MAX_PATTERN_BYTES } from './limits.js';
 import { affixPattern, fuzzyPattern, ofWords, wildcardPattern } from './patterns.js';
 import { NOTHING, type Pattern, type QueryNode } from './query.js';
@@ -67,19 +68,26 @@ function readFuzzy(scanner: Scanner): Pattern {
 
 /** Reads a word, a phrase or a pattern. Returns undefined if it has only stop words. */
 export function readText(scanner: Scanner, fields: readonly TextField[]): QueryNode | undefined {
-  const { options } = scanner;
+  const { definition, options } = scanner;
   if (isAtWord(scanner)) {
     const isStopWord = isAtStopWord(scanner);
-    const word = foldWord(scanner.resolve(scanner.take(TERM)!));
+    const given = scanner.resolve(scanner.take(TERM)!);
     if (isStopWord) {
       scanner.countClause();
       return undefined;
     }
-    return termNode(scanner, fields, word, !options.isVerbatim && fields.some((field) => field.isStemmed));
+    const isStemmed = !options.isVerbatim && fields.some((field) => field.isStemmed);
+    const parts = definition.language === CHINESE ? wordsIn(given, stopWordsFor(scanner), CHINESE) : [];
+    const children = (parts.length > 0 ? parts : [foldWord(given)]).map((word) =>
+      termNode(scanner, fields, word, isStemmed),
+    );
+    return children.length > 1
+      ? { kind: 'and', children, slop: options.slop, isInOrder: options.isInOrder }
+      : children[0];
   }
   const phrase = readQuoted(scanner);
   if (phrase !== undefined) {
-    const words = phrase === '' ? [''] : wordsIn(phrase, stopWordsFor(scanner));
+    const words = phrase === '' ? [''] : wordsIn(phrase, stopWordsFor(scanner), definition.language);
     if (words.length === 0) scanner.countClause();
     const children = words.map((word) => termNode(scanner, fields, word, false));
     return children.length > 1 ? { kind: 'and', children, slop: 0, isInOrder: true } : children[0];
@@ -97,7 +105,7 @@ function termNode(
   scanner.countClause();
   if (fields.length === 0) return NOTHING;
   if (word === '' && !fields.some((field) => field.indexesEmpty)) throw new CommandError(NOT_EMPTY);
-  return { kind: 'term', fields, terms: isStemmed ? formsOf(word) : [word] };
+  return { kind: 'term', fields, terms: isStemmed ? formsOf(word, scanner.options.language) : [word] };
 }
 
 /** Reads a list of tags, after its opening brace. */

@@ -1,7 +1,7 @@
 import { CommandError } from '../../protocol/resp/index.js';
+import { type Language, readLanguage } from './languages.js';
 import type { Scorer } from './request.js';
 import { SCORERS } from './score.js';
-import { readLanguage } from './text.js';
 import { shown, unsupported, type Words } from './words.js';
 
 const MAX_DIALECT = 4;
@@ -18,6 +18,9 @@ export class QueryOptions {
   textFields: ReadonlySet<string> | undefined;
   readonly parameters = new Map<string, string>();
 
+  /** The language is that of the index, until LANGUAGE names another. */
+  constructor(public language: Language) {}
+
   /** Reads one option. Returns false, and takes no word, if the next word is not a shared option. */
   read(words: Words): boolean {
     if (words.accept('DIALECT')) this.readDialect(words);
@@ -27,7 +30,7 @@ export class QueryOptions {
     else if (words.accept('NOSTOPWORDS')) this.keepsStopWords = true;
     else if (words.accept('INORDER')) this.isInOrder = true;
     else if (words.accept('SLOP')) this.slop = words.accept('-1') ? undefined : words.count('SLOP');
-    else if (words.accept('LANGUAGE')) readLanguage(words);
+    else if (words.accept('LANGUAGE')) this.language = readLanguage(words);
     // A search is never cut short, so its timeout is only a hint.
     else if (words.accept('TIMEOUT'))
       words.countOr('Need argument for TIMEOUT', 'TIMEOUT requires a non negative integer');

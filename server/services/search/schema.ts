@@ -69,8 +69,16 @@ export interface IndexDefinition {
   readonly stopWords: readonly string[] | undefined;
   /** The options without a value that were given, such as NOFREQS, in upper case. */
   readonly flags: readonly string[];
+  /** Undefined for English. An option that is undefined leaves the digest of an older index unchanged. */
+  readonly language: string | undefined;
+  /** The expression that a key must pass. */
+  readonly filter: string | undefined;
+  /** SKIPINITIALSCAN: a key is left out until it has a write above this reading of the hybrid clock. */
+  readonly skipsUpTo?: number;
   readonly fields: readonly Field[];
 }
+
+export const SKIP_SCAN = 'SKIPINITIALSCAN';
 
 export function fieldNamed(definition: IndexDefinition, name: string): Field | undefined {
   return definition.fields.find((field) => field.name === name);

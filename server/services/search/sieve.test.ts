@@ -12,6 +12,7 @@ import { Sieve } from './sieve.js';
 import { formsOf, traceOf } from './text.js';
 
 const WORDS = String.raw`run Running RUNS die dying sky skies happy happiness hope hoping possible possibility
+  Häuser haus 北京 北京大学。学生
   Éclair éclairs ΟΔΟΣ οδοσ İz kelvin ${'\u212a'}elvins x\-y x\ y r\un \'runs x\\ the`.split(/(?<!x\\)\s+/);
 const CORPUS = { documents: 9, averageLength: 5, documentsWith: (term: string) => term.length };
 const usual = { ...SPLITTING };
@@ -62,10 +63,11 @@ test('a sieve gives the hits and scores of the plain split', () => {
     tags,
     one(...SCORERS),
     one(1, 9, 50),
-    (json, words, options, scorer, pieceBytes) => {
+    one('english', 'english', 'german', 'chinese'),
+    (json, words, options, scorer, pieceBytes, language) => {
       Object.assign(SPLITTING, { writeBytes: 0, pieceBytes });
       const index = new PlainIndex(
-        `ON JSON SCHEMA $ AS t TEXT INDEXEMPTY $[0] AS u TEXT $ AS c TAG ${options} INDEXEMPTY`,
+        `ON JSON LANGUAGE ${language} SCHEMA $ AS t TEXT INDEXEMPTY $[0] AS u TEXT $ AS c TAG ${options} INDEXEMPTY`,
         {},
       );
       const request = index.request(words, `WITHSCORES SCORER ${scorer}`);

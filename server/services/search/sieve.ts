@@ -2,11 +2,12 @@
 
 import { type Terms, Unjudged, Unsifted } from './document.js';
 import { Effort } from './effort.js';
+import type { Language } from './languages.js';
 import { SPLITTING } from './limits.js';
 import { tagPickerOf, termsFound } from './match.js';
 import { nodesOf, type PatternNode, type QueryNode, type TagNode, type TermNode } from './query.js';
 import type { IndexDefinition, TagField, TextField } from './schema.js';
-import { foldedWhole, piecesOf, splitTags, splitText, stopWordsOf, traceOf, VALUE_GAP } from './text.js';
+import { foldedWhole, piecesOf, splitTags, splitText, traceOf, VALUE_GAP } from './text.js';
 
 /** The memory of a kept term beyond its bytes, and of a position. */
 const TERM_BYTES = 120;
@@ -30,17 +31,14 @@ interface Finding {
 /** One query's findings in the oversized fields of one document. */
 export class Sieve {
   private readonly findings = new Map<Split, Map<Finding['node'], Finding>>();
-  private readonly stopWords: ReadonlySet<string>;
   private readonly wordCounts = new Map<TextField, number>();
   private bytes = 0;
 
   constructor(
     private readonly root: QueryNode | undefined,
-    definition: IndexDefinition,
+    private readonly definition: IndexDefinition,
     private readonly mostBytes: number,
-  ) {
-    this.stopWords = stopWordsOf(definition);
-  }
+  ) {}
 
   /** Throws `Unsifted` at first. Its steps serve all of the query's conditions on the field. */
   terms(field: Split, values: readonly string[], node?: WordsNode): Terms {
@@ -59,9 +57,9 @@ export class Sieve {
 
   private *countWords(field: TextField, values: readonly string[]): Generator<void> {
     let count = 0;
-    for (const { text } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+    for (const { text } of this.piecesOf(field, values)) {
       yield;
-      count += splitText(field, [text], this.stopWords, () => false).wordCount;
+      count += splitText(field, [text], this.definition, () => false).wordCount;
     }
     this.wordCounts.set(field, count);
   }
@@ -69,7 +67,7 @@ export class Sieve {
   private *sift(field: Split, values: readonly string[], keepsAll: boolean): Generator<void> {
     const nodes = keepsAll ? [undefined] : nodesOf(this.root!).filter((node) => asksAbout(node, field));
     const findings = nodes.map((node): Finding => ({ node, terms: new Map(), bytes: 0 }));
-    const traces = scanFor(nodes);
+    const traces = scanFor(nodes, this.definition.language);
     if (field.type === 'TAG') yield* this.siftTags(field, values, traces, findings);
     else yield* this.siftText(field, values, traces, findings);
     const known = this.findings.get(field) ?? new Map<Finding['node'], Finding>();
@@ -84,7 +82,7 @@ export class Sieve {
     findings: Finding[],
   ): Generator<void> {
     const pickers = findings.map(({ node }) => (node?.kind === 'tag' ? tagPickerOf(node) : undefined));
-    for (const { text } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+    for (const { text } of this.piecesOf(field, values)) {
       yield;
       if (!mayHave(field, text, traces)) continue;
       const tags = splitTags(field, [text]);
@@ -102,19 +100,19 @@ export class Sieve {
     findings: Finding[],
   ): Generator<void> {
     // The words of a piece are counted only when a later piece needs its positions.
-    const behind = piecesOf(field, values, SPLITTING.pieceBytes);
+    const behind = this.piecesOf(field, values);
     let [skipped, words] = [0, 0];
-    for (const { text, index } of piecesOf(field, values, SPLITTING.pieceBytes)) {
+    for (const { text, index } of this.piecesOf(field, values)) {
       yield;
       const split = mayHave(field, text, traces)
-        ? splitText(field, [text], this.stopWords, (word) => traces.test(word))
+        ? splitText(field, [text], this.definition, (word) => traces.test(word))
         : undefined;
       if (!split?.terms.size) {
         skipped++;
         continue;
       }
       for (; skipped > 0; skipped--) {
-        words += splitText(field, [behind.next().value!.text], this.stopWords, () => false).wordCount;
+        words += splitText(field, [behind.next().value!.text], this.definition, () => false).wordCount;
         yield;
       }
       const { terms, wordCount } = split;
@@ -128,6 +126,10 @@ export class Sieve {
       behind.next();
       words += wordCount;
     }
+  }
+
+  private piecesOf(field: Split, values: readonly string[]): ReturnType<typeof piecesOf> {
+    return piecesOf(field, values, SPLITTING.pieceBytes, this.definition.language);
   }
 
   private keep(finding: Finding, term: string, positions: readonly number[], offset: number): void {
@@ -156,15 +158,15 @@ function asksAbout(node: QueryNode, { id }: Split): node is WordsNode {
 }
 
 /** Returns an expression that matches within each folded word or tag that one of the nodes finds. */
-function scanFor(nodes: readonly Finding['node'][]): RegExp {
-  const traces = new Set(nodes.flatMap((node) => (node ? tracesOf(node) : '')));
+function scanFor(nodes: readonly Finding['node'][], language: Language): RegExp {
+  const traces = new Set(nodes.flatMap((node) => (node ? tracesOf(node, language) : '')));
   if (traces.size > MOST_TRACES) return ANYTHING;
   return new RegExp([...traces].map((trace) => trace.slice(0, TRACE_BYTES).replace(/\W/g, '\\$&')).join('|'));
 }
 
-function tracesOf(node: WordsNode): string[] {
+function tracesOf(node: WordsNode, language: Language): string[] {
   if (node.kind === 'tag') return [...node.tags, ...node.patterns.map(({ prefix }) => prefix)];
-  return node.kind === 'term' ? node.terms.map(traceOf) : [node.pattern.prefix];
+  return node.kind === 'term' ? node.terms.map((term) => traceOf(term, language)) : [node.pattern.prefix];
 }
 
 function mayHave(field: Split, text: string, traces: RegExp): boolean {

@@ -1,10 +1,10 @@
 // Splits texts into terms and tags. Indexes on disk hold the results, so a changed rule needs new indexes.
 
-import { stem } from 'porter2';
 import { fromWire, toWire } from '../../protocol/resp/index.js';
+import { eachChineseWord, WIDE_PUNCTUATION } from './chinese.js';
 import type { Terms } from './document.js';
+import { CHINESE, type Language, stemmerOf } from './languages.js';
 import type { IndexDefinition, TagField, TextField } from './schema.js';
-import { unsupported, type Words } from './words.js';
 
 /** The source of a regular expression for a word. A backslash makes punctuation or a space part of it. */
 export const WORD = String.raw`(?:[\w\x80-\xff]|\\[\t-\r -\xff])+`;
@@ -17,6 +17,10 @@ const MAX_STEMMED_BYTES = 64;
 export const VALUE_GAP = 100;
 const NOT_ASCII = /[\x80-\xff]/;
 const BETWEEN_WORDS = /(?<!\\)[^\w\x80-\xff\\]/g;
+const BETWEEN_CHINESE_WORDS = new RegExp(
+  String.raw`${BETWEEN_WORDS.source}|(?<!\\)(?:${WIDE_PUNCTUATION})`,
+  'g',
+);
 const BACKSLASH = 0x5c;
 const WHOLE_WORD = new RegExp(`^${WORD}$`);
 const BYTES = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
@@ -33,11 +37,6 @@ export function stopWordsOf({ stopWords }: IndexDefinition): ReadonlySet<string>
   if (stopWords === undefined) return DEFAULT_STOP_WORDS;
   if (!ownStopWords.has(stopWords)) ownStopWords.set(stopWords, new Set(stopWords));
   return ownStopWords.get(stopWords)!;
-}
-
-/** Reads the value of LANGUAGE. Only English has a stemmer. */
-export function readLanguage(words: Words): void {
-  if (!words.accept('ENGLISH')) throw unsupported(`LANGUAGE ${words.next('LANGUAGE')}`);
 }
 
 /** Converts UTF-8 to lower case. Of other bytes, only ASCII letters change. */
@@ -80,11 +79,13 @@ export function* piecesOf(
   field: TextField | TagField,
   values: readonly string[],
   bytes: number,
+  language?: Language,
 ): Generator<{ text: string; index: number }, undefined> {
+  const between = language === CHINESE ? BETWEEN_CHINESE_WORDS : BETWEEN_WORDS;
   const cutIn = (rest: string): number => {
     if (field.type === 'TAG') return field.separator === '' ? -1 : rest.indexOf(field.separator, bytes);
-    BETWEEN_WORDS.lastIndex = bytes;
-    return BETWEEN_WORDS.exec(rest)?.index ?? -1;
+    between.lastIndex = bytes;
+    return between.exec(rest)?.index ?? -1;
   };
   for (let [index, rest] of values.entries()) {
     for (let cut = cutIn(rest); cut >= 0; cut = cutIn(rest)) {
@@ -96,8 +97,20 @@ export function* piecesOf(
 }
 
 /** Returns the folded words of a text, without its stop words. */
-export function wordsIn(text: string, stopWords: ReadonlySet<string>): string[] {
+export function wordsIn(text: string, stopWords: ReadonlySet<string>, language: Language): string[] {
   const words: string[] = [];
+  eachWord(text, language, (start, end) => {
+    const word = foldWord(text.slice(start, end));
+    if (!stopWords.has(word)) words.push(word);
+  });
+  return words;
+}
+
+export function eachWord(
+  text: string,
+  language: Language,
+  visit: (start: number, end: number) => void,
+): void {
   for (let at = 0; at < text.length; at++) {
     const start = at;
     for (; at < text.length; at++) {
@@ -106,31 +119,38 @@ export function wordsIn(text: string, stopWords: ReadonlySet<string>): string[] 
       else if (!IS_LETTER[byte]) break;
     }
     if (at === start) continue;
-    const word = foldWord(text.slice(start, at));
-    if (!stopWords.has(word)) words.push(word);
+    if (language === CHINESE) eachChineseWord(text, start, at, visit);
+    else visit(start, at);
   }
-  return words;
 }
 
-function stemOf(word: string): string {
+/** Returns the marked stem that a document has beside this word, if any. */
+export function stemTermOf(word: string, language: Language): string | undefined {
+  const root = word.length < MIN_STEMMED_BYTES ? word : stemOf(word, language);
+  return root === word ? undefined : STEM_MARK + root;
+}
+
+function stemOf(word: string, language: Language): string {
+  const stem = stemmerOf(language);
   if (word.length > MAX_STEMMED_BYTES) return word;
-  if (!NOT_ASCII.test(word)) return stem(word);
+  if (!NOT_ASCII.test(word)) return language === undefined ? stem(word) : toWire(stem(word));
   const text = fromWire(word);
   return text === undefined ? word : toWire(stem(text));
 }
 
 /** Returns the terms that a word of a query finds: itself, its stem, and the other words with that stem. */
-export function formsOf(word: string): string[] {
-  const root = stemOf(word);
+export function formsOf(word: string, language?: Language): string[] {
+  const root = stemOf(word, language);
   return root === word || root === '' ? [word, STEM_MARK + word] : [word, STEM_MARK + root, root];
 }
 
 /**
- * Returns bytes that every folded word with this term contains. Only the end of a stem can differ from its
- * word: dying gives die, skies sky, happy happi, hoping hope, and possibility possibl.
+ * Returns bytes that every folded word with this term contains. Only the end of an English stem can differ
+ * from its word: dying gives die, skies sky, happy happi, hoping hope, and possibility possibl.
  */
-export function traceOf(term: string): string {
-  return term[0] === STEM_MARK ? term.slice(1).replace(/(?:ie|(?<=b)le?|[eiy])$/, '') : term;
+export function traceOf(term: string, language?: Language): string {
+  if (term[0] !== STEM_MARK) return term;
+  return language === undefined ? term.slice(1).replace(/(?:ie|(?<=b)le?|[eiy])$/, '') : '';
 }
 
 export interface SplitText {
@@ -141,14 +161,17 @@ export interface SplitText {
 export function splitText(
   field: TextField,
   values: readonly string[],
-  stopWords: ReadonlySet<string>,
+  definition: IndexDefinition,
   keeps?: (word: string) => boolean,
 ): SplitText {
   const terms = new Map<string, number[]>();
   let position = 0;
   let wordCount = 0;
   for (const value of values) {
-    const words = value === '' && field.indexesEmpty ? [''] : wordsIn(value, stopWords);
+    const words =
+      value === '' && field.indexesEmpty
+        ? ['']
+        : wordsIn(value, stopWordsOf(definition), definition.language);
     for (const word of words) {
       if (keeps?.(word) === false) {
         position++;
@@ -161,17 +184,16 @@ export function splitText(
     wordCount += words.length;
     position += VALUE_GAP - 1;
   }
-  if (field.isStemmed) addStems(terms);
+  if (field.isStemmed) addStems(terms, definition.language);
   return { terms, wordCount };
 }
 
-function addStems(terms: Map<string, number[]>): void {
+function addStems(terms: Map<string, number[]>, language: Language): void {
   for (const [word, positions] of terms) {
     // The stems come after all words.
     if (word[0] === STEM_MARK) return;
-    const root = word.length < MIN_STEMMED_BYTES ? word : stemOf(word);
-    if (root === word) continue;
-    const term = STEM_MARK + root;
+    const term = stemTermOf(word, language);
+    if (term === undefined) continue;
     terms.set(
       term,
       terms

@@ -2,6 +2,7 @@
 
 import { shownKey } from '../../protocol/formats/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
+import { filterOf } from '../../services/aggregate/index.js';
 import type { SavedIndex } from '../../services/rdb/index.js';
 import { parseCreate } from '../../services/search/index.js';
 import { patiently } from '../operator/index.js';
@@ -16,9 +17,9 @@ export function withPublicName(argv: Argv): Argv {
 export function searchObjection(argv: Argv, { mode }: Limits): string | undefined {
   if (mode === 'sharded') return 'a sharded cluster cannot have search indexes';
   try {
-    if (/create/i.test(argv[0])) parseCreate(argv);
+    if (/create/i.test(argv[0])) filterOf(parseCreate(argv));
     // Without its ADD, FT.ALTER reads like the FT.CREATE of the new fields.
-    else if (/alter/i.test(argv[0])) parseCreate(argv.toSpliced(3, 1));
+    else if (/alter/i.test(argv[0])) parseCreate(argv.toSpliced(/^skip/i.test(argv[2]) ? 4 : 3, 1));
     return undefined;
   } catch (error) {
     if (error instanceof CommandError) return error.message;

@@ -145,7 +145,7 @@ export class DerivedCommit {
     if (derive === undefined || record === UNKNOWN) return undefined;
     this.turnBytes += payloadBytes(record);
     try {
-      const derived = derive(record, old);
+      const derived = derive(record, old, entry.key);
       if (derived === undefined) return NO_ROWS;
       return derived === old ? old : measured(derived, entry);
     } catch (error) {

@@ -26,11 +26,11 @@ export interface Derivation {
 }
 
 /**
- * Returns undefined for a record that is not part of the set. The result depends on the record alone, not on
- * the time. A deriver may give a row named `UNSURE`, and may throw `UnreadablePage`. It may return `old`,
- * the key's present rows, if their digest fits the record.
+ * Returns undefined for a record that is not part of the set. The result depends on the key and its record,
+ * not on the time. A deriver may give a row named `UNSURE`, and may throw `UnreadablePage`. It may return
+ * `old`, the key's present rows, if their digest fits the record.
  */
-export type Deriver = (record: KeyRecord, old?: Derivation) => Derivation | undefined;
+export type Deriver = (record: KeyRecord, old: Derivation | undefined, key: string) => Derivation | undefined;
 
 export interface SetDefinition {
   readonly name: string;

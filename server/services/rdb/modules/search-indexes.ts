@@ -79,7 +79,8 @@ function readIndex(data: ModuleData, encoding: number, name: string): SavedIndex
     wordsFor(~flags, CLEARING),
   ];
   // The numbers of the other languages differ between releases.
-  let objection = data.unsigned() === ENGLISH ? undefined : 'its LANGUAGE is not English';
+  let objection =
+    data.unsigned() === ENGLISH ? undefined : 'its LANGUAGE is not English, and the file does not name it';
   if (encoding >= SINCE.indexAll) data.unsigned();
   if (flags & HAS.stopWords) words.push(['STOPWORDS', ...counted(data.list(() => data.string()))]);
   if (flags & HAS.synonyms && data.list(() => [data.string(), data.list(() => data.string())]).length > 0)

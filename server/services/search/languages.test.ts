@@ -1,0 +1,44 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { LANGUAGES } from './languages.js';
+import { defined, PlainIndex } from './plain-index.test-support.js';
+
+test.each([
+  ['german', 'Häuser', 'Haus'],
+  ['french', 'chevaux', 'cheval'],
+  ['spanish', 'corriendo', 'correr'],
+  ['russian', 'книгу', 'книги'],
+])('an index in %s finds %s by %s', (language, t, word) => {
+  const index = new PlainIndex(`LANGUAGE ${language} SCHEMA t TEXT`, { a: { t } });
+  expect([index.found(word), index.found(word, 'VERBATIM')]).toEqual(['a', '']);
+});
+
+test('a query may name its own language', () => {
+  const index = new PlainIndex('SCHEMA t TEXT', { a: { t: 'Haus' } });
+  expect([index.found('Häuser'), index.found('Häuser', 'LANGUAGE german')]).toEqual(['', 'a']);
+});
+
+test('Chinese is split into words without spaces', () => {
+  const index = new PlainIndex('LANGUAGE chinese SCHEMA t TEXT', {
+    a: { t: '我们喜欢音乐，Redis很快。' },
+    b: { t: '音乐' },
+  });
+  expect(
+    ['音乐', '我们音乐', '"喜欢音乐"', '"我们音乐"', 'redis'].map((query) => index.found(query)),
+  ).toEqual(['ab', 'a', 'a', '', 'a']);
+});
+
+test.each(LANGUAGES)('%s takes any word, and finds it again', (language) => {
+  const letters = fc.array(fc.constantFrom(...'aeinsy1_ßäıσηаяالकोகள்ը学😀'), { minLength: 1 });
+  const property = fc.property(letters, (all) => {
+    const t = all.join('');
+    return new PlainIndex(`LANGUAGE ${language} STOPWORDS 0 SCHEMA t TEXT`, { a: { t } }).found(t) === 'a';
+  });
+  fc.assert(property, { numRuns: 40 });
+});
+
+test('an English index has the options of 0.25.0, whose digest names its rows on disk', () => {
+  expect(JSON.stringify({ ...defined('LANGUAGE english SCHEMA t TEXT'), fields: undefined })).toBe(
+    '{"name":"i","on":"HASH","prefixes":[""],"score":1,"flags":[]}',
+  );
+});

@@ -1,0 +1,37 @@
+// The languages of texts, and their Snowball stemmers. Each but the English one is loaded at its first use.
+
+import { createRequire } from 'node:module';
+import { stem } from 'porter2';
+import { unsupported, type Words } from './words.js';
+
+/** A name in lower case. Undefined stands for English. */
+export type Language = string | undefined;
+type Stemmer = (word: string) => string;
+
+export const CHINESE = 'chinese';
+export const LANGUAGES: readonly string[] =
+  `arabic armenian chinese danish dutch finnish french german greek hindi hungarian indonesian irish italian
+   lithuanian nepali norwegian portuguese romanian russian serbian spanish swedish tamil turkish`.split(
+    /\s+/,
+  );
+
+const stemmers = new Map<Language, Stemmer>([
+  [undefined, stem],
+  [CHINESE, (word) => word],
+]);
+
+export function readLanguage(words: Words): Language {
+  const name = words.peek().toLowerCase();
+  const given = words.next('LANGUAGE');
+  if (name === 'english') return undefined;
+  if (!LANGUAGES.includes(name)) throw unsupported(`LANGUAGE ${given}`);
+  return name;
+}
+
+export function stemmerOf(language: Language): Stemmer {
+  if (!stemmers.has(language)) {
+    const load = createRequire(import.meta.url);
+    stemmers.set(language, load(`@orama/stemmers/${language === 'hindi' ? 'indian' : language}`).stemmer);
+  }
+  return stemmers.get(language)!;
+}
