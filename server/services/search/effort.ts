@@ -10,6 +10,8 @@ const STEP_BYTES = 16;
 export class Effort {
   private steps = 0;
 
+  constructor(private readonly subject = 'one document') {}
+
   /** Returns the same function, with a new allowance for each call. */
   bounded<T>(work: (document: Document) => T): (document: Document) => T {
     return (document) => {
@@ -22,7 +24,7 @@ export class Effort {
     this.steps += steps;
     if (this.steps > MAX_STEPS)
       throw new Refusal(
-        `ERR the query needs more than ${MAX_STEPS} steps for one document: use a simpler query`,
+        `ERR the query needs more than ${MAX_STEPS} steps for ${this.subject}: use a simpler query`,
       );
   }
 

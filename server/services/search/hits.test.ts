@@ -66,7 +66,9 @@ test('KNN returns the nearest document first, with its distance', () => {
 });
 
 test.each([
-  ['HIGHLIGHT', 'HIGHLIGHT is not supported'],
+  ['EXPLAINSCORE', 'EXPLAINSCORE is not supported'],
+  ['HIGHLIGHT FIELDS 1 x', 'not in schema'],
+  ['HIGHLIGHT TAGS x', 'Bad arguments for TAGS'],
   ['SCORER HAMMING', 'SCORER HAMMING is not supported'],
   ['SORTBY x', 'not loaded nor in schema'],
   ['LIMIT 0 -1', 'LIMIT needs two numeric arguments'],

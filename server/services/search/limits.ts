@@ -14,6 +14,8 @@ export const MAX_PATTERNS = 256;
 export const MAX_PATTERN_BYTES = 256;
 /** The values and positions that a query visits in one document, without a pause. */
 export const MAX_STEPS = 10_000_000;
+/** The texts that HIGHLIGHT and SUMMARIZE split for one reply, without a pause. */
+export const MAX_EXCERPTED_BYTES = 4 << 20;
 /** The offset and the count of LIMIT, as in Redis. */
 export const MAX_RESULTS = 1_000_000;
 

@@ -2,6 +2,7 @@
 
 import { CommandError } from '../../protocol/resp/index.js';
 import { MAX_PATHS_BYTES } from './content.js';
+import { ExcerptOptions } from './excerpts/excerpt-options.js';
 import { circleOf } from './geo.js';
 import { MAX_FIELDS, MAX_RESULTS } from './limits.js';
 import { parseQuery } from './parse-query.js';
@@ -13,12 +14,13 @@ import { fieldNamed, type IndexDefinition } from './schema.js';
 import { shown, Words } from './words.js';
 
 const FLAGS = ['NOCONTENT', 'WITHSCORES', 'WITHSORTKEYS', 'WITHCOUNT', 'WITHOUTCOUNT'] as const;
-const UNSUPPORTED = ['HIGHLIGHT', 'SUMMARIZE', 'EXPLAINSCORE', 'EXPANDER', 'PAYLOAD', 'WITHPAYLOADS'];
+const UNSUPPORTED = ['EXPLAINSCORE', 'EXPANDER', 'PAYLOAD', 'WITHPAYLOADS'];
 
 export function parseSearch(definition: IndexDefinition, argv: readonly string[]): SearchRequest {
   const words = new Words(argv, 2);
   const text = words.next('the query');
   const options = new QueryOptions(definition.language);
+  const excerpts = new ExcerptOptions(definition);
   const flags = new Set<(typeof FLAGS)[number]>();
   const filters: QueryNode[] = [];
   let [offset, limit] = [0, 10];
@@ -37,7 +39,7 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
     } else if (words.accept('INKEYS')) keys = new Set(words.list('INKEYS'));
     else if (words.accept('FILTER')) filters.push(readFilter(definition, words));
     else if (words.accept('GEOFILTER')) filters.push(readGeoFilter(definition, words));
-    else if (!options.read(words)) throw words.unknown();
+    else if (!options.read(words) && !excerpts.read(words)) throw words.unknown();
     if (filters.length > MAX_FIELDS) throw beyondLimit(MAX_FIELDS, 'filters');
   }
   if (limit > MAX_RESULTS) throw new CommandError(`LIMIT exceeds maximum of ${MAX_RESULTS}`);
@@ -59,6 +61,7 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
     limit,
     hasContent: !flags.has('NOCONTENT') && returned?.length !== 0,
     returned,
+    excerpts,
     withScores,
     withSortKeys: flags.has('WITHSORTKEYS'),
   };

@@ -4,6 +4,7 @@ import { scoreText } from '../../protocol/formats/index.js';
 import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
 import { Budget } from '../json/index.js';
 import { allFields, fieldReader, numberText } from './content.js';
+import { Excerpts } from './excerpts/excerpts.js';
 import { MAX_STEPS } from './limits.js';
 import type { Hit, SearchRequest } from './request.js';
 
@@ -74,28 +75,36 @@ function* drain<T>(items: T[]): Iterable<T> {
 /** As in Redis, the distances come first, and then the field of SORTBY. */
 function contentReader(request: SearchRequest, mostBytes: number): (hit: Hit) => Map<string, string | null> {
   const { definition, dialect, query, returned, sortBy } = request;
+  const { tags, summaries } = request.excerpts;
   const leading = new Set(query.distanceNames);
   if (sortBy !== undefined) leading.add(sortBy.name);
   const placeOf = (name: string): number => (!leading.has(name) ? 2 : name === sortBy?.field?.name ? 1 : 0);
+  // The fields that HIGHLIGHT or SUMMARIZE names come before the others.
+  const isPlain = (name: string): number => Number(!tags.has(name) && !summaries.has(name));
   const columns = (returned ?? [...leading].map((name) => ({ name, identifier: name })))
     .map((column) => ({ ...column, read: fieldReader(definition, column.identifier, dialect) }))
-    .sort((a, b) => placeOf(a.name) - placeOf(b.name));
+    .sort((a, b) => placeOf(a.name) - placeOf(b.name) || isPlain(a.name) - isPlain(b.name));
   const budget = new Budget();
   let bytes = 0;
+  const keep = (more: number): void => {
+    bytes += more;
+    if (bytes > mostBytes)
+      throw new Refusal(`ERR the reply needs more than ${mostBytes} bytes: lower LIMIT or RETURN less`);
+  };
+  const excerpts = tags.size + summaries.size > 0 ? new Excerpts(request, keep) : undefined;
   return ({ document, distances }) => {
     const content = new Map<string, string | null>();
     for (const { name, identifier, read } of columns) {
       const distance = distances.get(identifier);
       const value = distance === undefined ? read(document.source, budget) : numberText(distance);
       if (value === undefined) continue;
-      bytes += FIELD_BYTES + name.length + (value?.length ?? 0);
-      if (bytes > mostBytes)
-        throw new Refusal(`ERR the reply needs more than ${mostBytes} bytes: lower LIMIT or RETURN less`);
+      keep(FIELD_BYTES + name.length + (value?.length ?? 0));
       content.set(name, value);
     }
     if (returned === undefined)
       for (const [name, value] of allFields(document.source, dialect))
         if (!distances.has(name)) content.set(name, value);
+    excerpts?.apply(document, content);
     return content;
   };
 }

@@ -1,4 +1,5 @@
 import type { Document } from './document.js';
+import type { ExcerptOptions } from './excerpts/excerpt-options.js';
 import type { Query } from './query.js';
 import type { Field, IndexDefinition } from './schema.js';
 
@@ -28,6 +29,7 @@ export interface SearchRequest extends Selection {
   readonly hasContent: boolean;
   /** Undefined for all fields. */
   readonly returned: readonly { readonly identifier: string; readonly name: string }[] | undefined;
+  readonly excerpts: ExcerptOptions;
   readonly withScores: boolean;
   readonly withSortKeys: boolean;
 }
