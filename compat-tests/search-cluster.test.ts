@@ -112,6 +112,18 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       EXEC -> [1 OK]
       FT.SEARCH later * -> [0]`));
 
+  it('a query without DIALECT has the default of the node that it is sent to', () =>
+    everywhere(`
+      FT.CONFIG SET DEFAULT_DIALECT 2 -> OK
+      FT.CONFIG GET * -> [[DEFAULT_DIALECT 2]]
+      FT.SEARCH idx @color:{$c} NOCONTENT PARAMS 2 c red -> [1 doc:1]
+      FT.AGGREGATE idx @x:{y} -> -Unknown field...
+      FT.SEARCH idx @x:{y} DIALECT 1 -> [0]
+      FT.CONFIG SET DEFAULT_DIALECT 5 -> -ERR...
+      FT.CONFIG SET MINPREFIX 1 -> -ERR the option MINPREFIX is not supported by RingKV
+      CONFIG SET search-default-dialect 1 -> OK
+      FT.SEARCH idx @x:{y} -> [0]`));
+
   it('an alias names one index, moves in one step, and goes with its index', () =>
     everywhere(`
       FT.CREATE other PREFIX 1 none: SCHEMA color TAG -> OK

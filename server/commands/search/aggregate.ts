@@ -10,6 +10,7 @@ const aggregate = indexRead({
   summary: 'Groups, transforms and sorts the documents that match a query',
   complexity: 'O(N) for N documents that may match',
   syntax: 'FT.AGGREGATE index query [option ...]',
+  hasQuery: true,
   answer: (read) => read.server.aggregator.aggregate(read),
 });
 

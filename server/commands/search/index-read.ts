@@ -52,6 +52,8 @@ export interface Reading {
   readonly noCursor?: string;
   /** True if the command reads no documents, and so waits neither for a fill nor for a turn. */
   readonly isLight?: true;
+  /** True if a query and its options follow the index. */
+  readonly hasQuery?: true;
   answer(read: IndexRead): void;
 }
 
@@ -64,8 +66,17 @@ export function indexRead(
     ...SEARCH_ROW,
     flags: ['readonly', 'module'],
     ...row,
-    run: (call) => replyInOrder(call, (done) => askLeader(call, call.argv, done)),
+    run(call) {
+      const argv = row.hasQuery ? withDialect(call) : call.argv;
+      replyInOrder(call, (done) => askLeader(call, argv, done));
+    },
   };
+}
+
+/** The leader may have another default, so this node names its own. A later DIALECT overrides that one. */
+function withDialect({ argv, server }: ServerCall): readonly string[] {
+  const dialect = server.settings.values.searchDefaultDialect;
+  return dialect === 1 ? argv : argv.toSpliced(3, 0, 'DIALECT', String(dialect));
 }
 
 /** Has the leader run the `answer` of the call's row with these arguments. */

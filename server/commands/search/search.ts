@@ -3,6 +3,7 @@ import type { ServerCommandSpec } from '../../services/call/index.js';
 import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/index.js';
 import type { Found } from '../../services/search-index/index.js';
 import { aggregateCommands } from './aggregate.js';
+import { configCommand } from './config.js';
 import { alteringCommands, creatingCommands } from './definitions.js';
 import { dropCommands } from './drop.js';
 import { indexRead } from './index-read.js';
@@ -16,6 +17,7 @@ const search = indexRead({
   note: 'It runs on the leader, and needs a majority at every level',
   complexity: 'O(N) for N documents that may match',
   syntax: 'FT.SEARCH index query [option ...]',
+  hasQuery: true,
   answer({ argv, index, reply, mostBytes, after }) {
     const request = parseSearch(index.definition, argv);
     index.search(
@@ -80,4 +82,5 @@ export const searchCommands: readonly ServerCommandSpec[] = [
   tagValues,
   infoCommand,
   list,
+  configCommand,
 ];

@@ -19,7 +19,7 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
     'vector sets: not yet',
   ],
   [
-    'ft.config ft.dictadd ft.dictdel ft.dictdump ft.explain ft.explaincli ft.hybrid ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.syndump ft.synupdate',
+    'ft.dictadd ft.dictdel ft.dictdump ft.explain ft.explaincli ft.hybrid ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.syndump ft.synupdate',
     'these parts of search: not yet',
   ],
 ];

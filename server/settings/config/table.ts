@@ -8,6 +8,7 @@ import { MEMORY } from './topics/memory.js';
 import { NODE } from './topics/node.js';
 import { OBSERVING } from './topics/observing.js';
 import { REPLICATION } from './topics/replication.js';
+import { SEARCH } from './topics/search.js';
 import { SECURITY } from './topics/security.js';
 import { STREAMS } from './topics/streams.js';
 
@@ -24,6 +25,7 @@ export const SETTINGS = {
   ...MEMORY,
   ...EVICTION,
   ...STREAMS,
+  ...SEARCH,
   ...BACKUPS,
   ...LOADING,
   ...OBSERVING,
@@ -38,6 +40,7 @@ export const SETTING_TOPICS: Readonly<Record<string, Readonly<Record<string, Set
   Clients: CLIENTS,
   'Memory and eviction': { ...MEMORY, ...EVICTION },
   Streams: STREAMS,
+  Search: SEARCH,
   Backups: BACKUPS,
   "Loading Redis's files": LOADING,
   'Slow log, latency and events': OBSERVING,

@@ -1,0 +1,46 @@
+import { globMatch } from '../../protocol/formats/index.js';
+import type { ServerCommandSpec } from '../../services/call/index.js';
+import { unsupported } from '../../services/search/index.js';
+import { container } from '../container.js';
+import { SEARCH_ROW } from './search-row.js';
+
+const OPTION = 'DEFAULT_DIALECT';
+const COMMON = { ...SEARCH_ROW, flags: ['admin', 'noscript', 'module'], complexity: 'O(1)' } as const;
+
+const get: ServerCommandSpec = {
+  ...COMMON,
+  name: 'ft.config|get',
+  arity: 3,
+  summary: 'Reads the options of search whose names fit a pattern',
+  syntax: 'FT.CONFIG GET option',
+  run({ argv, reply, server }) {
+    const count = Number(globMatch(argv[2], OPTION, true));
+    if (reply.resp === 3) reply.map(count);
+    else reply.array(count);
+    if (count === 0) return;
+    if (reply.resp === 2) reply.array(2);
+    reply.bulk(OPTION);
+    reply.bulk(String(server.settings.values.searchDefaultDialect));
+  },
+};
+
+const set: ServerCommandSpec = {
+  ...COMMON,
+  name: 'ft.config|set',
+  arity: 4,
+  summary: 'Changes an option of search on this node',
+  syntax: 'FT.CONFIG SET option value',
+  run({ argv: [, , option, value], reply, server }) {
+    if (option.toUpperCase() !== OPTION) return reply.error(unsupported(`the option ${option}`).message);
+    const wrong = server.settings.set([['search-default-dialect', value]]);
+    if (wrong === null) reply.ok();
+    else reply.error(wrong);
+  },
+};
+
+export const configCommand: ServerCommandSpec = {
+  ...container('ft.config', 'Reads and changes the options of search', SEARCH_ROW.since, [get, set]),
+  ...SEARCH_ROW,
+  flags: ['module'],
+  note: 'The only option is `DEFAULT_DIALECT`, which is the setting `search-default-dialect`',
+};
