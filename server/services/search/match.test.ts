@@ -23,7 +23,11 @@ test('words with a slop match if a stretch of that much more length has them all
       fc.boolean(),
       (text, words, slop, isInOrder) => {
         const stretches = [...text].map((_, at) => text.slice(at, at + words.length + slop));
-        const wanted = new RegExp(words.replace(/./g, isInOrder ? '.*$&' : '(?=.*$&)'));
+        // In order, a repeated word may stay where it is. In any order, the words need two places.
+        const repeated = /^(.)\1+$/.test(words) ? `${words[0]}.*${words[0]}` : '';
+        const wanted = new RegExp(
+          isInOrder ? words.replace(/(.)\1*/g, '.*$1') : repeated || words.replace(/./g, '(?=.*$&)'),
+        );
         const index = new PlainIndex('SCHEMA t TEXT', { a: { t: spaced(text) } });
         const found = index.found(`(${spaced(words)})=>{$slop:${slop};$inorder:${isInOrder}}`);
         return (found === 'a') === stretches.some((stretch) => wanted.test(stretch));
@@ -80,6 +84,7 @@ test.each([
 test('the words of neighbouring text fields are near each other', () => {
   expect([0, 1, 2].map((slop) => cars.found('acme roadster', `SLOP ${slop}`))).toEqual(['a', 'a', 'ab']);
   expect(cars.found('"acme roadster"')).toBe('a');
+  expect(cars.found('"acme acme"')).toBe('');
 });
 
 test('a fuzzy word finds the words that have it as their stem', () => {

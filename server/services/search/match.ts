@@ -148,7 +148,10 @@ export function locatorOf(node: QueryNode, effort: Effort): Locator {
       if (positions?.length) lists.push(effort.on(positions));
     }
     if (node.kind === 'and' && needsPositions(node) && lists.length > 1) {
-      const span = node.isInOrder ? shortestOrderedSpan(lists, effort) : shortestSpan(lists, effort);
+      // As in Redis, one word of the text may serve all words in order, but not all words in any order.
+      const span = node.isInOrder
+        ? shortestOrderedSpan(lists, effort, node.isPhrase ? 1 : 0)
+        : shortestSpan(lists, effort, 1);
       isMatch = span - (lists.length - 1) <= (node.slop ?? Number.MAX_VALUE);
     }
     return isMatch ? merged(lists) : undefined;
@@ -160,13 +163,17 @@ function merged(lists: readonly (readonly number[])[]): readonly number[] {
 }
 
 /** Returns the least distance from the first to the last of ascending positions, one from each list. */
-function shortestOrderedSpan(lists: readonly (readonly number[])[], effort: Effort): number {
+function shortestOrderedSpan(
+  lists: readonly (readonly number[])[],
+  effort: Effort,
+  leastStep: number,
+): number {
   const cursors = lists.map(() => 0);
   let shortest = Infinity;
   for (const first of lists[0]) {
     let last = first;
     for (let i = 1; i < lists.length; i++) {
-      while (lists[i][cursors[i]] <= last) cursors[i]++;
+      while (lists[i][cursors[i]] < last + leastStep) cursors[i]++;
       if (cursors[i] === lists[i].length) return shortest;
       last = lists[i][cursors[i]];
     }
@@ -176,21 +183,25 @@ function shortestOrderedSpan(lists: readonly (readonly number[])[], effort: Effo
   return shortest;
 }
 
-/** Returns the length of the shortest stretch that has a position of each list. */
-export function shortestSpan(lists: readonly (readonly number[])[], effort: Effort): number {
+/** Returns the length of the shortest stretch between positions of each list, if it is at least `least`. */
+export function shortestSpan(lists: readonly (readonly number[])[], effort: Effort, least = 0): number {
   const cursors = lists.map(() => 0);
   let shortest = Infinity;
-  for (let first = -1; ; ) {
-    const passed = first;
-    let last = 0;
-    first = Infinity;
+  for (;;) {
+    let [first, last, lowest] = [Infinity, 0, 0];
     for (let i = 0; i < lists.length; i++) {
-      while (lists[i][cursors[i]] <= passed) cursors[i]++;
-      if (cursors[i] === lists[i].length) return shortest;
-      first = Math.min(first, lists[i][cursors[i]]);
-      last = Math.max(last, lists[i][cursors[i]]);
+      const position = lists[i][cursors[i]];
+      // Of the lists at one position, the one that goes on soonest moves first.
+      if (
+        position < first ||
+        (position === first && lists[i][cursors[i] + 1] < (lists[lowest][cursors[lowest] + 1] ?? Infinity))
+      )
+        lowest = i;
+      first = Math.min(first, position);
+      last = Math.max(last, position);
     }
     effort.spend(lists.length);
-    shortest = Math.min(shortest, last - first);
+    if (last - first >= least) shortest = Math.min(shortest, last - first);
+    if (++cursors[lowest] === lists[lowest].length) return shortest;
   }
 }

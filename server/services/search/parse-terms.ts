@@ -90,7 +90,9 @@ export function readText(scanner: Scanner, fields: readonly TextField[]): QueryN
     const words = phrase === '' ? [''] : wordsIn(phrase, stopWordsFor(scanner), definition.language);
     if (words.length === 0) scanner.countClause();
     const children = words.map((word) => termNode(scanner, fields, word, false));
-    return children.length > 1 ? { kind: 'and', children, slop: 0, isInOrder: true } : children[0];
+    return children.length > 1
+      ? { kind: 'and', children, slop: 0, isInOrder: true, isPhrase: true }
+      : children[0];
   }
   const pattern = scanner.next === '%' ? readFuzzy(scanner) : ofWords(readPattern(scanner, foldCase));
   return fields.length === 0 ? NOTHING : { kind: 'pattern', fields, pattern };

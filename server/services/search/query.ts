@@ -69,6 +69,8 @@ export interface AndNode {
   /** The most other words that may stand between the children's words. */
   readonly slop?: number;
   readonly isInOrder?: boolean;
+  /** Each word of a phrase needs a position of its own. */
+  readonly isPhrase?: true;
 }
 
 export type QueryNode = (
