@@ -113,9 +113,8 @@ export class DerivedCommit {
     countWork();
     const { key, slot } = entry;
     const wanted = this.rowsOf(derive, entry, after, old);
-    // The row may be there all the same: see `deferUnlisted`.
-    if (before === UNKNOWN && set.deferred > 0 && !old.rows.has(UNSURE))
-      set.writeRow(batch, UNSURE, key, undefined);
+    // The row may differ from the manifest: see `deferUnlisted`.
+    if (before === UNKNOWN && set.deferred > 0) set.writeRow(batch, UNSURE, key, old.rows.get(UNSURE));
     if (wanted === old) return;
     const bytes = memoryOf(old) + memoryOf(wanted ?? NO_ROWS);
     const share = before === UNKNOWN ? 'refreshes' : 'puts';
