@@ -24,7 +24,8 @@ function dataSetsIn(path: string): DataSet[] {
   const sets: DataSet[] = [];
   for (const line of gunzipSync(readFileSync(path)).toString().trim().split('\n')) {
     const entry: Omit<DataSet, 'answers'> | Answer = JSON.parse(line);
-    if ('setup' in entry) sets.push({ ...entry, answers: [] });
+    if ('setup' in entry)
+      sets.push({ ...entry, dataSet: entry.dataSet ?? `set ${sets.length + 1}`, answers: [] });
     else sets.at(-1)!.answers.push(entry);
   }
   return sets;
