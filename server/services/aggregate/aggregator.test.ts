@@ -163,6 +163,7 @@ describe('an aggregation', () => {
     ['!@ok', '1; ok 0'],
     ['exists(@n)', '1; ok 1 n null'],
     ['exists(@n)&&(@n+1>0||strlen(@n))', '0'],
+    ['lower(@ok)=="0"', '1; ok 0'],
     ['startswith(@ok,"0")', '1; ok 0'],
   ])('filters the booleans and nulls of JSON by %s', (filter, rows) => {
     const bench = new Bench('ON JSON SCHEMA $.ok AS ok TAG $.n AS n NUMERIC', [

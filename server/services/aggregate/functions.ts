@@ -32,6 +32,7 @@ function math(compute: (x: number) => number): Builtin {
 
 /** Of bytes that are not UTF-8, only the ASCII letters change. */
 function recased(value: Value | undefined, change: (text: string) => string): Value {
+  if (typeof value === 'boolean') return textOf(value);
   if (typeof value !== 'string') return null;
   const decoded = fromWire(value);
   return decoded === undefined ? value.replace(/[a-z]+/gi, change) : toWire(change(decoded));
