@@ -25,6 +25,7 @@ import {
   type Vector,
 } from './document.js';
 import { parsePoint } from './geo.js';
+import { costOf } from './languages.js';
 import { SPLITTING } from './limits.js';
 import type {
   Field,
@@ -77,21 +78,24 @@ export function documentOf(
     }
   }
   const oversized =
-    bytes > SPLITTING.writeBytes || unread ? oversizedOf(definition, values, unread) : NO_FIELDS;
+    bytes * costOf(definition.language) > SPLITTING.writeBytes || unread
+      ? oversizedOf(definition, values, unread)
+      : NO_FIELDS;
   return new LazyDocument(definition, source, values, oversized, unread ?? NO_FIELDS, mostBytes);
 }
 
 /** The smallest fields get the room of `SPLITTING.writeBytes`. */
 function oversizedOf(
-  { fields }: IndexDefinition,
+  { fields, language }: IndexDefinition,
   values: Document['values'],
   unread?: Document['unread'],
 ): Map<Field, number> {
   const sizes = values.map((own) => own.reduce<number>((sum, value) => sum + bytesOf(value), 0));
   const oversized = new Map<Field, number>();
+  const costs = fields.map(({ id, type }) => sizes[id] * (type === 'TEXT' ? costOf(language) : 1));
   let room = SPLITTING.writeBytes;
-  for (const field of fields.toSorted((a, b) => sizes[a.id] - sizes[b.id])) {
-    if (field.isIndexed) room -= sizes[field.id];
+  for (const field of fields.toSorted((a, b) => costs[a.id] - costs[b.id])) {
+    if (field.isIndexed) room -= costs[field.id];
     if (room < 0 || unread?.has(field)) oversized.set(field, sizes[field.id]);
   }
   return oversized;

@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { toWire } from '../../protocol/resp/index.js';
 import { LANGUAGES } from './languages.js';
+import { SPLITTING } from './limits.js';
 import { defined, PlainIndex } from './plain-index.test-support.js';
+import type { TextField } from './schema.js';
+import { piecesOf, wordsIn } from './text.js';
 
 test.each([
   ['german', 'Häuser', 'Haus'],
@@ -35,6 +39,27 @@ test.each(LANGUAGES)('%s takes any word, and finds it again', (language) => {
     return new PlainIndex(`LANGUAGE ${language} STOPWORDS 0 SCHEMA t TEXT`, { a: { t } }).found(t) === 'a';
   });
   fc.assert(property, { numRuns: 40 });
+});
+
+test.each(['我们喜欢音乐呀', '\\中', '音乐，a\\ b '])(
+  'a long run of %s is cut, and keeps its words',
+  (part) => {
+    const text = toWire(part.repeat(500));
+    const field = defined('SCHEMA t TEXT').fields[0] as TextField;
+    const pieces = [...piecesOf(field, [text], 100, 'chinese')].map((piece) => piece.text);
+    const wordsOf = (one: string): string[] => wordsIn(one, new Set(), 'chinese');
+    expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(1000);
+    expect(pieces.flatMap(wordsOf)).toEqual(wordsOf(text));
+  },
+);
+
+test('a slower language has less text split without a pause', () => {
+  const t = 'x'.repeat(SPLITTING.writeBytes / 4);
+  const [english, german] = ['english', 'german'].map(
+    (language) => new PlainIndex(`LANGUAGE ${language} SCHEMA t TEXT`, { a: { t } }),
+  );
+  expect([english, german].map((index) => index.hits('*')[0].document.oversized.size)).toEqual([0, 1]);
+  expect(() => german.reply(2, '*', 'HIGHLIGHT')).toThrow('at most 524288 bytes');
 });
 
 test('an English index has the options of 0.25.0, whose digest names its rows on disk', () => {

@@ -20,6 +20,11 @@ const stemmers = new Map<Language, Stemmer>([
   [CHINESE, (word) => word],
 ]);
 
+/** Towards the limits of work without a pause, a byte of text counts so often. English is by far quickest. */
+export function costOf(language: Language): number {
+  return language === undefined ? 1 : 8;
+}
+
 export function readLanguage(words: Words): Language {
   const name = words.peek().toLowerCase();
   const given = words.next('LANGUAGE');

@@ -1,7 +1,7 @@
 // Splits texts into terms and tags. Indexes on disk hold the results, so a changed rule needs new indexes.
 
 import { fromWire, toWire } from '../../protocol/resp/index.js';
-import { eachChineseWord, WIDE_PUNCTUATION } from './chinese.js';
+import { CHINESE_PARTS, eachChineseWord } from './chinese.js';
 import type { Terms } from './document.js';
 import { CHINESE, type Language, stemmerOf } from './languages.js';
 import type { IndexDefinition, TagField, TextField } from './schema.js';
@@ -17,10 +17,7 @@ const MAX_STEMMED_BYTES = 64;
 export const VALUE_GAP = 100;
 const NOT_ASCII = /[\x80-\xff]/;
 const BETWEEN_WORDS = /(?<!\\)[^\w\x80-\xff\\]/g;
-const BETWEEN_CHINESE_WORDS = new RegExp(
-  String.raw`${BETWEEN_WORDS.source}|(?<!\\)(?:${WIDE_PUNCTUATION})`,
-  'g',
-);
+const CHINESE_CUTS = new RegExp(`${BETWEEN_WORDS.source}|${CHINESE_PARTS.source}`, 'g');
 const BACKSLASH = 0x5c;
 const WHOLE_WORD = new RegExp(`^${WORD}$`);
 const BYTES = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
@@ -81,11 +78,11 @@ export function* piecesOf(
   bytes: number,
   language?: Language,
 ): Generator<{ text: string; index: number }, undefined> {
-  const between = language === CHINESE ? BETWEEN_CHINESE_WORDS : BETWEEN_WORDS;
   const cutIn = (rest: string): number => {
     if (field.type === 'TAG') return field.separator === '' ? -1 : rest.indexOf(field.separator, bytes);
-    between.lastIndex = bytes;
-    return between.exec(rest)?.index ?? -1;
+    if (language === CHINESE) return chineseCutIn(rest, bytes);
+    BETWEEN_WORDS.lastIndex = bytes;
+    return BETWEEN_WORDS.exec(rest)?.index ?? -1;
   };
   for (let [index, rest] of values.entries()) {
     for (let cut = cutIn(rest); cut >= 0; cut = cutIn(rest)) {
@@ -94,6 +91,15 @@ export function* piecesOf(
     }
     yield { text: rest, index };
   }
+}
+
+/** The parts of a long run of ideographs count from its start, so the search cannot begin at `bytes`. */
+function chineseCutIn(text: string, bytes: number): number {
+  for (const { 0: part, index } of text.matchAll(CHINESE_CUTS)) {
+    const end = index + part.length;
+    if (end >= bytes && end < text.length) return end;
+  }
+  return -1;
 }
 
 /** Returns the folded words of a text, without its stop words. */

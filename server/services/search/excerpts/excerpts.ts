@@ -3,6 +3,7 @@
 import { Refusal } from '../../../protocol/resp/index.js';
 import type { Document } from '../document.js';
 import { Effort } from '../effort.js';
+import { costOf } from '../languages.js';
 import { MAX_EXCERPTED_BYTES } from '../limits.js';
 import { conditionOf } from '../match.js';
 import type { PatternNode, QueryNode, TermNode } from '../query.js';
@@ -137,9 +138,10 @@ export class Excerpts {
 
   private countSplit({ length }: string): void {
     this.splitBytes += length;
-    if (this.splitBytes > MAX_EXCERPTED_BYTES)
+    const most = MAX_EXCERPTED_BYTES / costOf(this.request.definition.language);
+    if (this.splitBytes > most)
       throw new Refusal(
-        `ERR a reply may highlight or summarize at most ${MAX_EXCERPTED_BYTES} bytes: lower LIMIT or RETURN less`,
+        `ERR a reply may highlight or summarize at most ${most} bytes: lower LIMIT or RETURN less`,
       );
   }
 }
