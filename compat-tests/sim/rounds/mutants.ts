@@ -2,7 +2,7 @@ import { Acceptor } from '../../../cluster/consensus/acceptor/acceptor.js';
 import type { Pending } from '../../../cluster/consensus/acceptor/pending.js';
 import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-proposals.js';
 import type { Done } from '../../../storage/engine/index.js';
-import { RecordStore } from '../../../storage/records/index.js';
+import { INTERNAL_DB, RecordStore } from '../../../storage/records/index.js';
 import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
 import {
   changesReplayed,
@@ -50,7 +50,7 @@ export const roundMutants: readonly Mutant[] = [
   inScene('rounds: replay overwrites', 'a proposal replaces newer records', plainWriteOnWaitingRow, () =>
     around<{ store: RecordStore }, [Pending]>(PendingProposals.prototype, 'keep', ({ store }, keep, held) => {
       for (const [i, entry] of held.entries.entries())
-        if (entry.db === 0) store.put(entry, held.proposal.keys[i].record);
+        if (entry.db !== INTERNAL_DB) store.put(entry, held.proposal.keys[i].record);
       keep(held);
     }),
   ),

@@ -53,8 +53,6 @@ export function changesReplayed(seed: number): readonly string[] {
 
 export function walkOfWaitingRows(seed: number): readonly string[] {
   const scene = new WaitingRows(seed);
-  // Keys that may be on disk only make a walk read the rows.
-  for (const { instance } of scene.world.nodes) instance!.assembly.store.uncached.doubt(0);
   for (const [i, node] of scene.world.nodes.entries()) {
     scene.ask(scene.first, `SET key${i} 1`);
     scene.expect('the walk', scene.ask(node, `KEYS key${i}*`), `[key${i}]`);
