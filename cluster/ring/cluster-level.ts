@@ -61,8 +61,6 @@ export const ClusterLevel = {
   SerialWrites: 14,
   /** From this level, there may be JSON documents, Bloom filters and search indexes (folder format 7). */
   Modules: 15,
-  /** From this level, a search index may have a `FILTER`, a `LANGUAGE` or `SKIPINITIALSCAN`. */
-  IndexOptions: 17,
   /** From this level, `replica-priority` has a say in which member coordinates (`priorities.ts`). */
   Priorities: 16,
   /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */
@@ -75,6 +73,8 @@ export const ClusterLevel = {
   Shards: 16,
   /** From this level, a vote is the proposal's row alone, which implies the promise (`register-rows.ts`). */
   BareVotes: 17,
+  /** From this level, a search index may have a `FILTER`, a `LANGUAGE` or `SKIPINITIALSCAN`. */
+  IndexOptions: 17,
 } as const;
 
 /**

@@ -117,13 +117,16 @@ export const registerMutants: readonly Mutant[] = [
     'an acceptor says yes before its disk has it',
     OF_POWER,
     () =>
-      replace<object, [number, Promised, Done], void>(
+      replace<Acceptor, [Round['proposal'], Buffer, Done], void>(
         Acceptor.prototype,
-        'persist',
+        'accept',
         (original) =>
-          function (slot, promised, done) {
-            done({ vote: 'yes', promised: promised.ballot });
-            original.call(this, slot, promised, () => {});
+          function (proposal, encoded, done) {
+            let refusal: Vote | undefined;
+            original.call(this, proposal, encoded, (vote) => {
+              refusal = vote;
+            });
+            done(refusal ?? { vote: 'yes', promised: this.promised(proposal.slot) });
           },
       ),
     { settings: { syncMode: 'no' } },

@@ -3,10 +3,12 @@ import { ClusterLevel, tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { grow, grown } from '../growth/cut-scenes.js';
 import { startEmpty } from '../growth/refill.js';
+import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { SimWorld } from '../world/sim-world.js';
 import { Racks } from './racks.js';
 import { clientsAcrossSplit, LAST, leaderFor, Shards, topologyOf } from './scenes.js';
+import { SWUNG, swingingPlan } from './swinging-plan.js';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key${i}`);
 
@@ -305,4 +307,30 @@ it('a node whose cluster has not formed answers commands that depend on the shar
     world.runUntil(() => reply !== '');
     expect(reply, line).toMatch(/CLUSTERDOWN/);
   }
+});
+
+it('a cluster grows to twelve nodes and shrinks again while clients and faults go on', () => {
+  const { violations, world } = simulate(swingingPlan(8));
+  expect(violations).toEqual([]);
+  expect([world.struck.get(SWUNG), world.nodes.length]).toEqual([1, 3]);
+  expect(world.gone.length).toBeGreaterThanOrEqual(9);
+});
+
+it('a late peer does not make a node probe all others at every tick', () => {
+  const world = new SimWorld(1, 8);
+  world.network.delay = () => 1;
+  world.form();
+  const [node, late] = world.replicasOf('key');
+  world.network.lag(late.address, node.address, 200);
+  const probes = new Map<number, number>();
+  const { gossip } = node.instance!.assembly;
+  const probe = gossip.probe.bind(gossip);
+  gossip.probe = (peer, number) => {
+    probes.set(peer, (probes.get(peer) ?? 0) + 1);
+    probe(peer, number);
+  };
+  for (let tick = 0; tick < 60; tick++, world.runFor(40))
+    world.ask(node, { kind: 'set', keys: ['key'], value: `${tick}` });
+  expect(probes.size).toBe(7);
+  expect(Math.max(...probes.values())).toBeLessThan(20);
 });
