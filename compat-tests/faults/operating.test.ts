@@ -40,7 +40,6 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'The cluster level',
     'Versions before 0.14.0',
     'What to check',
-    ...topics(guide()).filter((topic) => topic.startsWith('Older than ')),
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],

@@ -17,8 +17,10 @@ function elsewhere(
   flags: ServerCommandSpec['flags'] = ADMIN,
 ): ServerCommandSpec {
   const title = `CLUSTER ${name.toUpperCase()}`;
-  return clusterRow({ name: `cluster|${name}`, arity, flags, since, summary, complexity }, ({ reply }) =>
-    reply.error(`ERR ${title} is not supported by RingKV: ${instead}`),
+  const note = `**RingKV refuses it**: ${instead}`;
+  return clusterRow(
+    { name: `cluster|${name}`, arity, flags, since, summary, note, complexity },
+    ({ reply }) => reply.error(`ERR ${title} is not supported by RingKV: ${instead}`),
   );
 }
 

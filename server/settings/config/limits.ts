@@ -1,3 +1,4 @@
+import { MB } from './kinds.js';
 import {
   BASE_BYTES,
   COPIES,
@@ -20,6 +21,11 @@ const ofRequest =
   (copies: number) =>
   (values: SettingValues): number =>
     requestBytes(values) / copies;
+/** No amount of memory allows a longer string than Node.js can hold. */
+const ofString =
+  (bytes: LimitRow[1]) =>
+  (values: SettingValues): number =>
+    Math.min(bytes(values), 512 * MB);
 
 /** The limits that follow `memory-limit`. `docs/limits.md` is generated from this table. */
 export const LIMITS = {
@@ -66,7 +72,7 @@ export const LIMITS = {
   ],
   request: [
     ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],
-    ['the value of a `SET` outside transactions and scripts', ofRequest(COPIES.staged), 'an error'],
+    ['the value of a `SET` outside transactions and scripts', ofString(ofRequest(COPIES.staged)), 'an error'],
     [
       'the values that it loads; those that a script writes; replies that are built whole',
       ofRequest(COPIES.value),
@@ -79,7 +85,7 @@ export const LIMITS = {
       (values) => values.clientOutputBufferLimit.normal.hard,
       'the connection is closed',
     ],
-    ['a string in a file that is loaded at the start', loadedStringBytes, 'the start fails'],
+    ['a string in a file that is loaded at the start', ofString(loadedStringBytes), 'the start fails'],
   ],
   hints: [
     [

@@ -7,7 +7,7 @@ const SECTIONS: Readonly<Record<keyof typeof LIMITS, string>> = {
   accounts:
     '## All requests\n\nA ledger counts their memory in six accounts, which `INFO memory` shows as `ledger_NAME_bytes`. The last request\nmay exceed a share. `ledger_waiting` counts those that wait for their turn.',
   request:
-    '## One request\n\nKeys and elements [count too](deploying.md#large-requests). No single string can exceed 512 MB.',
+    '## One request\n\nKeys and elements [count too](deploying.md#large-requests). No single string can exceed 512 MB less 24 bytes.\nIn a cluster, no atomic request can write more than 512 MB.',
   hints: '## While a node is down',
 };
 
