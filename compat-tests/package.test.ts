@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -15,6 +16,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestProcess } from './harness/process.js';
 import { temporaryFolder } from './harness/servers.js';
+import { deadLinks } from './tidy/manual.js';
 
 type Package = typeof import('../server/start-node.js');
 
@@ -28,6 +30,10 @@ const use = (name: string): void => {
   mkdirSync(dirname(join(modules, name)), { recursive: true });
   symlinkSync(resolve('node_modules', name), join(modules, name));
 };
+const packedFiles = (): string[] =>
+  readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter((path) =>
+    statSync(join(installed, path)).isFile(),
+  );
 
 beforeAll(() => {
   execFileSync('npm', ['pack', '--silent', '--pack-destination', app.path], { stdio: 'pipe' });
@@ -38,19 +44,12 @@ beforeAll(() => {
 afterAll(app.remove);
 
 it('holds the program, its docs, its licence and the notices of others, and nothing else', () => {
-  const files = (readdirSync(installed, { recursive: true }) as string[]).map(String);
-  expect(readdirSync(installed).sort()).toEqual(
-    [
-      'ARCHITECTURE.md',
-      'LICENSE',
-      'NOTICES.md',
-      'README.md',
-      'dist',
-      'docs',
-      'examples',
-      'package.json',
-    ].sort(),
-  );
+  const files = packedFiles().filter((path) => !path.endsWith('.md') && !path.startsWith('examples/'));
+  expect(files.filter((path) => !path.startsWith('dist/')).sort()).toEqual([
+    'LICENSE',
+    'docs/page.webp',
+    'package.json',
+  ]);
   expect(readdirSync(join(installed, 'dist')).sort()).toEqual([
     'bundle',
     'cluster',
@@ -62,6 +61,15 @@ it('holds the program, its docs, its licence and the notices of others, and noth
   expect(files.filter((path) => /\.(ts|map)$|(^|\/)sim\b|test/.test(path))).toEqual([
     'dist/server/start-node.d.ts',
   ]);
+});
+
+it('holds every file that its docs link to', () => {
+  const pages = packedFiles().filter((name) => name.endsWith('.md'));
+  expect(pages).toContain('README.md');
+  for (const name of pages) {
+    const path = join(installed, name);
+    expect(deadLinks({ path, text: readFileSync(path, 'utf8') }), name).toEqual([]);
+  }
 });
 
 it('holds every file that its notices name', () => {

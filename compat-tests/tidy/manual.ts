@@ -11,7 +11,7 @@ export interface Page {
 }
 
 /** `npm run docs` writes these. */
-const GENERATED = new Set(['docs/commands.md', 'docs/settings.md']);
+const GENERATED = new Set(['docs/cli.md', 'docs/commands.md', 'docs/settings.md']);
 /** Pages that are read from the first to the last line. */
 const MOST_LINES: Readonly<Record<string, number>> = {
   'README.md': 110,
@@ -51,7 +51,7 @@ function tooLong({ path, text }: Page): string[] {
   ];
 }
 
-function deadLinks({ path, text }: Page): string[] {
+export function deadLinks({ path, text }: Page): string[] {
   return [...withoutCode(text).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target]) => target)
     .filter((target) => !target.startsWith('http') && !leadsSomewhere(path, text, target));

@@ -5,7 +5,7 @@ import { LONG_FILES } from '../suites/projects.js';
 /** The README's promises in its own words, and the files that test them on real processes. */
 const PROMISES = {
   'survive a dead machine without losing an acknowledged write': 'faults/crash faults/lost-disk',
-  'work unchanged with any node': 'faults/clients programs housekeeping',
+  'connect to any node': 'faults/clients programs housekeeping',
   'It has strings, hashes, lists, sets, sorted sets, streams': 'cases differential',
   'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs and eviction':
     'long-scripts pubsub databases tls acl eviction',
@@ -14,13 +14,13 @@ const PROMISES = {
   "loads Redis's files or follows a running Redis": 'from-redis saved-files follow',
   'are RDB files': 'backup',
   'Every node shows the cluster in a browser': 'http page',
-  'is atomic for every client': 'faults/unsharded',
-  "If any node dies, the others' clients notice only a pause": 'faults/node-death faults/rolling-restart',
-  'A fourth node shards the cluster': 'faults/sharding faults/growing',
-  'Each slot keeps the promises above': 'faults/grown-cluster',
+  'a script or `MULTI` takes any keys': 'faults/unsharded',
+  'If any node dies, the other two go on': 'faults/node-death faults/rolling-restart',
+  'holds more, but the keys of a script must then share a slot': 'faults/sharding faults/growing',
+  'what each fault can lose': 'faults/grown-cluster',
   'both sides of a partition take writes': 'siblings faults/merges',
-  'are linearizable in every cluster': 'cas faults/serial faults/serial-faults faults/serial-lock',
-  'makes other clients wait, not fail': 'faults/heavy-commands',
+  'what is linearizable': 'cas faults/serial faults/serial-faults faults/serial-lock',
+  'is not taken for a dead one': 'faults/heavy-commands',
   'keep their Sentinel config': 'sentinel faults/failover',
 };
 

@@ -15,7 +15,7 @@ const FLOORS: Readonly<Record<string, string>> = {
   commands: '',
   execution: 'node/ exec/ backup/',
   connections: 'net/ sentinel/',
-  tools: 'plan/ page/ operator/ import/ follow/ http/ docs/',
+  tools: 'plan/ page/ operator/ import/ follow/ http/',
   process: '',
 };
 
@@ -36,6 +36,8 @@ export const ROOMS: readonly string[] = [
   ),
   ...under('server', 'version.ts start-node.ts bundle/'),
   ...Object.entries(FLOORS).flatMap(([floor, rooms]) => under(`server/${floor}`, rooms)),
+  // The generator of the references is no part of the program, and also reads its command line.
+  'server/tools/docs/',
   ...under('server', 'frontend.ts assembly.ts ringkv.ts run-server.ts run-bundle.ts child-node.ts main.ts'),
 ];
 
@@ -50,6 +52,8 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^cluster\/ring\/[^/]*$/, /^storage\/values\/(slots|writers)\.ts$/],
   // Probes run `ringkv health` every few seconds, so that command must not load the server.
   [/^server\/main\.ts$/, /^server\/process\//],
+  // That face would also put the command line into the bundle.
+  [/^server\/tools\/docs\//, /^server\/process\//],
   // The rest of the engine is in the bundle.
   [/^server\/run-bundle\.ts$/, /^storage\/engine\/rocks-thread\.ts$/],
   // All other commands read the table of settings, and most of them do not start a node.

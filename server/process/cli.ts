@@ -35,7 +35,7 @@ function withCommand(given: readonly string[]): readonly string[] {
 /**
  * Builds the command-line parser. `asked` is the command to run; quick ones skip loading some other commands.
  */
-async function commandLine(actions: Actions, asked: string | undefined): Promise<Command> {
+export async function commandLine(actions: Actions, asked: string | undefined): Promise<Command> {
   const program = new Command('ringkv')
     .description('A replicated key-value store that speaks the Redis protocol')
     .version(VERSION)

@@ -63,17 +63,27 @@ export function addNodeCommands(
     .action((options: { dir: string; dryRun?: boolean }) => actions.forceNewCluster(options));
 }
 
-function addSettings(command: Command, without: ReadonlySet<string>): Command {
-  for (const [name, row] of Object.entries(SETTINGS) as [string, SettingRow][]) {
-    if (without.has(name)) continue;
-    const unit = row.unit === undefined ? '' : ` (${row.unit})`;
+/** The flag for a row of the settings table. */
+export class SettingFlag extends Option {
+  constructor(name: string, row: SettingRow) {
+    const unit = row.unit === undefined || row.unit === 'bytes' ? '' : ` (${row.unit})`;
     const byDefault = row.byDefault === '' ? '' : `; default ${row.byDefault}`;
-    const doc = `${row.doc}${unit} ${row.kind.allowed}${byDefault}`;
-    // A yes/no flag without a value means yes: `--rebuild` is `--rebuild yes`.
+    const doc = `${withPlainLinks(row.doc)} Allowed: ${row.kind.allowed}${unit}${byDefault}`;
     const isYesNo = row.kind.allowed === YES_NO;
-    const option = new Option(`--${name} ${isYesNo ? '[value]' : '<value>'}`, doc);
-    command.addOption(isYesNo ? option.preset('yes') : option);
+    super(`--${name} ${isYesNo ? '[value]' : '<value>'}`, doc);
+    // A yes/no flag without a value means yes: `--rebuild` is `--rebuild yes`.
+    if (isYesNo) this.preset('yes');
   }
+}
+
+/** Rewrites the Markdown links to pages of the manual for a terminal. */
+function withPlainLinks(doc: string): string {
+  return doc.replace(/\[([^\]]+)\]\(([^)#]+)[^)]*\)/g, '$1 (docs/$2)');
+}
+
+function addSettings(command: Command, without: ReadonlySet<string>): Command {
+  for (const [name, row] of Object.entries(SETTINGS) as [string, SettingRow][])
+    if (!without.has(name)) command.addOption(new SettingFlag(name, row));
   return command;
 }
 

@@ -62,7 +62,8 @@ export function decimal(min: number, max: number): Kind<number> {
 
 /** A setting that takes a size in bytes, with Redis's optional units: k, kb, m, mb, g, gb. */
 export function memory(min: number, max: number): Kind<number> {
-  const allowed = `a size from ${min} to ${max} bytes, such as 512mb`;
+  const upTo = max === Number.MAX_SAFE_INTEGER ? 'up' : `to ${printBytes(max)}`;
+  const allowed = `a size from ${printBytes(min)} ${upTo}`;
   const schema = z
     .string()
     .transform((text, context) => {
@@ -95,6 +96,12 @@ export function parseBytes(text: string): number | undefined {
   const parts = /^(\d{1,15})([a-z]*)$/.exec(text.toLowerCase());
   const unit = parts === null ? undefined : UNITS[parts[2]];
   return parts === null || unit === undefined ? undefined : Number(parts[1]) * unit;
+}
+
+/** Prints a size in the largest unit that keeps it exact. */
+function printBytes(bytes: number): string {
+  const unit = ['gb', 'mb', 'kb'].find((name) => bytes > 0 && bytes % UNITS[name] === 0) ?? '';
+  return `${bytes / UNITS[unit]}${unit}`;
 }
 
 export function oneOf<T extends string>(...names: readonly T[]): Kind<T> {

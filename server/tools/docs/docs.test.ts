@@ -6,8 +6,8 @@ import { PAGES } from './generate.js';
 import { settingsPage } from './settings-page.js';
 
 describe('the reference pages', () => {
-  it.each(Object.entries(PAGES))('%s matches the tables (if not, run npm run docs)', (path, page) => {
-    expect(readFileSync(path, 'utf8')).toBe(page());
+  it.each(Object.entries(PAGES))('%s matches the tables (if not, run npm run docs)', async (path, page) => {
+    expect(readFileSync(path, 'utf8')).toBe(await page());
   });
 
   it('lists every setting under exactly one heading', () => {

@@ -1,4 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { cliPage } from './cli-page.js';
 import { commandsPage } from './commands-page.js';
 import { limitsPage } from './limits-page.js';
 import { settingsPage } from './settings-page.js';
@@ -6,14 +7,15 @@ import { settingsPage } from './settings-page.js';
 /**
  * The reference pages that `npm run docs` generates, by path. A test checks that the files are up to date.
  */
-export const PAGES: Readonly<Record<string, () => string>> = {
+export const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
+  'docs/cli.md': cliPage,
   'docs/commands.md': commandsPage,
   'docs/limits.md': limitsPage,
   'docs/settings.md': settingsPage,
 };
 
 /** Writes all generated pages, at paths relative to the current directory. */
-export function writePages(): void {
+export async function writePages(): Promise<void> {
   mkdirSync('docs', { recursive: true });
-  for (const [path, page] of Object.entries(PAGES)) writeFileSync(path, page());
+  for (const [path, page] of Object.entries(PAGES)) writeFileSync(path, await page());
 }

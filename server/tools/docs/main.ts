@@ -1,3 +1,3 @@
 import { writePages } from './generate.js';
 
-writePages();
+await writePages();

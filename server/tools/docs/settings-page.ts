@@ -10,6 +10,7 @@ import {
   type SettingName,
   type SettingRow,
 } from '../../settings/config/index.js';
+import { tableRow } from './markdown.js';
 
 /** The settings that a usual cluster needs. They open the page. */
 const COMMON: readonly SettingName[] = [
@@ -85,6 +86,8 @@ export function settingsPage(): string {
     '',
     '`CONFIG GET` shows the settings of one node. `CONFIG SET` changes those marked *live*, and `CONFIG REWRITE` saves the',
     'change. Those marked *shared* must be [the same on all nodes](cluster.md#settings-that-all-nodes-share).',
+    '',
+    'A size is a number of bytes, or has a unit: `kb`, `mb` and `gb` are powers of 1,024, and `k`, `m` and `g` of 1,000.',
     ...section('Start with these', COMMON),
     ...topics,
     ...section('Tuning', TUNING),
@@ -153,8 +156,4 @@ function block(names: string[]): string[] {
       .join(' ')
       .match(/\S.{0,110}(?= |$)/g) ?? [];
   return ['```text', ...lines, '```'];
-}
-
-function tableRow(cells: readonly string[]): string {
-  return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 }
