@@ -51,9 +51,10 @@ export class Copying implements MigrationTask {
   constructor(private readonly world: MigrationWorld) {
     const topology = world.topology();
     // Skip slots whose replicas are all permanently lost, since there is nothing to copy from.
-    this.slots = slotsIn(topology.gainedBy(topology.self)).filter(
-      (slot) => !topology.sources(slot).every((replica) => topology.gone.has(replica)),
-    );
+    const gained = topology.gainedBy(topology.self);
+    const hasSource = (slot: number): boolean =>
+      topology.sources(slot).some((one) => !topology.gone.has(one));
+    this.slots = slotsIn(topology.slotsWhere((slot) => gained[slot] === 1 && hasSource(slot)));
     this.todo = new Set(this.slots);
     this.total = this.slots.length;
     this.done = this.total === 0;

@@ -78,7 +78,8 @@ export function placed(
 export function placedByTable(table: ShardTable, numbers: readonly number[]): Placement {
   const lists = table.map((row, shard) => {
     const fallbacks = numbers.slice(0, LISTED).map((_, i) => (shard + i) % numbers.length);
-    const order = Uint16Array.from(new Set([...row, ...fallbacks]), (index) => numbers[index]);
+    const indexes = [...row, ...fallbacks.filter((index) => !row.includes(index))];
+    const order = new Uint16Array(indexes.map((index) => numbers[index]));
     return replicaList(order, row.length, [row.length, row.length], [row.length, row.length]);
   });
   const width = SLOTS / lists.length;
@@ -188,10 +189,11 @@ function replicaList(
   sides: readonly [number, number],
   held: readonly [number, number],
 ): ReplicaList {
-  const replicas = order.subarray(0, size);
+  const replicas = order.slice(0, size);
   const [a, b] = sides;
   const list = { order, replicas, sides, held, shared: held[0] + held[1] - size, majority: 0 };
-  return { ...list, majority: onBothSides(list, majority(a), majority(b)) };
+  list.majority = onBothSides(list, majority(a), majority(b));
+  return list;
 }
 
 function gather<T extends object>(

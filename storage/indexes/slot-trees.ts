@@ -58,6 +58,8 @@ const DB_HEADER_BYTES = 5;
  */
 export class SlotTrees implements RecordObserver {
   private readonly dbs: (Sums | undefined)[] = [];
+  /** `dbs` without its gaps, for the sums over all databases. */
+  private used: Sums[] = [];
 
   constructor(
     private readonly slotCount: number,
@@ -80,6 +82,7 @@ export class SlotTrees implements RecordObserver {
   }
 
   cleared(db: number): void {
+    this.used = this.used.filter((sums) => sums !== this.dbs[db]);
     this.dbs[db] = undefined;
   }
 
@@ -130,14 +133,14 @@ export class SlotTrees implements RecordObserver {
   /** Returns the first 32-bit half of a slot's sum over all databases. */
   slotA(slot: number): number {
     let sum = 0;
-    for (const sums of this.dbs) if (sums !== undefined) sum += sums.slotA[slot];
+    for (const sums of this.used) sum += sums.slotA[slot];
     return sum >>> 0;
   }
 
   /** Returns the second 32-bit half of a slot's sum over all databases. */
   slotB(slot: number): number {
     let sum = 0;
-    for (const sums of this.dbs) if (sums !== undefined) sum += sums.slotB[slot];
+    for (const sums of this.used) sum += sums.slotB[slot];
     return sum >>> 0;
   }
 
@@ -148,16 +151,14 @@ export class SlotTrees implements RecordObserver {
   sumOver(has: Uint8Array, from: number, end: number): { readonly a: number; readonly b: number } {
     let a = 0;
     let b = 0;
-    for (const sums of this.dbs) {
-      if (sums === undefined) continue;
-      const { slotA, slotB } = sums;
+    for (const { slotA, slotB } of this.used) {
       for (let slot = from; slot < end; slot++) {
         if (has[slot] === 0) continue;
-        a = (a + slotA[slot]) >>> 0;
-        b = (b + slotB[slot]) >>> 0;
+        a = (a + slotA[slot]) | 0;
+        b = (b + slotB[slot]) | 0;
       }
     }
-    return { a, b };
+    return { a: a >>> 0, b: b >>> 0 };
   }
 
   blank(): SlotTrees {
@@ -224,6 +225,7 @@ export class SlotTrees implements RecordObserver {
         slotB: new Uint32Array(this.slotCount),
       };
       this.dbs[db] = sums;
+      this.used.push(sums);
     }
     return sums;
   }

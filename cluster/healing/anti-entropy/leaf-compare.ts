@@ -91,7 +91,7 @@ export function readDiffering(
     const ranges: DifferingRange[] = [];
     for (let db = 0; (used | ours) >> db > 0; db++) {
       const theirs = ((used >> db) & 1) === 1 ? readLeaves(body) : undefined;
-      ranges.push(...differingRanges(trees, db, slot, theirs));
+      for (const range of differingRanges(trees, db, slot, theirs)) ranges.push(range);
     }
     return ranges;
   });
@@ -103,8 +103,9 @@ export function readDiffering(
     later.set(db, (later.get(db) ?? new Map()).set(slot & ~NAMES_DATABASE, readLeaves(body)));
   }
   for (const [db, leaves] of later)
-    for (const [i, slot] of slots.entries())
-      differing[i].push(...differingRanges(trees, db, slot, leaves.get(slot)));
+    for (let i = 0; i < slots.length; i++)
+      for (const range of differingRanges(trees, db, slots[i], leaves.get(slots[i])))
+        differing[i].push(range);
   return differing;
 }
 

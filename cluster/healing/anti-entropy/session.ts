@@ -330,8 +330,8 @@ export class Session {
           slot,
           ranges.reduce((sum, range) => sum + leavesOf(range), 0),
         );
+        this.ranges.push(...ranges);
       }
-      this.ranges.push(...ranges);
     }
     if (!body.finished) return false;
     this.pump();
