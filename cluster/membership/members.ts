@@ -352,7 +352,8 @@ export class Members implements RingHost {
       return { accept: false, reason: 'the refusing node has met too many addresses and needs a restart' };
     const peer = this.numbers.of(greeting.busAddress);
     const present = this.greetings[peer];
-    if (this.context.transport.isUp(peer) && present?.nodeId !== nodeId) {
+    const isUp = this.context.transport.isUp(peer);
+    if (isUp && present?.nodeId !== nodeId) {
       return { accept: false, reason: `another node is connected as ${greeting.busAddress}` };
     }
     // Sync this row: a new disk that takes over votes relies on this node to remember which disk it has
@@ -361,7 +362,8 @@ export class Members implements RingHost {
       this.context.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
     this.membership.letIn(greeting);
     this.dialList.greeted(greeting);
-    this.greetings[peer] = greeting;
+    // The greeting of a redundant connection may be older than the news that the first one has brought.
+    if (!isUp || present!.boot !== greeting.boot) this.greetings[peer] = greeting;
     return { accept: true, peer };
   }
 

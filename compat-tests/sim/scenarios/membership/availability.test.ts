@@ -88,3 +88,20 @@ it('keyspace events that CONFIG SET turns on or off outlive the node, and reach 
   expect(scene.ask(third, 'CONFIG SET notify-keyspace-events ')).toBe('OK');
   expect(shown(second)).toBe('[notify-keyspace-events ]');
 });
+
+it('the late greeting of a redundant connection does not take a voter for refilling again', () => {
+  const { world, first, second } = new ThreeNodes(1);
+  second.crash();
+  second.loseDisk();
+  second.start();
+  const { members } = first.instance!.node;
+  const voteless = () => first.instance!.node.topology.voteless.size;
+  const greeting = () => second.instance?.node.members.handlers.hello();
+  world.runUntil(() => greeting()?.includes('"lacks"') === true && voteless() === 1);
+  const late = JSON.parse(String(greeting()));
+  world.runUntil(() => voteless() === 0);
+  const { clock } = JSON.parse(String(greeting()));
+  const verdict = members.handlers.onHello(second.nodeId, Buffer.from(JSON.stringify({ ...late, clock })));
+  world.runFor(1000);
+  expect([late.lacks !== undefined, verdict.accept, voteless()]).toEqual([true, true, 0]);
+});
