@@ -1,9 +1,9 @@
-// `npm run bench -- search`: JSON beside strings, writes with and without an index, selective queries among
-// many documents, and the nearest vectors. Each part has three new nodes.
+// `npm run bench -- search`: JSON beside strings, writes with and without an index, selective and broad queries
+// among many documents, and the nearest vectors. Each part has new nodes.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { RespConnection } from '../compat-tests/harness/connection.js';
-import { inTurn, measure, median, medianFigures, pairedRatio, residentMB } from './measure.js';
+import { cpuSeconds, inTurn, measure, median, medianFigures, pairedRatio, residentMB } from './measure.js';
 import { Report, whole } from './report.js';
 import { ringkv, type System } from './systems.js';
 
@@ -14,18 +14,19 @@ const LOADED_AT_ONCE = 500;
 const HITS = 10;
 
 const options = new Command('npm run bench -- search')
-  .option('--parts <list>', 'what to measure', 'json,writes,queries,vectors')
+  .option('--parts <list>', 'what to measure', 'json,writes,queries,broad,vectors')
   .option('--requests <n>', 'of one round of json and writes', Number, 30_000)
   .option('--rounds <n>', 'of json and writes', Number, 3)
-  .option('--documents <list>', 'the rising sizes of the index for queries', '100000,1000000')
+  .option('--documents <list>', 'the rising sizes of the index for queries and broad', '100000,1000000')
   .option('--vectors <n>', 'in the index', Number, 100_000)
   .option('--dimensions <n>', 'of a vector', Number, 768)
+  .option('--nodes <n>', 'of each part', Number, 3)
   .option('--memory-limit <size>', 'of each node', 'auto')
   .option('--dry', 'do not write the table into RESULTS.md')
   .parse()
   .opts<
     Record<'parts' | 'documents' | 'memoryLimit', string> &
-      Record<'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true }
+      Record<'nodes' | 'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true }
   >();
 const report = new Report();
 
@@ -47,8 +48,11 @@ async function load(
     );
 }
 
-function create(client: RespConnection, schema: string): Promise<void> {
-  return send(client, [`FT.CREATE idx PREFIX 1 doc: SCHEMA ${schema}`.split(' '), ['FT.SEARCH', 'idx', '*']]);
+function create(client: RespConnection, schema: string, on = 'HASH'): Promise<void> {
+  return send(client, [
+    `FT.CREATE idx ON ${on} PREFIX 1 doc: SCHEMA ${schema}`.split(' '),
+    ['FT.SEARCH', 'idx', '*'],
+  ]);
 }
 
 type Contender = readonly [title: string, system: System, test: readonly string[]];
@@ -146,6 +150,73 @@ async function queries(_: System, client: RespConnection): Promise<void> {
   }
 }
 
+/** Each query differs with the number of its run. */
+const BROAD: Record<string, (run: number, documents: number) => string[]> = {
+  'the ten newest': () => ['FT.SEARCH', '*', 'SORTBY at DESC'],
+  'ten with a tag that half have': (run) => ['FT.SEARCH', `@state:{s${run % 2}}`, 'LIMIT 0 10'],
+  'their count': (run) => ['FT.SEARCH', `@state:{s${run % 2}}`, 'LIMIT 0 0'],
+  'a word that a tenth have, ranked': (run) => ['FT.SEARCH', `topic${run % 10}`, 'LIMIT 0 10'],
+  'two tags and a range': (run, documents) => [
+    'FT.SEARCH',
+    `@state:{s${run % 2}} @city:{c${run % 19}} @at:[${run} ${run + documents / 10}]`,
+    'LIMIT 0 10',
+  ],
+  'the count of all, with an expiry': () => ['FT.SEARCH', '*', 'LIMIT 0 0'],
+  'a fuzzy word with no hit': (run) => ['FT.SEARCH', `%absent${run}%`, 'LIMIT 0 10'],
+  'an infix with no hit': (run) => ['FT.SEARCH', `*absent${run}*`, 'LIMIT 0 10'],
+  'GROUPBY a tag, with COUNT': () => ['FT.AGGREGATE', '*', 'GROUPBY 1 @city REDUCE COUNT 0'],
+};
+const BROAD_RUNS = 30;
+/** Nodes that use less of a core than this count as idle. */
+const IDLE_SHARE = 0.15;
+
+/** Returns the processor time of all nodes, in ms. */
+async function processorMs({ pids }: System, work: () => Promise<unknown>): Promise<number> {
+  const before = cpuSeconds(pids);
+  await work();
+  return 1000 * (cpuSeconds(pids) - before);
+}
+
+async function untilIdle(system: System): Promise<void> {
+  while ((await processorMs(system, () => pause(1000))) > 1000 * IDLE_SHARE * system.pids.length);
+}
+
+/** The first run of a query counts with the background work that it starts. */
+async function broad(system: System, client: RespConnection): Promise<void> {
+  const fields = ['state TAG', 'city TAG', 'at NUMERIC SORTABLE', 'title TEXT'];
+  await create(client, fields.map((field) => `$.${field.split(' ')[0]} AS ${field}`).join(' '), 'JSON');
+  const below = (count: number): number => Math.floor(Math.random() * count);
+  let loaded = 0;
+  for (const documents of options.documents.split(',').map(Number)) {
+    await load(client, loaded, documents, (at) => {
+      const title = `topic${below(10)} word${below(1000)} name${below(documents / 2)}`;
+      return [
+        'JSON.SET',
+        `doc:${at}`,
+        '$',
+        JSON.stringify({ state: `s${below(2)}`, city: `c${below(19)}`, at, title }),
+      ];
+    });
+    loaded = documents;
+    await send(client, [['EXPIRE', 'doc:0', '100000']]);
+    await untilIdle(system);
+    for (const [title, wordsOf] of Object.entries(BROAD)) {
+      const ask = async (from: number, count: number): Promise<void> => {
+        for (let run = from; run < from + count; run++) {
+          const [command, query, rest] = wordsOf(run, documents);
+          await send(client, [[command, 'idx', query, ...rest.split(' ')]]);
+        }
+      };
+      const first = await processorMs(system, () => ask(0, 1).then(() => untilIdle(system)));
+      const later = (await processorMs(system, () => ask(1, BROAD_RUNS))) / BROAD_RUNS;
+      report.row(
+        `${whole(documents)} documents: ${title}`,
+        `${later.toFixed(1)} ms of processor time; at first ${whole(first)} ms`,
+      );
+    }
+  }
+}
+
 async function vectors({ ports, pids }: System, client: RespConnection): Promise<void> {
   const { vectors: count, dimensions } = options;
   const blob = (): string =>
@@ -191,7 +262,7 @@ async function vectors({ ports, pids }: System, client: RespConnection): Promise
 type Part = (system: System, client: RespConnection) => Promise<void>;
 
 async function onNodes(part: Part): Promise<void> {
-  const system = await ringkv(3, { 'memory-limit': options.memoryLimit });
+  const system = await ringkv(options.nodes, { 'memory-limit': options.memoryLimit });
   try {
     const client = await RespConnection.open(system.ports[0]);
     await part(system, client).finally(() => client.close());
@@ -200,9 +271,9 @@ async function onNodes(part: Part): Promise<void> {
   }
 }
 
-const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, vectors }));
+const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, broad, vectors }));
 const names = options.parts.split(',');
 if (!names.every((name) => PARTS.has(name))) throw new Error(`the parts are ${[...PARTS.keys()].join(', ')}`);
-report.head('three nodes', 'result');
+report.head(options.nodes === 1 ? 'one node' : `${options.nodes} nodes`, 'result');
 for (const name of names) await onNodes(PARTS.get(name)!);
 if (!options.dry && names.length === PARTS.size) report.save('search');

@@ -1,4 +1,4 @@
-import type { Hit } from '../search/index.js';
+import type { Hit, RowSink } from '../search/index.js';
 import { Budget } from './budget.js';
 import { Plan } from './plan.js';
 import type { AggregateRequest } from './request.js';
@@ -18,6 +18,26 @@ export class Aggregation {
   ) {
     this.budget = new Budget(mostBytes);
     this.plan = new Plan(request, this.budget, random);
+  }
+
+  /** Takes the hits that an index has cached. It is undefined if the order of the hits selects the rows. */
+  get sink(): RowSink | undefined {
+    const {
+      loader,
+      dependsOnOrder,
+      stages: [first],
+    } = this.plan;
+    if (dependsOnOrder) return undefined;
+    return {
+      columns: loader.columns,
+      takesTallies: first?.takesTallies === true && !loader.readsKey,
+      add: (key, cells, count) => {
+        this.budget.nextRow();
+        const row = loader.rowOfCells(key, cells);
+        if (count === 1) this.feed(row, 0);
+        else first.push(row, count);
+      },
+    };
   }
 
   /** Returns false if further hits would change nothing. */

@@ -1,7 +1,7 @@
 import type { Clock, Random } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import { CommandError, type ReplyWriter } from '../../protocol/resp/index.js';
-import { type Hit, type IndexDefinition, type Selection, Words } from '../search/index.js';
+import { type Hit, type IndexDefinition, type RowSink, type Selection, Words } from '../search/index.js';
 import { Aggregation } from './aggregation.js';
 import { Cursors } from './cursors.js';
 import { AggregateRequest } from './request.js';
@@ -22,6 +22,7 @@ interface HitSource {
     mostBytes: number,
     visit: (hit: Hit) => boolean,
     done: (error: Error | null) => void,
+    sink?: RowSink,
   ): void;
 }
 
@@ -60,6 +61,7 @@ export class Aggregator {
       (hit) => aggregation.add(hit),
       (error) =>
         error === null ? this.inSlices(call, this.finish(call, request, aggregation)) : call.fail(error),
+      aggregation.sink,
     );
   }
 

@@ -4,23 +4,36 @@ import { Budget as PathBudget, parsePath } from '../json/index.js';
 import {
   ARRAYS_DIALECT,
   allFields,
+  type Cell,
+  type ColumnReader,
   fieldNamed,
   fieldReader,
   type Hit,
   MAX_PATHS_BYTES,
   operandReader,
+  sortColumn,
 } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { AggregateRequest } from './request.js';
-import { type Row, setStored, shownName, sizeOf, type Value } from './values.js';
+import { ORIGIN, type Row, setStored, shownName, sizeOf } from './values.js';
 
-type Reader = (hit: Hit) => Value | undefined;
+interface Reader {
+  readonly read: (hit: Hit) => Cell;
+  /** Reads the same for an index's cache. Only fields of the schema have one. */
+  readonly column?: ColumnReader | undefined;
+}
+
+type SourceReader = ReturnType<typeof operandReader>;
+
+const KEY: Reader = { read: (hit) => hit.key };
 
 /** Makes the row of a hit. It loads the fields of all steps at once, so that no stage keeps a document. */
 export class Loader {
   readonly readers = new Map<string, Reader>();
   /** The properties that are read in the form by which they are sorted. */
   readonly sortForms = new Set<string>();
+  /** True if rows need their `ORIGIN`. */
+  keepsOrigin = false;
   /** The readers of operands that no step has asked for yet. */
   private readonly unasked = new Map<string, Reader>();
   /** All paths of one row share this budget. */
@@ -32,8 +45,18 @@ export class Loader {
     private readonly budget: Budget,
   ) {
     for (const name of request.selection.query.distanceNames)
-      this.readers.set(name, (hit) => hit.distances.get(name));
-    if (request.addsScores) this.readers.set('__score', (hit) => hit.score);
+      this.readers.set(name, { read: (hit) => hit.distances.get(name) });
+    if (request.addsScores) this.readers.set('__score', { read: (hit) => hit.score });
+  }
+
+  get readsKey(): boolean {
+    return [...this.readers.values()].includes(KEY);
+  }
+
+  /** The columns that `rowOfCells` needs, or undefined if a row needs its document. */
+  get columns(): ColumnReader[] | undefined {
+    const columns = [...this.readers.values()].filter((reader) => reader !== KEY).map(({ column }) => column);
+    return !this.request.loadsAll && columns.every((column) => column !== undefined) ? columns : undefined;
   }
 
   load(identifier: string, alias: string): void {
@@ -68,7 +91,7 @@ export class Loader {
     const { selection, loadsAll } = this.request;
     const field = fieldNamed(selection.definition, name);
     if (field?.isSortable && !isAfterLoadAll && (field.type === 'TEXT' || field.type === 'TAG')) {
-      this.readers.set(name, (hit) => hit.document.sortValue(field));
+      this.readers.set(name, { read: (hit) => hit.document.sortValue(field), column: sortColumn(field) });
       this.sortForms.add(name);
     } else if (field !== undefined || name === '__key' || loadsAll) this.load(name, name);
     this.computeWith(name, false);
@@ -79,22 +102,35 @@ export class Loader {
 
   rowOf(hit: Hit): Row {
     this.paths = new PathBudget();
-    const row: Row = new Map();
-    const set = (name: string, value: ReturnType<Reader>): void => {
-      if (value === undefined) return;
-      this.budget.work(sizeOf(value));
-      setStored(row, name, typeof value === 'string' ? copyOf(value) : value);
-    };
-    for (const [name, read] of this.readers) set(name, read(hit));
+    const row = this.emptyRow(hit.key);
+    for (const [name, { read }] of this.readers) this.set(row, name, read(hit));
     if (this.request.loadsAll)
       for (const [name, value] of allFields(hit.document.source, this.request.options.dialect))
-        if (!row.has(name)) set(copyOf(name), value);
+        if (!row.has(name)) this.set(row, copyOf(name), value);
     return row;
+  }
+
+  rowOfCells(key: string, cells: readonly Cell[]): Row {
+    const row = this.emptyRow(key);
+    let at = 0;
+    for (const [name, reader] of this.readers) this.set(row, name, reader === KEY ? key : cells[at++]);
+    return row;
+  }
+
+  private emptyRow(key: string): Row {
+    const row: Row = new Map();
+    return this.keepsOrigin ? row.set(ORIGIN, key) : row;
+  }
+
+  private set(row: Row, name: string, value: Cell): void {
+    if (value === undefined) return;
+    this.budget.work(sizeOf(value));
+    setStored(row, name, typeof value === 'string' ? copyOf(value) : value);
   }
 
   private computed(identifier: string): Reader | undefined {
     const { selection, addsScores } = this.request;
-    if (identifier === '__key') return (hit) => hit.key;
+    if (identifier === '__key') return KEY;
     const isOfHit =
       selection.query.distanceNames.includes(identifier) || (addsScores && identifier === '__score');
     return isOfHit ? this.readers.get(identifier) : undefined;
@@ -105,13 +141,26 @@ export class Loader {
     // LOAD refuses a malformed path, which RETURN only leaves out.
     if (definition.on === 'JSON' && identifier[0] === '$' && !fieldNamed(definition, identifier))
       parsePath(identifier);
-    const read = operandReader(definition, identifier);
-    return ({ document }) => read(document.source, this.paths);
+    return this.stored(identifier, 'operand', operandReader(definition, identifier));
   }
 
   private textOf(identifier: string): Reader {
     const { selection, options } = this.request;
     const read = fieldReader(selection.definition, identifier, options.dialect);
-    return ({ document }) => read(document.source, this.paths);
+    return this.stored(identifier, `text in dialect ${options.dialect}`, read);
   }
+
+  private stored(identifier: string, form: string, read: SourceReader): Reader {
+    const field = fieldNamed(this.request.selection.definition, identifier);
+    const isCached = field !== undefined && field.type !== 'VECTOR';
+    return {
+      read: ({ document }) => read(document.source, this.paths),
+      column: isCached ? columnOf(`${form} of ${field.id}`, read) : undefined,
+    };
+  }
+}
+
+/** A cache keeps the column, so it must not refer to the request. */
+function columnOf(name: string, read: SourceReader): ColumnReader {
+  return { name, read: ({ source }) => read(source) };
 }

@@ -6,7 +6,7 @@ import { Loader } from './loader.js';
 import { reducerOf } from './reducers.js';
 import { type AggregateRequest, type ArrangeStep, type GroupStep, type Step, withoutAt } from './request.js';
 import { Grouping, Limit, Sort, type Stage } from './stages.js';
-import { HIDDEN, isTrue, type Row, shownName, sortOrder } from './values.js';
+import { compare, HIDDEN, isTrue, ORIGIN, type Row, shownName, sortOrder } from './values.js';
 
 /** The number of rows that a SORTBY without MAX or LIMIT gives. */
 const DEFAULT_SORTED = 10;
@@ -19,6 +19,10 @@ export class Plan {
   columns: Set<string>;
   /** The number of stages up to and including the last grouping. */
   grouped = 0;
+  /** True if a LIMIT takes some of the hits in the order in which they come. */
+  dependsOnOrder = false;
+  /** True once the order of the rows does not depend on that of the hits. */
+  private isSorted = false;
   /** The properties that the steps so far have read. */
   private readonly used = new Set<string>();
   private hasLoadedAll = false;
@@ -102,14 +106,20 @@ export class Plan {
 
   private addArrangement({ keys, offset, count = DEFAULT_SORTED }: ArrangeStep): void {
     for (const { property } of keys) this.require(property, 'schema');
+    // The pages of one query must not overlap, though the index may give its hits in another order each time.
+    const byOrigin = !this.isSorted;
     const order = (a: Row, b: Row): number => {
       for (const { property, isDescending } of keys) {
         const found = sortOrder(a.get(property), b.get(property), isDescending);
         if (found !== 0) return found;
       }
-      return 0;
+      return byOrigin ? compare(a.get(ORIGIN)!, b.get(ORIGIN)!) : 0;
     };
-    if (keys.length > 0) this.stages.push(new Sort(order, offset + count, this.budget));
+    if (keys.length > 0 || (byOrigin && this.grouped > 0)) {
+      this.stages.push(new Sort(order, offset + count, this.budget));
+      this.loader.keepsOrigin ||= this.grouped === 0;
+      this.isSorted = true;
+    } else if (byOrigin && count > 0) this.dependsOnOrder = true;
     this.stages.push(new Limit(offset, offset + count));
   }
 

@@ -11,7 +11,8 @@ const NUMBER_BYTES = 24;
 
 /** The state of one reducer in one group. */
 export interface Accumulator {
-  add(row: Row): void;
+  /** `count` equal rows come as one only if no reducer reads a property. */
+  add(row: Row, count: number): void;
   result(): Value;
 }
 
@@ -29,7 +30,12 @@ type Maker = (property: string, scope: ReducerScope) => Accumulator;
 
 function count(): Accumulator {
   let rows = 0;
-  return { add: () => void rows++, result: () => rows };
+  return {
+    add: (_, more) => {
+      rows += more;
+    },
+    result: () => rows,
+  };
 }
 
 /** Visits the property's value, or each item if it is a list. */

@@ -2,14 +2,16 @@
 import { Best } from '../search/index.js';
 import type { Budget } from './budget.js';
 import type { Accumulator, Reducer } from './reducers.js';
-import { identityOf, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
+import { identityOf, ORIGIN, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
 
 /** The estimated memory of a group, and again of each of its accumulators. */
 const GROUP_BYTES = 400;
 
 export interface Stage {
   /** Returns true if the row goes on to the next stage. */
-  push(row: Row): boolean;
+  push(row: Row, count?: number): boolean;
+  /** True if `push` takes a count of equal rows. None of them goes on. */
+  readonly takesTallies?: boolean;
   /** Gives out the kept rows after the last push. An undefined only offers a pause. */
   drain?(): Iterable<Row | undefined>;
   /** The number of rows that a limit has left out. */
@@ -28,9 +30,14 @@ export class Limit implements Stage {
     private readonly end: number,
   ) {}
 
-  push(): boolean {
-    const passes = ++this.seen > this.offset && this.seen <= this.end;
-    if (!passes) this.cut++;
+  get takesTallies(): boolean {
+    return this.end === this.offset;
+  }
+
+  push(_: Row, count = 1): boolean {
+    this.seen += count;
+    const passes = this.seen > this.offset && this.seen <= this.end;
+    if (!passes) this.cut += count;
     this.isFull = this.seen >= this.end;
     return passes;
   }
@@ -38,7 +45,7 @@ export class Limit implements Stage {
 
 interface Ranked {
   readonly row: Row;
-  /** Breaks ties, so that the pages of one query do not overlap. */
+  /** Breaks ties, so that the order of an earlier sort is kept. */
   readonly arrival: number;
 }
 
@@ -93,8 +100,12 @@ export class Grouping implements Stage {
     private readonly budget: Budget,
   ) {}
 
-  push(row: Row): boolean {
-    this.spread(row, []);
+  get takesTallies(): boolean {
+    return this.inputs.length === 0;
+  }
+
+  push(row: Row, count = 1): boolean {
+    this.spread(row, [], count);
     return false;
   }
 
@@ -103,24 +114,24 @@ export class Grouping implements Stage {
       this.groups.delete(identity);
       this.budget.keep(-this.bytesOf(values));
       const all = [...values, ...accumulators.map((each) => each.result())];
-      yield new Map(this.columns.map((name, i) => [name, all[i]]));
+      yield new Map(this.columns.map((name, i) => [name, all[i]])).set(ORIGIN, identity);
     }
   }
 
   /** A row with lists belongs to one group for each combination of their items. */
-  private spread(row: Row, chosen: Value[]): void {
+  private spread(row: Row, chosen: Value[], count: number): void {
     if (chosen.length === this.properties.length) {
       this.budget.work(
         this.inputs.reduce((sum, name) => sum + sizeOf(row.get(name) ?? null), this.bytesOf(chosen)),
       );
-      for (const accumulator of this.groupOf(chosen).accumulators) accumulator.add(row);
+      for (const accumulator of this.groupOf(chosen).accumulators) accumulator.add(row, count);
       return;
     }
     const value = row.get(this.properties[chosen.length]) ?? null;
     const items = Array.isArray(value) ? value : [value];
     for (const item of items.length > 0 ? items : [null]) {
       chosen.push(item);
-      this.spread(row, chosen);
+      this.spread(row, chosen, count);
       chosen.pop();
     }
   }

@@ -10,6 +10,9 @@ export type Row = Map<string, Value>;
 /** A row's entry whose name begins with this character is no property. Names have only single bytes. */
 export const HIDDEN = '\u0100';
 
+/** Names the entry with the key of a hit or the identity of a group, which breaks the ties of a sort. */
+export const ORIGIN = `${HIDDEN}@`;
+
 /** Names the entry that the reply shows in place of the value that steps compute with. */
 export function shownName(property: string): string {
   return `${HIDDEN}=${property}`;

@@ -6,7 +6,7 @@ import { oversizedName, type Span, spanOf } from './row-names.js';
 import type { Task } from './task.js';
 
 /** Checking a document costs about as much as reading so many rows. */
-const ROWS_PER_DOCUMENT = 8;
+export const ROWS_PER_DOCUMENT = 8;
 /** The part of a request's memory that the keys of its conjunctions may take. */
 const RACED_SHARE = 1 / 4;
 

@@ -36,12 +36,17 @@ export class IndexCorpus implements Corpus {
   readonly uncounted = new Set<string>();
   private readonly counted = new Map<string, number>();
 
-  constructor(private readonly reading: Reading) {
+  /** With `countCached`, no rows are counted. */
+  constructor(
+    private readonly reading: Reading,
+    private readonly countCached?: Corpus['documentsWith'],
+  ) {
     this.documents = Math.max(1, reading.set.sum(COUNTS.documents));
     this.averageLength = reading.set.sum(COUNTS.words) / this.documents || 1;
   }
 
   documentsWith(term: string): number {
+    if (this.countCached !== undefined) return Math.min(this.documents, this.countCached(term));
     const count = this.counted.get(term);
     if (count === undefined) this.uncounted.add(term);
     return count ?? 1;

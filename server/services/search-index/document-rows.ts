@@ -23,7 +23,7 @@ export const COUNTS = {
   unread: SUMS.deriver + 6,
 } as const;
 
-const BEFORE_ALL_EXPIRIES = 0;
+export const BEFORE_ALL_EXPIRIES = 0;
 /** A document with more bytes of indexed texts and tags gets a digest, which saves splitting them again. */
 const DIGESTED_BYTES = 8192;
 

@@ -15,7 +15,10 @@ import {
   STRING,
   type Version,
 } from '../../../storage/values/index.js';
-import { parseCreate, parseSearch, type SearchRequest } from '../search/index.js';
+import { Aggregation } from '../aggregate/aggregation.js';
+import { AggregateRequest } from '../aggregate/request.js';
+import { plainHits } from '../search/hits.js';
+import { type Document, parseCreate, parseSearch, type SearchRequest } from '../search/index.js';
 import type { Answer, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { SearchIndexes } from './search-indexes.js';
 
@@ -29,7 +32,7 @@ export function blobOf(numbers: readonly number[]): string {
 export class IndexBench extends StoreBench {
   readonly warnings: string[] = [];
   readonly indexes: SearchIndexes;
-  vectorBytes = 1 << 24;
+  searchCacheBytes = 1 << 24;
   mostSearchBytes = 1 << 26;
   hlc = 10;
   skipsUpTo: number | undefined;
@@ -73,7 +76,7 @@ export class IndexBench extends StoreBench {
     };
     store.derived.restore(false);
     this.upkeep = new DerivedUpkeep(store);
-    const memoryBytes = (): number => this.vectorBytes;
+    const memoryBytes = (): number => this.searchCacheBytes;
     this.indexes = new SearchIndexes({
       store,
       clock,
@@ -158,6 +161,25 @@ export class IndexBench extends StoreBench {
 
   search(...words: string[]): Found {
     return this.ask((done) => this.index.search(this.request(...words), this.mostSearchBytes, done));
+  }
+
+  /** Returns the total and the rows. With `documents` the index is not asked. */
+  aggregate(words: readonly string[], documents?: ReadonlyMap<string, Document>): unknown[] {
+    const request = new AggregateRequest(this.index.definition, [
+      'FT.AGGREGATE',
+      'idx',
+      ...words,
+      'DIALECT',
+      '2',
+    ]);
+    const run = new Aggregation(request, this.mostSearchBytes, () => 0);
+    const add = run.add.bind(run);
+    if (documents !== undefined) plainHits(request.selection, documents).forEach(add);
+    else
+      this.ask<void>((done) => this.index.each(request.selection, this.mostSearchBytes, add, done, run.sink));
+    Array.from(run.finish());
+    const { total, rows } = run.result.take(Infinity);
+    return [total, ...rows];
   }
 
   statistics(): IndexStatistics {

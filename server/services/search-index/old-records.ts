@@ -44,6 +44,10 @@ export class OldRecords {
     return this.byKey.get(key);
   }
 
+  keys(): string[] {
+    return [...this.byKey.keys()];
+  }
+
   /** Whether the key's record must be read from `view`. */
   isInView(key: string): boolean {
     return this.marks?.[fnv1a(key) % MARKS] === 1 && !this.byKey.has(key);

@@ -160,13 +160,11 @@ export class Planner {
     });
   }
 
-  /** Reads the band of latitudes that the circle lies in. */
-  private circle({ field, center, meters }: GeoNode): Candidates {
+  private circle(node: GeoNode): Candidates {
+    const { field, center, meters } = node;
     const start = startOf(field);
     const reach = meters + 1;
-    const [from, to] = [-reach, reach].map(
-      (way) => start + sortable(center.latitude + way / LEAST_DEGREE_METERS),
-    );
+    const [from, to] = latitudesOf(node).map((latitude) => start + sortable(latitude));
     const name = (found: string): boolean => {
       const latitude = numberAt(found, start.length);
       return !(distance(center, { latitude, longitude: numberAt(found, from.length) }) > reach);
@@ -179,4 +177,10 @@ export class Planner {
     this.spans.push(spanOf(name));
     return new NearKeys(this.reading, this.vectors.tableOf(this.reading.set, name), target, reach);
   }
+}
+
+/** Returns a band of latitudes that the circle lies in. */
+export function latitudesOf({ center: { latitude }, meters }: GeoNode): [min: number, max: number] {
+  const degrees = (meters + 1) / LEAST_DEGREE_METERS;
+  return [latitude - degrees, latitude + degrees];
 }

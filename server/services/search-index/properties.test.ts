@@ -16,9 +16,11 @@ import { toWire } from '../../protocol/resp/index.js';
 import { plainHits } from '../search/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../search/index.js';
 import { SPLITTING } from '../search/limits.js';
+import { SCORERS } from '../search/score.js';
+import { CHOICE } from './cache/choice.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
-import { READING } from './reading.js';
+import { READING, Reading } from './reading.js';
 import type { Found } from './search-index.js';
 import { storedDocument } from './stored-source.js';
 
@@ -38,9 +40,19 @@ const WORDS = [
 ];
 const TAGS = ['aa', 'aab', 'bb', 'cc', `${LONG}a`, `${LONG}b`];
 const NUMBERS = [-1e300, -2.5, -1, 0, 1, 2, 255, 1e300];
-const { INDEX_RUNS = '15' } = process.env;
+const PIPELINES = [
+  'GROUPBY 1 @t REDUCE COUNT 0 AS c SORTBY 2 @c DESC MAX 3',
+  'GROUPBY 2 @t @a REDUCE COUNT 0 LIMIT 1 4',
+  'GROUPBY 0 REDUCE COUNT 0',
+  'GROUPBY 1 @a REDUCE COUNT_DISTINCT 1 @t LIMIT 0 99',
+  'LOAD 2 @__key @a SORTBY 2 @t DESC LIMIT 1 5',
+  'LOAD * SORTBY 1 @a',
+  'LIMIT 0 0',
+  'GROUPBY 1 @n REDUCE COUNT 0 LIMIT 0 99',
+];
+const { INDEX_RUNS = '25' } = process.env;
 
-const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING];
+const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING, CHOICE];
 const usual = limits.map((limit) => ({ ...limit }));
 afterAll(() => {
   for (const [i, limit] of limits.entries()) Object.assign(limit, usual[i]);
@@ -59,9 +71,10 @@ class Play {
   constructor(private state: number) {
     this.isJson = this.below(3) === 0;
     const vector = `v VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC ${this.one(['L2', 'IP', 'COSINE'])}`;
-    this.fields = ['t TAG INDEXMISSING', 'a TEXT', 'n NUMERIC', vector, 'g GEO', 'b TEXT WEIGHT 2'];
+    this.fields = ['t TAG INDEXMISSING', 'a TEXT', 'n NUMERIC', vector, 'g GEO', 'b TEXT WEIGHT 2.5'];
     this.fieldCount = this.one([2, 6]);
     this.options =
+      this.one(['', '', 'SCORE 0.3 ', 'SCORE_FIELD n ']) +
       this.one(['', '', 'LANGUAGE german ', 'LANGUAGE chinese ']) +
       this.one(['', '', 'FILTER @n<2 ', 'FILTER !exists(@b)||@__key<"doc:2" ']);
     this.bench.skipsUpTo = this.one([undefined, undefined, 25]);
@@ -81,6 +94,8 @@ class Play {
     Object.assign(UPKEEP_STEP, { rows: this.one([3, 50]), bytes: 500 });
     PACKING.rows = this.one([5, Infinity]);
     Object.assign(SPLITTING, { writeBytes: this.one([20, Infinity]), pieceBytes: 4 });
+    const cost = this.one([0, 0, 20, 1e9]);
+    Object.assign(CHOICE, { narrowCost: cost, broadCost: cost, loadCost: this.one([0, 0, 2]) });
   }
 
   below(count: number): number {
@@ -104,7 +119,8 @@ class Play {
   }
 
   start(): void {
-    this.bench.vectorBytes = this.one([0, 3000, 1e6]);
+    this.bench.searchCacheBytes = this.one([0, 3000, 6000, 1e6, 1e6]);
+    this.bench.msPerLook = this.one([0, 0, 4]);
     for (let writes = this.below(30); writes > 0; writes--) this.write();
     if (this.below(2) === 0) this.bench.settle();
     this.bench.define(this.schema);
@@ -197,7 +213,7 @@ class Play {
     const bound = (): string => this.one(['', '(']) + String(this.one(NUMBERS)).replace('+', '');
     const children = (): string[] => [this.clause(depth - 1), this.clause(depth - 1)];
     if (depth > 0 && this.below(3) > 0)
-      return `${this.one(['', '', '', '-'])}(${children().join(this.one([' ', ' | ']))})`;
+      return `${this.one(['', '', '', '-', '~'])}(${children().join(this.one([' ', ' | ']))})`;
     const byField = [
       () => this.one([`@t:{${this.some(() => this.one([...TAGS, 'aa*'])).join('|')}}`, 'ismissing(@t)']),
       () =>
@@ -231,6 +247,18 @@ class Play {
   documents(): Map<string, Document> {
     const all = KEYS.map((key) => [key, this.documentOf(key, this.bench.stored(key))] as const);
     return new Map(all.flatMap(([key, document]) => (document ? [[key, document]] : [])));
+  }
+
+  order(): string[] {
+    return ['SORTBY', this.one(['t', 'a', 'n'].slice(0, this.fieldCount)), this.one(['ASC', 'DESC'])];
+  }
+
+  expectPlainRows(): void {
+    const steps = this.one(this.fieldCount > 2 ? PIPELINES : PIPELINES.slice(0, -1));
+    const words = [...this.query(3), ...steps.split(' ')];
+    expect(this.bench.aggregate(words), `${words[0]} ${steps}`).toEqual(
+      this.bench.aggregate(words, this.documents()),
+    );
   }
 
   expectPlainResult(...options: string[]): void {
@@ -267,7 +295,8 @@ it('a search finds what the plain matcher finds, through crashes, flushes, damag
     play.start();
     for (let round = 0; round < 12; round++) {
       play.some(() => play.trouble());
-      play.some(() => play.expectPlainResult('SORTBY', 'a'));
+      play.some(() => play.expectPlainResult(...play.order()));
+      play.expectPlainRows();
       const { bench } = play;
       const field = bench.index.definition.fields[0] as TagField;
       const tags = bench.ask((done) => bench.index.tagValues(field, 1e6, done));
@@ -305,7 +334,7 @@ it('scores and their order are those of the plain search', () => {
     play.start();
     for (let round = 0; round < 15; round++) {
       play.some(() => play.write());
-      play.expectPlainResult(...play.one([[], ['WITHSCORES']]));
+      play.expectPlainResult(...play.one([[], ['WITHSCORES'], ['WITHSCORES', 'SCORER', play.one(SCORERS)]]));
     }
   });
 });
@@ -318,14 +347,17 @@ it.each([1, 1e-4, 0])(
       play.start();
       const { bench } = play;
       bench.rest();
+      const { watchers } = bench.store.derived.sets.get('0')!;
+      const hasBegun = (): boolean => [...watchers].some((watcher) => watcher instanceof Reading);
       for (let round = 0; round < 12; round++) {
         play.some(() => play.write());
         const request = bench.request(...play.query(3), 'SORTBY', 'a', 'LIMIT', '0', '99');
-        const expected = plainHits(request, play.documents()).map(({ key }) => key);
+        const shown = ({ key, document }: Hit): unknown => [key, document.values];
+        const expected = plainHits(request, play.documents()).map(shown);
         let steps = 0;
-        const write = (): unknown => ++steps > 1 && steps < 30 && play.write();
+        const write = (): unknown => hasBegun() && ++steps < 30 && play.write();
         const { page } = bench.ask<Found>((done) => bench.index.search(request, 1e7, done), write);
-        expect(page.map(({ key }) => key)).toEqual(expected);
+        expect(page.map(shown)).toEqual(expected);
       }
     });
   },

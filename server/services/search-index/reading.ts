@@ -48,10 +48,10 @@ export const READING = {
   oldShare: 1 / 4,
 };
 /** A search lets other work run after it has checked documents for so long. */
-const SLICE_MS = 6;
-const LOADS_AT_ONCE = 256;
+export const SLICE_MS = 6;
+export const LOADS_AT_ONCE = 256;
 /** The documents of a usual page come in one read. */
-const FIRST_LOADS = 12;
+export const FIRST_LOADS = 12;
 const USUAL_ROW_BYTES = 24;
 /** The memory of a key in a set, beyond its bytes. */
 export const KEY_OVERHEAD = 100;
@@ -88,7 +88,8 @@ export class Reading implements RowWatcher {
   readonly old: OldRecords;
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
-  private readonly now: number;
+  rowsRead = 0;
+  readonly now: number;
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
   private seenSeq = 0;
@@ -173,6 +174,7 @@ export class Reading implements RowWatcher {
     if (error !== null && isCorruption(error)) store.derived.damaged(this.set);
     yield* this.pause();
     if (error !== null) throw view === undefined ? readFailed(error) : new CommandError(INTERRUPTED);
+    this.rowsRead += entries.length;
     cursor.at = finished ? to : `${entries.at(-1)!.key.latin1Slice(DERIVED_PREFIX_BYTES)}\x00`;
     return entries.map(({ key, value }) => {
       const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
@@ -270,7 +272,7 @@ export class Reading implements RowWatcher {
     return document;
   }
 
-  private *inSlices(steps: Iterable<void>): Task<void> {
+  *inSlices(steps: Iterable<void>): Task<void> {
     const { clock } = this.context;
     let end = 0;
     for (const _ of steps) {
@@ -283,13 +285,18 @@ export class Reading implements RowWatcher {
   private recordOf(entry: RecordEntry): KeyRecord | null {
     const old = this.old.get(entry.key);
     if (old !== undefined) return old;
-    // A value that no replica has matches nothing. An error would make the whole index useless.
-    if (entry.lost) return null;
-    if (entry.record === undefined)
-      throw new CommandError(entry.loadFailure ?? 'ERR read failed: a document could not be loaded');
-    this.seenSeq = Math.max(this.seenSeq, entry.dirtySeq);
-    return entry.record;
+    const record = loadedRecord(entry);
+    if (!entry.lost) this.seenSeq = Math.max(this.seenSeq, entry.dirtySeq);
+    return record;
   }
+}
+
+export function loadedRecord({ record, lost, loadFailure }: RecordEntry): KeyRecord | null {
+  // A value that no replica has matches nothing. An error would make the whole index useless.
+  if (lost) return null;
+  if (record === undefined)
+    throw new CommandError(loadFailure ?? 'ERR read failed: a document could not be loaded');
+  return record;
 }
 
 /** A position in a span of rows. */

@@ -1,4 +1,4 @@
-import type { Hit, IndexDefinition, SearchRequest, Selection, TagField } from '../search/index.js';
+import type { Hit, IndexDefinition, RowSink, SearchRequest, Selection, TagField } from '../search/index.js';
 
 /** An index that the node should have. FT.ALTER keeps the `id`. `db` is the stored number of a database. */
 export interface DefinedIndex {
@@ -40,8 +40,17 @@ export interface SearchIndex {
   /** Calls back in a later turn, once `mustWait` is false or the request is abandoned. */
   afterWait(done: () => void): void;
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void;
-  /** Visits each hit once, in any order, until `visit` returns false or throws. */
-  each(selection: Selection, mostBytes: number, visit: (hit: Hit) => boolean, done: Answer<void>): void;
+  /**
+   * Visits each hit once, until `visit` returns false or throws. With a `sink`, hits may go there instead,
+   * and their order may differ between calls.
+   */
+  each(
+    selection: Selection,
+    mostBytes: number,
+    visit: (hit: Hit) => boolean,
+    done: Answer<void>,
+    sink?: RowSink,
+  ): void;
   tagValues(field: TagField, mostBytes: number, done: Answer<readonly string[]>): void;
   statistics(done: (statistics: IndexStatistics) => void): void;
 }

@@ -8,10 +8,12 @@ import {
   CHINESE_DICTIONARY,
   type Hit,
   type IndexDefinition,
+  type RowSink,
   type SearchRequest,
   type Selection,
   type TagField,
 } from '../search/index.js';
+import { IndexCache } from './cache/index-cache.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
 import { Hits } from './hits.js';
 import { ABANDONED, type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
@@ -19,7 +21,6 @@ import { ROW_LAYOUT } from './row-names.js';
 import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { tagValues } from './tag-values.js';
 import { runTask, type Task, wait } from './task.js';
-import { VectorCache } from './vector-cache.js';
 
 /** A request that waits for a fill looks at it at doubling intervals, up to this one. */
 const LONGEST_LOOK_MS = 100;
@@ -28,7 +29,7 @@ const STATISTICS_WAIT_MS = 1000;
 
 interface SearchContext extends ReadContext {
   readonly log: Log;
-  /** The size of the cache for vectors. */
+  /** The size of the cache for documents' values and vectors. */
   readonly memoryBytes: () => number;
 }
 
@@ -39,12 +40,17 @@ interface KnownIndex {
 
 /** The search indexes of this node. Each is a set of the store's derived rows. */
 export class SearchIndexes {
-  readonly vectors: VectorCache;
+  readonly cache: IndexCache;
   private byId = new Map<string, KnownIndex>();
 
   constructor(readonly context: SearchContext) {
-    const { store, clock, log, memoryBytes } = context;
-    this.vectors = new VectorCache(memoryBytes, clock);
+    const { store, log, memoryBytes } = context;
+    this.cache = new IndexCache(context, memoryBytes, (index) =>
+      log.warn(
+        { index },
+        'a search index does not fit into its cache, so broad searches load each match: raise memory-limit if they are too slow',
+      ),
+    );
     store.derived.onDamage = (id) =>
       log.warn(
         { index: this.get(id)?.definition.name },
@@ -112,12 +118,20 @@ class OpenIndex implements SearchIndex {
   }
 
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void {
-    const read = (reading: Reading): Task<Found> => new Hits(reading, this.all.vectors).search(request);
+    const read = (reading: Reading): Task<Found> =>
+      new Hits(reading, this.all.cache, request).search(request);
     runTask(this.answer(read, mostBytes, { total: 0, page: [] }, done));
   }
 
-  each(selection: Selection, mostBytes: number, visit: (hit: Hit) => boolean, done: Answer<void>): void {
-    const read = (reading: Reading): Task<void> => new Hits(reading, this.all.vectors).each(selection, visit);
+  each(
+    selection: Selection,
+    mostBytes: number,
+    visit: (hit: Hit) => boolean,
+    done: Answer<void>,
+    sink?: RowSink,
+  ): void {
+    const read = (reading: Reading): Task<void> =>
+      new Hits(reading, this.all.cache, selection).each(visit, sink);
     runTask(this.answer(read, mostBytes, undefined, done));
   }
 

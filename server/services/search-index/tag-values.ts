@@ -64,6 +64,8 @@ export function* tagValues(reading: Reading, field: TagField): Task<string[]> {
   const candidates = reading.hasRows(field)
     ? new WithOversized(reading, new WithPacked(reading, witnesses, [startOf(field)]), [field])
     : undefined;
-  yield* new Walk(reading, visit).run(candidates, [witnesses.cursor.span]);
+  const walk = new Walk(reading, visit);
+  yield* walk.begin(candidates && [witnesses.cursor.span]);
+  yield* walk.run(candidates);
   return [...tags].sort();
 }

@@ -24,3 +24,15 @@ export function runTask(task: Task<void>): void {
   };
   resume(undefined);
 }
+
+/** Work in memory, which yields wherever it can pause. */
+export type Steps<Result> = Generator<void, Result, void>;
+
+/** One step handles so many items of the least `cost`. */
+const STEP_ITEMS = 4096;
+
+/** Runs `work` on consecutive stretches of `count` items. */
+export function* inSteps(count: number, work: (from: number, to: number) => void, cost = 1): Steps<void> {
+  const stretch = Math.ceil(STEP_ITEMS / cost);
+  for (let from = 0; from < count; from += stretch) yield work(from, Math.min(count, from + stretch));
+}

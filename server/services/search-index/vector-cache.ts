@@ -8,7 +8,7 @@ const ENTRY_OVERHEAD = 300;
 /** Searches fill the cache up to this share, and leave the rest to later writes. */
 const FILLED_SHARE = 0.9;
 /** A table that has not been searched for so long gives way to one that is being searched. */
-const IDLE_MS = 60_000;
+export const IDLE_MS = 60_000;
 
 /** The cached sketches of one field: those of all rows before `end`, and those written since it was made. */
 export class VectorTable implements RowWatcher {
@@ -71,6 +71,10 @@ export class VectorCache {
     private readonly mostBytes: () => number,
     private readonly clock: Pick<Clock, 'elapsed'>,
   ) {}
+
+  get isUsed(): boolean {
+    return this.tables.size > 0;
+  }
 
   /** A new table must be extended only with rows that were read after `Reading.begin`. */
   tableOf(set: DerivedSet, name: string): VectorTable {

@@ -43,13 +43,18 @@ export class Walk {
     return keys > READING.seenKeys || this.bytes > this.reading.mostBytes * KEYS_SHARE;
   }
 
-  /** Undefined `candidates` stand for all documents. */
-  *run(candidates: Candidates | undefined, spans: readonly Span[]): Task<void> {
+  /** Must precede any read of the candidates. `spans` is undefined for a walk through all documents. */
+  *begin(spans: readonly Span[] | undefined): Task<void> {
     const { reading } = this;
-    if (candidates !== undefined) reading.onRow = (name, key) => this.notice(spans, name, key);
+    if (spans !== undefined) reading.onRow = (name, key) => this.notice(spans, name, key);
     yield* reading.begin();
     // A record that was replaced before its commit began never gets rows.
-    if (candidates !== undefined) for (const key of reading.old.unvisited) this.remember(this.moved, key);
+    if (spans !== undefined) for (const key of reading.old.unvisited) this.remember(this.moved, key);
+  }
+
+  /** Undefined `candidates` stand for all documents. */
+  *run(candidates: Candidates | undefined): Task<void> {
+    const { reading } = this;
     // Unsure keys come first, because one that gets its rows meanwhile is then found through those.
     const value = (slot: string): boolean => !this.isFull || slot.startsWith(UNLISTED);
     if (reading.set.deferred + reading.set.sum(SUMS.unsure) > 0)

@@ -3,13 +3,14 @@
 import type { Document } from './document.js';
 import { matcherOf } from './match.js';
 import { type Knn, nodesOf } from './query.js';
-import type { Corpus, Hit, Rank, Selection } from './request.js';
+import type { ColumnReader, Corpus, Hit, Rank, Selection } from './request.js';
+import type { Field } from './schema.js';
 import { scoringOf } from './score.js';
 import { distanceTo } from './vectors.js';
 
 type Order = (a: Rank, b: Rank) => number;
 
-const NO_DISTANCES: ReadonlyMap<string, number> = new Map();
+export const NO_DISTANCES: ReadonlyMap<string, number> = new Map();
 
 /**
  * Returns the function that checks and measures one candidate. For KNN, the caller keeps the nearest hits.
@@ -41,6 +42,10 @@ export function hitMaker(
       sortBy && (sortBy.field === undefined ? distances.get(sortBy.name) : document.sortValue(sortBy.field));
     return { key, document, score: scoreOf?.(document) || 0, sortValue, distances };
   };
+}
+
+export function sortColumn(field: Field): ColumnReader {
+  return { name: `sort ${field.id}`, read: (document) => document.sortValue(field) };
 }
 
 function compare(a: string | number, b: string | number): number {

@@ -21,8 +21,9 @@ export {
   type Vector,
 } from './document.js';
 export { documentOf, unlessRefused } from './extract.js';
-export { byDistance, hitMaker, hitOrder } from './hits.js';
+export { byDistance, hitMaker, hitOrder, NO_DISTANCES, sortColumn } from './hits.js';
 export { CHINESE } from './languages.js';
+export { isInRange, needsPositions } from './match.js';
 export { parseQuery } from './parse-query.js';
 export { parseSearch } from './parse-search.js';
 export type {
@@ -35,17 +36,22 @@ export type {
   TermNode,
   VectorTarget,
 } from './query.js';
+export { nodesOf } from './query.js';
 export { QueryOptions } from './query-options.js';
 export { writeSearchReply } from './reply.js';
-export type { Corpus, Hit, Rank, SearchRequest, Selection } from './request.js';
+export type { Cell, ColumnReader, Corpus, Hit, Rank, RowSink, SearchRequest, Selection } from './request.js';
 export {
   coversKey,
   type Field,
   fieldNamed,
+  type GeoField,
   type IndexDefinition,
+  type NumericField,
   SKIP_SCAN,
   type TagField,
+  type TextField,
 } from './schema.js';
+export { isOfTermsAlone, ScoreFormula, weightOf } from './score.js';
 export { Sieve } from './sieve.js';
 export { ELEMENTS } from './vectors.js';
 export { badArguments, shown, unsupported, Words } from './words.js';

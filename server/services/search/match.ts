@@ -1,4 +1,4 @@
-// Decides whether one document matches. An index only proposes candidates, so this file defines every result.
+// Decides whether one document matches. This file defines every result, and indexes must agree with it.
 
 import { distance } from '../../protocol/formats/index.js';
 import { type Document, type Terms, Unjudged, Unsifted } from './document.js';
@@ -92,7 +92,7 @@ function costOf({ kind }: QueryNode): number {
   return kind === 'tag' || kind === 'range' || kind === 'missing' ? 0 : 1;
 }
 
-function isInRange({ min, max, excludesMin, excludesMax }: RangeNode, number: number): boolean {
+export function isInRange({ min, max, excludesMin, excludesMax }: RangeNode, number: number): boolean {
   return (excludesMin ? number > min : number >= min) && (excludesMax ? number < max : number <= max);
 }
 

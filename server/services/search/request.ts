@@ -55,3 +55,21 @@ export interface Rank {
 export interface Hit extends Rank {
   readonly document: Document;
 }
+
+/** One value of a document. Undefined stands for a missing one. */
+export type Cell = string | number | boolean | null | undefined;
+
+/** Reads a value that an index may cache. Readers with the same name read the same. */
+export interface ColumnReader {
+  readonly name: string;
+  readonly read: (document: Document) => Cell;
+}
+
+/** Takes hits without their documents. */
+export interface RowSink {
+  /** All that is read from a hit besides its key. Undefined if documents are needed. */
+  readonly columns: readonly ColumnReader[] | undefined;
+  /** True if hits with equal cells may come as one, with any key. */
+  readonly takesTallies: boolean;
+  add(key: string, cells: readonly Cell[], count: number): void;
+}

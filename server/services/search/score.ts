@@ -3,7 +3,7 @@
 import type { Document } from './document.js';
 import { Effort } from './effort.js';
 import { conditionOf, locatorOf, needsPositions, shortestSpan, tagPickerOf, termsFound } from './match.js';
-import type { PatternNode, QueryNode, TermNode } from './query.js';
+import type { PatternNode, QueryNode, TagNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
 import type { IndexDefinition, TextField } from './schema.js';
 import { STEM_MARK } from './text.js';
@@ -25,7 +25,18 @@ const STEM_SHARE = 0.2;
 
 type Measure = (document: Document) => number;
 /** Returns undefined if the document does not match the part. */
-type PartScore = (document: Document) => number | undefined;
+type PartScore<Subject> = (document: Subject) => number | undefined;
+
+/** Judges the leaves of a query, for a loaded document or for a cached one. */
+interface Leaves<Subject> {
+  terms(node: TermNode | PatternNode | TagNode): PartScore<Subject>;
+  condition(node: QueryNode): (document: Subject) => boolean;
+}
+
+/** False for the scorers that also depend on the positions of words. */
+export function isOfTermsAlone(scorer: Scorer): boolean {
+  return scorer !== 'BM25' && !scorer.startsWith('TFIDF');
+}
 
 /** Returns the function that scores a document which matches `root`. */
 export function scoringOf(
@@ -36,11 +47,10 @@ export function scoringOf(
 ): Measure {
   if (scorer === 'DOCSCORE') return (document) => document.score;
   const effort = new Effort();
-  const part = effort.bounded(new TermScores(scorer, corpus, effort).of(root));
-  if (scorer === 'DISMAX') return (document) => part(document) ?? 0;
-  const sum: Measure = (document) => (part(document) ?? 0) * document.score;
-  if (scorer === 'BM25STD') return sum;
-  if (scorer === 'BM25STD.TANH') return (document) => Math.tanh(sum(document) / TANH_FACTOR);
+  const formula = new ScoreFormula(scorer, corpus);
+  const part = effort.bounded(formula.ofTree(root, new DocumentLeaves(formula, effort)));
+  const sum: Measure = (document) => formula.ofSum(part(document), document.score);
+  if (isOfTermsAlone(scorer)) return sum;
   const spread = effort.bounded(spreadOf(root, effort));
   if (scorer === 'BM25') return (document) => sum(document) / spread(document);
   return (document) => {
@@ -49,20 +59,64 @@ export function scoringOf(
   };
 }
 
-class TermScores {
+class DocumentLeaves implements Leaves<Document> {
+  constructor(
+    private readonly formula: ScoreFormula,
+    private readonly effort: Effort,
+  ) {}
+
+  condition(node: QueryNode): (document: Document) => boolean {
+    return conditionOf(node, this.effort);
+  }
+
+  terms(node: TermNode | PatternNode | TagNode): PartScore<Document> {
+    const { formula, effort } = this;
+    if (node.kind === 'tag') {
+      const pick = tagPickerOf(node);
+      return (document) => formula.union(pick(effort.on(document.tags(node.field, node)), effort), () => 1);
+    }
+    // Fields and terms are added up in a fixed order, so that a cached score is rounded alike.
+    const fields = [...new Set(node.fields)].sort((a, b) => a.id - b.id);
+    return (document) => {
+      const frequencies = new Map<string, number>();
+      for (const field of fields) {
+        const terms = document.terms(field, node);
+        for (const term of new Set(termsFound(node, terms, effort)))
+          frequencies.set(
+            term,
+            (frequencies.get(term) ?? 0) + weightOf(field, term) * terms.get(term)!.length,
+          );
+      }
+      const length = formula.isStandard && frequencies.size > 0 ? document.length : 0;
+      return formula.union([...frequencies.keys()].sort(), (term) =>
+        formula.ofTerm(formula.rarityOf(term), frequencies.get(term)!, length),
+      );
+    };
+  }
+}
+
+/** The arithmetic of a scorer. */
+export class ScoreFormula {
   private readonly rarities = new Map<string, number>();
-  private readonly isStandard: boolean;
+  readonly isStandard: boolean;
 
   constructor(
     private readonly scorer: Scorer,
     private readonly corpus: Corpus,
-    private readonly effort: Effort,
   ) {
     this.isStandard = scorer.startsWith('BM25STD');
   }
 
-  of(node: QueryNode): PartScore {
-    const part = this.unweighted(node);
+  /** Combines the score of the whole query with the document's own. */
+  ofSum(sum: number | undefined, factor: number): number {
+    const { scorer } = this;
+    if (scorer === 'DOCSCORE') return factor;
+    const score = (sum ?? 0) * (scorer === 'DISMAX' ? 1 : factor);
+    return scorer === 'BM25STD.TANH' ? Math.tanh(score / TANH_FACTOR) : score;
+  }
+
+  ofTree<Subject>(node: QueryNode, leaves: Leaves<Subject>): PartScore<Subject> {
+    const part = this.unweighted(node, leaves);
     const { weight = 1 } = node;
     if (weight === 1) return part;
     return (document) => {
@@ -71,25 +125,20 @@ class TermScores {
     };
   }
 
-  private unweighted(node: QueryNode): PartScore {
-    if (node.kind === 'term' || node.kind === 'pattern') return (document) => this.ofText(node, document);
-    if (node.kind === 'tag') {
-      const pick = tagPickerOf(node);
-      const { effort } = this;
-      return (document) => this.union(pick(effort.on(document.tags(node.field, node)), effort).map(() => 1));
-    }
+  private unweighted<Subject>(node: QueryNode, leaves: Leaves<Subject>): PartScore<Subject> {
+    if (node.kind === 'term' || node.kind === 'pattern' || node.kind === 'tag') return leaves.terms(node);
     if (node.kind === 'optional') {
-      const part = this.of(node.child);
+      const part = this.ofTree(node.child, leaves);
       return (document) => part(document) ?? 0;
     }
     if (node.kind !== 'and' && node.kind !== 'or') {
-      const matches = conditionOf(node, this.effort);
+      const matches = leaves.condition(node);
       const score = node.kind === 'all' ? 1 : 0;
       return (document) => (matches(document) ? score : undefined);
     }
-    const parts = node.children.map((child) => this.of(child));
-    if (node.kind === 'or') return (document) => this.union(parts.map((part) => part(document)));
-    const matches = needsPositions(node) ? conditionOf(node, this.effort) : undefined;
+    const parts = node.children.map((child) => this.ofTree(child, leaves));
+    if (node.kind === 'or') return (document) => this.union(parts, (part) => part(document));
+    const matches = needsPositions(node) ? leaves.condition(node) : undefined;
     return (document) => {
       let sum = 0;
       for (const part of parts) {
@@ -101,37 +150,32 @@ class TermScores {
     };
   }
 
-  private union(scores: readonly (number | undefined)[]): number | undefined {
+  /** Returns the score of alternatives, or undefined if none matches. */
+  union<T>(items: readonly T[], scoreOf: (item: T) => number | undefined): number | undefined {
     let total: number | undefined;
-    for (const score of scores)
-      if (score !== undefined)
-        total = this.scorer === 'DISMAX' ? Math.max(total ?? 0, score) : (total ?? 0) + score;
+    for (const item of items) {
+      const score = scoreOf(item);
+      if (score !== undefined) total = this.either(total ?? 0, score);
+    }
     return total;
   }
 
-  private ofText(node: TermNode | PatternNode, document: Document): number | undefined {
-    const frequencies = new Map<string, number>();
-    for (const field of node.fields)
-      for (const term of termsFound(node, document.terms(field, node), this.effort))
-        frequencies.set(
-          term,
-          (frequencies.get(term) ?? 0) +
-            weightOf(field, term) * document.terms(field, node).get(term)!.length,
-        );
-    const length = this.isStandard && frequencies.size > 0 ? document.length : 0;
-    return this.union([...frequencies].map(([term, frequency]) => this.ofTerm(term, frequency, length)));
+  /** Adds one more alternative to a total. */
+  either(total: number, score: number): number {
+    return this.scorer === 'DISMAX' ? Math.max(total, score) : total + score;
   }
 
-  private ofTerm(term: string, frequency: number, length: number): number {
+  ofTerm(rarity: number, frequency: number, length: number): number {
     if (this.scorer === 'DISMAX') return frequency;
-    const product = frequency * this.rarityOf(term);
+    const product = frequency * rarity;
     const average = this.corpus.averageLength || 1;
     if (this.isStandard) return (product * (K1 + 1)) / (frequency + K1 * (1 - B + (B * length) / average));
     return this.scorer === 'BM25' ? product / (frequency + (K1 * (1 + average)) / 2) : product;
   }
 
   /** Returns the inverse document frequency. */
-  private rarityOf(term: string): number {
+  rarityOf(term: string): number {
+    if (this.scorer === 'DISMAX') return 1;
     let rarity = this.rarities.get(term);
     if (rarity === undefined) {
       const some = Math.max(1, this.corpus.documentsWith(term));
@@ -146,7 +190,7 @@ class TermScores {
 }
 
 /** In a field of a weight above 1, another form of a word counts less than the word itself. */
-function weightOf({ weight }: TextField, term: string): number {
+export function weightOf({ weight }: TextField, term: string): number {
   return term[0] === STEM_MARK && weight > 1 ? Math.max(1, Math.floor(weight * STEM_SHARE)) : weight;
 }
 

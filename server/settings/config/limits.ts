@@ -42,7 +42,11 @@ export const LIMITS = {
       'unused ones go',
     ],
     ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
-    ['the vectors of search indexes', searchBytes, 'further vectors are read from disk'],
+    [
+      'the cache of search indexes',
+      searchBytes,
+      'vectors are read from disk, and broad searches load each match',
+    ],
     [
       'all requests: `ledger_bytes`',
       share('capacity'),

@@ -112,7 +112,7 @@ export function requestBytes(values: Limit): number {
   return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
 }
 
-/** Returns the size limit of the cache for the vectors of search indexes. */
+/** Returns the size limit of the cache of search indexes. */
 export function searchBytes(values: Limit): number {
   return Math.floor(requestBytes(values) / 16);
 }

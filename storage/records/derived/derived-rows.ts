@@ -149,7 +149,7 @@ export class DerivedRows {
       if (!set.covers(entry.db, entry.key)) continue;
       const before = recordOf(entry);
       this.note(set, entry, before, record);
-      for (const watcher of set.watchers) watcher.replacing?.(entry.key, entry.lost ? null : before);
+      for (const watcher of set.watchers) watcher.replacing?.(entry.key, entry.lost ? null : before, record);
     }
   }
 

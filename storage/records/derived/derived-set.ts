@@ -42,7 +42,7 @@ export interface SetDefinition {
 
 export interface RowWatcher {
   /** Called with a key's record before a put replaces it. A damaged one is UNKNOWN, and a lost one null. */
-  replacing?(key: string, record: KeyRecord | null): void;
+  replacing?(key: string, record: KeyRecord | null, next: KeyRecord | null): void;
   /** Called when a row, or its deletion, is added to a batch. */
   changed(name: string, key: string, value: string | undefined): void;
   /** Called when reported changes were not written, or the set is dropped. */
