@@ -165,7 +165,7 @@ export class Registers implements SerialOperations {
     )
       return operation.move(notApplied(NOT_REPLICA, operation));
     if (!unsharded && !keys.inOneSlot) return operation.end(Failure.of(CROSS_SLOT));
-    const group = unsharded ? ONLY_GROUP : topology().groupOf(keys.slot);
+    const group = topology().groupOf(keys.slot);
     if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
     operation.mayWait = true;

@@ -179,7 +179,7 @@ export class Coordinator extends Versioning {
     const keepsLevel = topology.hasSteps
       ? request.isWrite || request.step
       : request.isWrite && topology.hasSerialWrites;
-    const group = topology.unsharded ? ONLY_GROUP : request.keys.slot;
+    const group = topology.groupOf(request.keys.slot);
     const above = keepsLevel || request.isJoint ? this.aboveMajority(request, group) : 0;
     operation.needed = above > 0 ? topology.majorityOf(group) + above : 0;
     this.registers!.begin(operation);

@@ -22,9 +22,9 @@ export class RequestKeys {
     return this.list[index];
   }
 
-  /** The slot of the first key. */
+  /** The slot of the first key, or 0 if there is none. */
   get slot(): number {
-    return this.list[0].slot;
+    return this.count === 0 ? 0 : this.list[0].slot;
   }
 
   /** Whether all keys are in the same slot. */

@@ -85,6 +85,8 @@ export class Topology {
   readonly alone: boolean;
   /** True if all slots form one group (see `groups.ts`). */
   readonly unsharded: boolean;
+  /** True if one atomic request may use keys of several slots. */
+  readonly allowsCrossSlot: boolean;
   /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has a register of its own. */
   readonly shards: number;
   /** The number of slots in a group. */
@@ -181,6 +183,7 @@ export class Topology {
     for (const { name } of everybody(ring)) this.inRing[numbers.get(name)!] = 1;
     this.peers = [...members.keys()].filter((member) => member !== self && this.inRing[member] === 1);
     this.alone = this.peers.length === 0;
+    this.allowsCrossSlot = this.alone || this.unsharded;
     this.sloppy = sloppy !== false;
     this.hasSloppyMajorities = sloppy === 'default' ? !this.hasSerialWrites : sloppy;
     this.alive = new Uint8Array(members.length);

@@ -41,8 +41,8 @@ export class Voter {
   private onPrepare(peer: number, body: FrameReader): boolean {
     const asked = this.wire.readPrepare(body);
     if (asked === undefined || asked.slot >= SLOTS) return false;
-    // Round 0 marks a read by a peer that is recovering a damaged key. Answer it at once: a queued proposal
-    // from this peer may be waiting for that recovery.
+    // Round 0 marks a read by a peer that is recovering a damaged key. It skips this peer's queue, where a
+    // proposal may be waiting for that recovery. It may still wait for a commit of this node.
     if (asked.ballot.round === 0) this.promise(peer, asked);
     else if (!this.runInOrder(peer, asked.slot, () => this.promise(peer, asked)))
       this.wire.sendPromise(peer, asked.request, NO_VOTE, [], [], []);

@@ -45,7 +45,7 @@ interface Told {
  * with hints for those that do not confirm it.
  *
  * Nothing waits for the replicas' data rows, because the proposal's row stays until they are written. They go
- * with the next urgent commit or the next tick, so a round costs each node one commit.
+ * with a later group commit, which many rounds share.
  */
 export class CommitNotifier {
   private readonly rounds = new Map<number, Told>();

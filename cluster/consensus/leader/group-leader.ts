@@ -8,13 +8,13 @@ import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
 import { Chain } from './chain.js';
 import { LeaseCheck, ReadBatch } from './early-reads.js';
-import { Gathering } from './gathering.js';
 import { GroupBatch } from './group-batch.js';
 import { pinReplyLogs } from './internal-keys.js';
 import { TOO_FAR_AHEAD } from './key-reach.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
+import { RoundDelay } from './round-delay.js';
 import { isMajority } from './round-time.js';
 import type { Ask, Round } from './rounds.js';
 import { noteProgress } from './waiting.js';
@@ -44,7 +44,7 @@ export class GroupLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
   isRunning = false;
   private readonly lagging: LaggingKeys;
-  private readonly gathering: Gathering;
+  private readonly roundDelay: RoundDelay;
   private readonly replyLogs = new Map<number, ReplyLog>();
   /**
    * The ballot round in which this leader first proposed the chain key (`chain.ts`), or Infinity if it has
@@ -85,7 +85,7 @@ export class GroupLeader extends Leader {
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
-    this.gathering = new Gathering(world.clock, () => world.plan(this));
+    this.roundDelay = new RoundDelay(world.clock, () => world.plan(this));
     this.lagging = new LaggingKeys(group, world, () => this.wake());
   }
 
@@ -253,7 +253,7 @@ export class GroupLeader extends Leader {
    * Otherwise such a read could run again after a later step of its connection was answered.
    */
   protected override roundEnds(round: Round): void {
-    this.gathering.roundEnded(round.time.startedMs, round.tasks.length, this.queue.waiting.length);
+    this.roundDelay.roundEnded(round.time.startedMs, round.tasks.length, this.queue.waiting.length);
     if (this.beforeRound > 0) round.tasks = this.takeConfirming(this.beforeRound).concat(round.tasks);
   }
 
@@ -317,7 +317,7 @@ export class GroupLeader extends Leader {
     const needsCatchUp = this.isLinkWanted || this.suspended !== null;
     const mustLink = needsCatchUp && !this.isLinked && world.store.writeError === null;
     if (first.length === 0 && !mustLink) return;
-    if (this.isLinked && !this.hasBacklog && this.gathering.delays(this.queue.waiting.length)) return;
+    if (this.isLinked && !this.hasBacklog && this.roundDelay.delays(this.queue.waiting.length)) return;
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);

@@ -82,8 +82,8 @@ export class LeasedReads implements NodePart {
     const topology = this.context.topology();
     const { keys, readLevel } = request;
     if (!topology.hasSteps || request.isPlainRead !== true || !this.settings.readLease()) return undefined;
-    if (!topology.unsharded && (keys.count === 0 || !keys.inOneSlot)) return undefined;
-    const group = topology.unsharded ? ONLY_GROUP : topology.groupOf(keys.slot);
+    if (!topology.allowsCrossSlot && (keys.count === 0 || !keys.inOneSlot)) return undefined;
+    const group = topology.groupOf(keys.slot);
     const level = readLevel === DEFAULT ? this.settings.readQuorum() : readLevel;
     if (level === ALL || topology.needed(group, level, level) !== topology.majorityOf(group))
       return undefined;

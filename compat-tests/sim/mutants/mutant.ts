@@ -72,3 +72,19 @@ export function replaceGetter(prototype: object, name: string, get: () => unknow
   Object.defineProperty(prototype, name, { ...descriptor, get });
   return () => Object.defineProperty(prototype, name, descriptor);
 }
+
+/** Lets `change` decide what happens before, after or instead of a method. */
+export function around<This, Args extends unknown[]>(
+  prototype: object,
+  name: string,
+  change: (self: This, original: (...args: Args) => unknown, ...args: Args) => unknown,
+): Undo {
+  return replace<This, Args, unknown>(
+    prototype,
+    name,
+    (original) =>
+      function (...args) {
+        return change(this, original.bind(this), ...args);
+      },
+  );
+}

@@ -3,7 +3,7 @@ import type { Pending } from '../../../cluster/consensus/acceptor/pending.js';
 import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-proposals.js';
 import type { Done } from '../../../storage/engine/index.js';
 import { INTERNAL_DB, RecordStore } from '../../../storage/records/index.js';
-import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import { around, inScene, type Mutant } from '../mutants/mutant.js';
 import {
   changesReplayed,
   plainWriteOnWaitingRow,
@@ -12,22 +12,6 @@ import {
   startAlone,
   walkOfWaitingRows,
 } from './scenes.js';
-
-/** Lets `change` decide what happens before, after or instead of a method. */
-function around<This, Args extends unknown[]>(
-  prototype: object,
-  name: string,
-  change: (self: This, original: (...args: Args) => void, ...args: Args) => void,
-): Undo {
-  return replace<This, Args, void>(
-    prototype,
-    name,
-    (original) =>
-      function (...args) {
-        change(this, original.bind(this), ...args);
-      },
-  );
-}
 
 export const roundMutants: readonly Mutant[] = [
   inScene('rounds: early vote', 'a vote leaves before its proposal is synced', powerLossAtReply, () =>

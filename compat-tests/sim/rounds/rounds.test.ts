@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { promiseRow, promiseValue } from '../../../cluster/consensus/acceptor/register-rows.js';
-import { Gathering } from '../../../cluster/consensus/leader/gathering.js';
+import { RoundDelay } from '../../../cluster/consensus/leader/round-delay.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { replace } from '../mutants/mutant.js';
 import { simulate } from '../simulation.js';
@@ -62,7 +62,7 @@ it('four clients that wait for their replies share one round', () => {
 
 it.each([4, 30])('%i clients that write at their own pace are hardly held back', (clients) => {
   const pause = (chance: number) => -40 * Math.log(1 - chance);
-  const undo = replace(Gathering.prototype, 'delays', () => () => false);
+  const undo = replace(RoundDelay.prototype, 'delays', () => () => false);
   const unheld = meanWriteMs(clients, pause);
   undo();
   expect(meanWriteMs(clients, pause) / unheld).toBeLessThan(1.08);

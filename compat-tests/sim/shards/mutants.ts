@@ -4,7 +4,7 @@ import { SlowMembers } from '../../../cluster/membership/slow-members.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
-import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
   lastingBrokenLink,
   leaseOfLaterShard,
@@ -13,18 +13,6 @@ import {
   stepAcrossSplit,
   stepsInTwoShards,
 } from './scenes.js';
-
-/** Changes the arguments of a method. */
-function withArguments(prototype: object, name: string, change: (args: unknown[]) => unknown[]): Undo {
-  return replace<unknown, unknown[], unknown>(
-    prototype,
-    name,
-    (original) =>
-      function (...args) {
-        return original.apply(this, change(args));
-      },
-  );
-}
 
 export const shardMutants: readonly Mutant[] = [
   inScene(
@@ -43,7 +31,7 @@ export const shardMutants: readonly Mutant[] = [
       ),
   ),
   inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>
-    withArguments(Lanes.prototype, 'hasSteps', () => [ONLY_GROUP]),
+    around(Lanes.prototype, 'hasSteps', (_, hasSteps) => hasSteps(ONLY_GROUP)),
   ),
   inScene('shards: grants ignored', 'only the first shard waits for its grants', leaseOfLaterShard, () =>
     replace<Registers, [number], object>(
@@ -56,7 +44,7 @@ export const shardMutants: readonly Mutant[] = [
     ),
   ),
   inScene('shards: narrow catch-up', "a leader compares only its shard's first slot", returningLeader, () =>
-    withArguments(AntiEntropy.prototype, 'order', (args) => args.slice(0, 3)),
+    around(AntiEntropy.prototype, 'order', (_, order, ...args) => order(...args.slice(0, 3))),
   ),
   inScene('shards: all concerned', 'any death makes every leader catch up', outsiderDies, () =>
     replace(

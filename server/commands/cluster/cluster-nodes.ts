@@ -32,7 +32,7 @@ function nodeLines({ topology, members, views, nodes }: Cluster): string {
 function wouldBeMisled({ client, server: { settings } }: ServerCall, { topology }: Cluster): boolean {
   if (!isStackExchange(client)) return false;
   if (serverMode(settings) === 'cluster') return false;
-  return topology.alone || topology.unsharded || settings.values.singleMaster;
+  return topology.allowsCrossSlot || settings.values.singleMaster;
 }
 
 /** CLUSTER NODES. Every member is shown as a master, of the slots whose writes it coordinates. */

@@ -2,7 +2,6 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import { hasSlotSteps } from '../../../cluster/rpc/index.js';
 import { type CommandCall, type Executor, promoteInSlot } from '../../execution/exec/index.js';
-import { hasPeers } from '../../services/call/index.js';
 import { countedKeys } from '../../services/table/index.js';
 import type { Hold, PendingSlots } from './pending-slots.js';
 
@@ -54,7 +53,7 @@ export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | nul
  */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
   if (!row.isScript || countedKeys(2, argv).length === 0) return true;
-  return !hasPeers(server) || server.topology()!.unsharded;
+  return server.topology()?.allowsCrossSlot ?? true;
 }
 
 /**

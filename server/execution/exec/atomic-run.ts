@@ -287,7 +287,6 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   private isInOtherSlot({ key }: KeyRef): boolean {
     if (this.keys.count === 0 || !(this.isWrite || (this.serial && !this.isJoint))) return false;
-    const { alone, unsharded } = this.executor.node.topology;
-    return !alone && !unsharded && slotOf(key) !== this.keys.slot;
+    return !this.executor.node.topology.allowsCrossSlot && slotOf(key) !== this.keys.slot;
   }
 }

@@ -121,7 +121,7 @@ export class Executor extends ExecHost {
   isStep(call: CommandCall): boolean {
     const { row, argv, db, client } = call;
     if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
-    if (!this.node.topology.unsharded && !suitsOneSlot(this.node.topology, call)) return false;
+    if (!this.node.topology.allowsCrossSlot && !suitsOneSlot(this.node.topology, call)) return false;
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.

@@ -1,7 +1,7 @@
 // Takes a request to where it runs: whether it is measured first, goes through a register, or is forwarded.
 
 import type { Node } from '../../../cluster/node/index.js';
-import { ONLY_GROUP, slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
   Failure,
@@ -37,19 +37,15 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   const { topology, forwarder, coordinator } = host.node;
   const { keys, serial } = request;
   if (topology.alone || !(request.isWrite || serial)) coordinator.begin(request);
-  else if (!topology.unsharded && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
+  else if (!topology.allowsCrossSlot && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
   // Linearizable requests always use the forwarder, which can retry on another leader.
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
   else if (
     request.isWrite ||
-    lanes?.hasSteps(topology.groupOf(firstSlot(request))) ||
+    lanes?.hasSteps(topology.groupOf(keys.slot)) ||
     !coordinator.readLeased(request)
   )
     forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
-}
-
-function firstSlot({ keys }: Routable): number {
-  return keys.count === 0 ? ONLY_GROUP : keys.slot;
 }
 
 /**
@@ -127,7 +123,7 @@ export function measure(host: ExecHost, request: Routable, commands: Queue, done
 export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
   const { topology } = node;
   if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
-  if (topology.alone || topology.unsharded || topology.sizeOf(slot) === 1) return false;
+  if (topology.allowsCrossSlot || topology.sizeOf(slot) === 1) return false;
   const above = node.coordinator.aboveMajority(request, slot);
   if (!request.isWrite && readsSlotsWhole(topology)) return above >= 0;
   return above === 0 && topology.liveReplicas(slot) >= topology.majorityOf(slot);
@@ -184,7 +180,7 @@ export function goesToFallbacks(topology: Topology, slot: number): boolean {
 
 /** Whether these keys can be written in one atomic operation. */
 export function inOneGroup(topology: Topology, keys: readonly string[]): boolean {
-  return topology.alone || topology.unsharded || new Set(keys.map((key) => slotOf(key))).size === 1;
+  return topology.allowsCrossSlot || new Set(keys.map((key) => slotOf(key))).size === 1;
 }
 
 /** A request that the forwarder is taking to its coordinator. */
@@ -199,7 +195,7 @@ export class Forwarded extends ForwardedRequest {
     // In a sharded cluster, a request without declared keys or a joint read may go on in another slot.
     const staysInShard = topology.unsharded || !(request.isKeyless || request.isJoint);
     const isStep = serial && topology.hasSteps && staysInShard;
-    super(isStep ? topology.groupOf(firstSlot(request)) : keys.slot, repeatable, serial);
+    super(isStep ? topology.groupOf(keys.slot) : keys.slot, repeatable, serial);
     this.shards = topology.shards;
     this.isOfSlot =
       serial && !topology.hasSteps && !request.isKeyless && (isFollowed || repeatable !== 'reads');
@@ -214,7 +210,7 @@ export class Forwarded extends ForwardedRequest {
   }
 
   protected override get keySlot(): number {
-    return firstSlot(this.request);
+    return this.request.keys.slot;
   }
 
   payload(): Payload {

@@ -67,7 +67,7 @@ function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Progra
   if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
   if (count < 0) return "ERR Number of keys can't be negative";
   const { flags } = program;
-  if (flags?.has('no-cluster') && hasPeers(server) && !server.topology()!.unsharded)
+  if (flags?.has('no-cluster') && server.topology()?.allowsCrossSlot === false)
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (row.spec.script === 'reads' && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
