@@ -65,7 +65,7 @@ export class PsyncLink {
       if (line !== '+OK') throw sourceError(address, 'AUTH', line.slice(1));
     }
     // A server answers an unknown option with an error and carries on, so these replies are ignored.
-    await this.ask('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
+    await this.ask('REPLCONF', 'capa', 'eof', 'capa', 'psync2', 'capa', 'ringkv');
     await this.ask('REPLCONF', 'version', VALKEY_VERSION);
     if (isCopyOnly) await this.ask('REPLCONF', 'rdb-only', '1');
     const line = await this.ask('PSYNC', from?.id ?? '?', String(from === undefined ? -1 : from.offset + 1));
