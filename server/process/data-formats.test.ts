@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { type DataFolder, openDataFolder } from '../../storage/folder/data-folder.js';
@@ -26,6 +25,7 @@ import {
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
 import { Filter } from '../services/bloom/index.js';
+import { unpackFolder } from './packed-folder.test-support.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format
 // (CONTRIBUTING.md): a gzipped object of file names and their bytes, latin1. Three nodes were running when
@@ -40,15 +40,6 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'ringkv-format-'));
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
-
-function unpack(folder: string): void {
-  const packed = readFileSync(new URL(`testdata/${folder}.json.gz`, import.meta.url));
-  const files = JSON.parse(gunzipSync(packed).toString()) as Record<string, string>;
-  for (const [name, bytes] of Object.entries(files)) {
-    mkdirSync(dirname(join(dir, name)), { recursive: true });
-    writeFileSync(join(dir, name), bytes, 'latin1');
-  }
-}
 
 function storeOn(engine: DiskEngine, writers: WriterTable, folder?: DataFolder): RecordStore {
   const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
@@ -172,7 +163,7 @@ it.each([
   ['format-6', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT }, 6],
   ['format-7', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT, ...KINDS }, 7],
 ])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
-  unpack(name);
+  unpackFolder(name, dir);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
   const engine = new DiskEngine(folder.databasePath);
   await engine.open();

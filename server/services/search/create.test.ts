@@ -43,6 +43,7 @@ test.each([
   ['t TEXT SORTABLE weight NUMERIC', 't weight'],
   ['t TEXT phonetic TAG separator TEXT unf TAG tag TAG', 't phonetic separator unf tag'],
   ['t TEXT SORTABLE text TEXT NOSTEM tag AS c TAG', 't text c'],
+  ['x TEXT SORTABLE as AS geoshape TEXT', 'x geoshape'],
 ])('the schema %s has the fields %s', (schema, names) => {
   expect(defined(`SCHEMA ${schema}`).fields.map(({ name }) => name)).toEqual(names.split(' '));
 });

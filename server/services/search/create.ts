@@ -129,7 +129,7 @@ function withFields(definition: IndexDefinition, words: Words): IndexDefinition 
 function isAtField(words: Words): boolean {
   const isType = (ahead: number): boolean =>
     Object.hasOwn(FIELD_FLAGS, words.peek(ahead)) || words.peek(ahead) === 'GEOSHAPE';
-  if (words.peek(1) === 'AS') return isType(3);
+  if (words.peek(1) === 'AS') return Object.hasOwn(FIELD_FLAGS, words.peek(3));
   let types = 0;
   while (types < MOST_TYPE_WORDS && isType(types + 1)) types++;
   if (['WEIGHT', 'SEPARATOR', 'PHONETIC'].includes(words.peek())) return types > 0;
