@@ -32,6 +32,13 @@ test('Chinese is split into words without spaces', () => {
   ).toEqual(['ab', 'a', 'a', '', 'a']);
 });
 
+test('a query with too much Chinese text is refused before it is split', () => {
+  const index = new PlainIndex('LANGUAGE chinese SCHEMA t TEXT', {});
+  const long = '音乐'.repeat(150_000);
+  for (const query of [long, `"${long}"`, `${'音乐'.repeat(100)} `.repeat(100)])
+    expect(() => index.request(query)).toThrow('bytes of Chinese text');
+});
+
 test.each(LANGUAGES)('%s takes any word, and finds it again', (language) => {
   const letters = fc.array(fc.constantFrom(...'aeinsy1_ßäıσηаяالकोகள்ը学😀'), { minLength: 1 });
   const property = fc.property(letters, (all) => {

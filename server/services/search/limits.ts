@@ -4,6 +4,8 @@ export const MAX_FIELDS = 1024;
 export const MAX_DIMENSIONS = 32_768;
 /** The bytes of a query, with each use of a parameter. */
 export const MAX_QUERY_BYTES = 1 << 20;
+/** The words and phrases of a query to a Chinese index, which are split without a pause. */
+export const MAX_CHINESE_BYTES = 32 << 10;
 /** Parentheses, negations and fields inside each other. All walks of a query's tree recurse. */
 export const MAX_QUERY_DEPTH = 128;
 /** The words and conditions of a query. A list of tags counts once, since one look-up checks all of them. */

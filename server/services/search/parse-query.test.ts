@@ -206,3 +206,16 @@ test('in dialect 1, a number after two words is outside of their field', () => {
 test('a long infix is refused, since its search can take quadratic time', () => {
   expect(() => index.request(`*${'x'.repeat(1000)}*`)).toThrow('bytes in an infix');
 });
+
+test.each([
+  ['-@c:{a} blu*', '-(@c:{a} blu*)'],
+  ['-@c:{a} %blue% fox', '(-(@c:{a} %blue%)) fox'],
+  ['~red *ox 12 $w | fox', '(~(red *ox 12 $w)) | fox'],
+  ["@t:red w'f?x' home", "(@t:(red w'f?x')) home"],
+  ['@t:red=>{$weight:2} fo*', '(@t:red=>{$weight:2}) (fo*)'],
+  ['-red "fox" ho*', '(-red) ("fox") (ho*)'],
+  ['@c:{a} blu*', '(@c:{a}) (blu*)'],
+])('dialect 2 reads %s as %s', (...queries) => {
+  const [bare, grouped] = queries.map((query) => JSON.stringify(index.request(query, ...PARAMETERS).query));
+  expect(bare).toBe(grouped);
+});

@@ -4,7 +4,7 @@ import { CommandError } from '../../protocol/resp/index.js';
 import { readAttributes, withAttribute } from './attributes.js';
 import { MAX_QUERY_DEPTH } from './limits.js';
 import { readComparison, readKnn, readRange } from './parse-ranges.js';
-import { isAtStopWord, isAtWord, readTags, readText } from './parse-terms.js';
+import { isAtStopWord, isAtTightTerm, isAtWord, readTags, readText } from './parse-terms.js';
 import { NOTHING, nodesOf, type Query, type QueryNode } from './query.js';
 import type { QueryOptions } from './query-options.js';
 import { beyondLimit, type FieldUse, Scanner, TERM } from './scanner.js';
@@ -132,7 +132,9 @@ class Parser {
 
   private signed(kind: 'not' | 'optional', scope: Scope, legacyStops: string): Part {
     this.signs++;
-    const child = this.scanner.isLegacy ? this.sequence(scope, legacyStops) : this.operand(scope);
+    const child = this.scanner.isLegacy
+      ? this.sequence(scope, legacyStops)
+      : this.withTightTerms(this.operand(scope), scope);
     this.signs--;
     return child && this.counted({ kind, child });
   }
@@ -144,8 +146,19 @@ class Parser {
     if (comparison !== undefined) return this.counted(comparison);
     while (scanner.next === '|') uses.push(this.counted(scanner.field('|')));
     scanner.expect(':');
-    const takesUnion = scanner.isLegacy && scanner.peek(/[{[]/y) === undefined;
-    return takesUnion ? this.legacyUnion({ uses }, /\|(?! *@)/y) : this.operand({ uses });
+    const scope = { uses };
+    if (!scanner.isLegacy) return this.withTightTerms(this.bareOperand(scope), scope);
+    const takesUnion = scanner.peek(/[{[]/y) === undefined;
+    return takesUnion ? this.legacyUnion(scope, /\|(?! *@)/y) : this.operand(scope);
+  }
+
+  /** From dialect 2 on, a sign or a text field also covers the tight terms behind its operand. */
+  private withTightTerms(operand: Part, scope: Scope): Part {
+    const parts = [operand];
+    if (isAtTightTerm(this.scanner) && scope.uses.every(({ field }) => field?.type === 'TEXT'))
+      do parts.push(this.operand(scope));
+      while (isAtTightTerm(this.scanner));
+    return this.joined('and', parts);
   }
 
   private counted<T>(clause: T): T {

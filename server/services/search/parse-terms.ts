@@ -25,6 +25,12 @@ export function isAtWord(scanner: Scanner): boolean {
   return term !== undefined && term[0] !== '*' && !endsWithStar(term) && scanner.peek(WILDCARD) === undefined;
 }
 
+/** Whether a pattern, number or parameter comes next. Redis's grammar ranks these above `-`, `~` and `:`. */
+export function isAtTightTerm(scanner: Scanner): boolean {
+  if (isAtWord(scanner)) return /^\$|^-?[\d.]+$/.test(scanner.peek(TERM)!);
+  return scanner.next === '%' || (scanner.peek(TERM) ?? scanner.peek(QUOTED_AFFIX)) !== undefined;
+}
+
 function stopWordsFor({ definition, options }: Scanner): ReadonlySet<string> {
   return options.keepsStopWords ? NO_WORDS : stopWordsOf(definition);
 }
@@ -32,6 +38,12 @@ function stopWordsFor({ definition, options }: Scanner): ReadonlySet<string> {
 /** The value of a parameter is never a stop word, so it cannot make its condition drop out. */
 export function isAtStopWord(scanner: Scanner): boolean {
   return stopWordsFor(scanner).has(foldWord(scanner.peek(TERM) ?? ''));
+}
+
+function wordsOf(scanner: Scanner, text: string): string[] {
+  const { language } = scanner.definition;
+  if (language === CHINESE) scanner.countChinese(text);
+  return wordsIn(text, stopWordsFor(scanner), language);
 }
 
 function short(pattern: string): string {
@@ -77,7 +89,7 @@ export function readText(scanner: Scanner, fields: readonly TextField[]): QueryN
       return undefined;
     }
     const isStemmed = !options.isVerbatim && fields.some((field) => field.isStemmed);
-    const parts = definition.language === CHINESE ? wordsIn(given, stopWordsFor(scanner), CHINESE) : [];
+    const parts = definition.language === CHINESE ? wordsOf(scanner, given) : [];
     const children = (parts.length > 0 ? parts : [foldWord(given)]).map((word) =>
       termNode(scanner, fields, word, isStemmed),
     );
@@ -87,7 +99,7 @@ export function readText(scanner: Scanner, fields: readonly TextField[]): QueryN
   }
   const phrase = readQuoted(scanner);
   if (phrase !== undefined) {
-    const words = phrase === '' ? [''] : wordsIn(phrase, stopWordsFor(scanner), definition.language);
+    const words = phrase === '' ? [''] : wordsOf(scanner, phrase);
     if (words.length === 0) scanner.countClause();
     const children = words.map((word) => termNode(scanner, fields, word, false));
     return children.length > 1

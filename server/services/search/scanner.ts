@@ -1,6 +1,6 @@
 import { strtod } from '../../protocol/formats/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
-import { MAX_CLAUSES, MAX_PATTERNS, MAX_QUERY_BYTES } from './limits.js';
+import { MAX_CHINESE_BYTES, MAX_CLAUSES, MAX_PATTERNS, MAX_QUERY_BYTES } from './limits.js';
 import type { QueryOptions } from './query-options.js';
 import { type Field, fieldNamed, type IndexDefinition } from './schema.js';
 import { unescaped, WORD } from './text.js';
@@ -57,6 +57,7 @@ export class Scanner {
   private at = 0;
   private lastWord = '';
   private bytes = 0;
+  private chineseBytes = 0;
   private clauses = 0;
   private patterns = 0;
 
@@ -177,6 +178,11 @@ export class Scanner {
   countPattern(): void {
     if (++this.patterns > MAX_PATTERNS)
       throw beyondLimit(MAX_PATTERNS, 'prefixes, wildcards and fuzzy words');
+  }
+
+  countChinese(text: string): void {
+    this.chineseBytes += text.length;
+    if (this.chineseBytes > MAX_CHINESE_BYTES) throw beyondLimit(MAX_CHINESE_BYTES, 'bytes of Chinese text');
   }
 
   private failNumber(text: string): never {
