@@ -1,4 +1,4 @@
-import { NO_CURSOR } from '../../services/aggregate/index.js';
+import { AggregateRequest, NO_CURSOR } from '../../services/aggregate/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { shown } from '../../services/search/index.js';
 import { indexRead } from './index-read.js';
@@ -11,6 +11,7 @@ const aggregate = indexRead({
   complexity: 'O(N) for N documents that may match',
   syntax: 'FT.AGGREGATE index query [option ...]',
   hasQuery: true,
+  timeoutOf: (definition, argv) => new AggregateRequest(definition, argv).options.timeoutMs,
   answer: (read) => read.server.aggregator.aggregate(read),
 });
 

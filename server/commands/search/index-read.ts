@@ -13,7 +13,10 @@ import {
 } from '../../protocol/resp/index.js';
 import { rightsFrom } from '../../services/acl/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import type { IndexDefinition } from '../../services/search/index.js';
+import { Turn } from '../../services/search-catalog/index.js';
 import type { SearchIndex } from '../../services/search-index/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 import { askWithRoom, bytesOfSize, OUTGROWN, type Size, type Told } from './read-sizes.js';
 import { checkRights, replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
 
@@ -23,6 +26,9 @@ const MOST_REQUEST_BYTES = 16 << 20;
 const MOST_REPLY_BYTES = 256 << 20;
 /** A read that a dropped index or a failed disk write has interrupted runs again this often. */
 const MOST_RETRIES = 3;
+/** No timer takes a longer time, so a longer TIMEOUT means no limit. */
+const MOST_TIMEOUT_MS = 2 ** 31 - 1;
+const TIMED_OUT = statusReply('Timeout limit was reached');
 
 /** The request for a reading of the leader's clock. No command has this name. */
 const MARK_REQUEST = 'clock mark';
@@ -35,6 +41,8 @@ export interface IndexRead {
   readonly server: ServerContext;
   /** A read that needs more memory throws a `Refusal`. It may then run again with a higher limit. */
   readonly mostBytes: number;
+  /** The read asks this at each pause, and fails with any `CommandError` if it is true. */
+  readonly isAbandoned: () => boolean;
   done(): void;
   fail(error: Error): void;
   /** Returns a callback for the index, which has `write` write the reply and then ends the read. */
@@ -54,6 +62,8 @@ export interface Reading {
   readonly isLight?: true;
   /** True if a query and its options follow the index. */
   readonly hasQuery?: true;
+  /** Returns the milliseconds of the command's TIMEOUT, or 0. */
+  timeoutOf?(definition: IndexDefinition, argv: readonly string[]): number;
   answer(read: IndexRead): void;
 }
 
@@ -132,35 +142,9 @@ export function runIndexRead(server: ServerContext, job: ReadJob): void {
   const row = server.table.named(name);
   if (row === undefined || !('answer' in row.spec))
     return job.done(statusReply(`ERR the leader runs a version of RingKV without ${name}`));
-  const spec = row.spec as ReadingSpec;
-  const { search } = server;
-  const indexName = argv[spec.indexAt ?? 1];
-  let endTurn: (() => void) | undefined;
-  const leave = (): void => {
-    endTurn?.();
-    endTurn = undefined;
-  };
-  const read = new RunningRead(server, argv, size as Size, (result) => job.done(result, leave));
+  const read = new RunningRead(server, job, row, rights, argv, size as Size);
   read.reply.resp = resp === '3' ? 3 : 2;
-  // After each wait, the name may stand for another index.
-  const advance = (): void => {
-    if (job.isAbandoned) return leave();
-    const listed = search.catalog.find(indexName);
-    if (listed === undefined) throw new CommandError(unknownIndex(spec, argv));
-    checkRights({ rights: rightsFrom(rights), row }, listed);
-    read.index = search.open(listed, () => job.isAbandoned);
-    if (spec.isLight) return spec.answer(read);
-    if (read.index.mustWait) {
-      leave();
-      return read.index.afterWait(() => read.guard(advance));
-    }
-    if (endTurn !== undefined) return spec.answer(read);
-    search.turns.take(listed.id, size !== 'small', (end) => {
-      endTurn = end;
-      read.guard(advance);
-    });
-  };
-  read.guard(advance);
+  read.resume();
 }
 
 function unknownIndex({ unknown, indexAt = 1 }: Reading, argv: readonly string[]): string {
@@ -172,15 +156,26 @@ class RunningRead implements IndexRead {
   readonly mostBytes: number;
   index!: SearchIndex;
   private hasEnded = false;
+  private turn: Turn | undefined;
+  private timeoutMs: number | undefined;
+  private cancelTimer: (() => void) | undefined;
+  private isLate = false;
 
   constructor(
     readonly server: ServerContext,
+    private readonly job: ReadJob,
+    private readonly row: CommandRow,
+    private readonly rights: string,
     readonly argv: readonly string[],
     private readonly size: Size,
-    private readonly ended: (result: ReplyBytes) => void,
   ) {
     this.mostBytes = bytesOfSize(size, server.settings.values);
   }
+
+  readonly resume = (): void => this.guard(() => this.advance());
+
+  readonly isAbandoned = (): boolean =>
+    this.job.isAbandoned || this.isLate || this.turn?.mustGiveWay() === true;
 
   readonly done = (): void => {
     const most = Math.min(this.mostBytes, MOST_REPLY_BYTES);
@@ -191,6 +186,8 @@ class RunningRead implements IndexRead {
   };
 
   readonly fail = (error: Error): void => {
+    if (error instanceof CommandError && this.isLate) return this.end(TIMED_OUT);
+    if (error instanceof CommandError && this.turn?.state === 'givingWay') return this.turn.gaveWay();
     if (error instanceof Refusal && this.size !== 'large') return this.end(OUTGROWN);
     if (error instanceof CommandError) return this.end(statusReply(error.message));
     const name = this.argv[0].toLowerCase();
@@ -205,7 +202,45 @@ class RunningRead implements IndexRead {
       this.done();
     });
 
-  guard(run: () => void): void {
+  /** Begins the read, or its next wait. After each wait, the name may stand for another index. */
+  private advance(): void {
+    if (this.job.isAbandoned || this.isLate) return this.end(TIMED_OUT);
+    const { search } = this.server;
+    const spec = this.row.spec as ReadingSpec;
+    const listed = search.catalog.find(this.argv[spec.indexAt ?? 1]);
+    if (listed === undefined) throw new CommandError(unknownIndex(spec, this.argv));
+    checkRights({ rights: rightsFrom(this.rights), row: this.row }, listed);
+    this.index = search.open(listed, this.isAbandoned);
+    if (spec.isLight) return spec.answer(this);
+    if (this.timeoutMs === undefined) this.startTimeout(spec);
+    if (this.index.mustWait) {
+      this.leave();
+      return this.index.afterWait(this.resume);
+    }
+    if (this.turn !== undefined) return spec.answer(this);
+    this.turn = new Turn(search.places, this.resume);
+    this.turn.join(listed.id, this.size !== 'small');
+  }
+
+  /** A waiting read keeps no parsed query, so a command with a TIMEOUT is parsed twice. */
+  private startTimeout({ timeoutOf }: Reading): void {
+    const mayHaveOne = timeoutOf !== undefined && this.argv.some((word) => /^timeout$/i.test(word));
+    this.timeoutMs = mayHaveOne ? timeoutOf(this.index.definition, this.argv) : 0;
+    if (this.timeoutMs === 0 || this.timeoutMs > MOST_TIMEOUT_MS) return;
+    this.cancelTimer = this.server.search.setTimer(this.timeoutMs, () => {
+      this.isLate = true;
+      if (this.turn?.state !== 'waiting') return;
+      this.leave();
+      this.end(TIMED_OUT);
+    });
+  }
+
+  private readonly leave = (): void => {
+    this.turn?.leave();
+    this.turn = undefined;
+  };
+
+  private guard(run: () => void): void {
     try {
       run();
     } catch (thrown) {
@@ -216,6 +251,7 @@ class RunningRead implements IndexRead {
 
   private end(result: ReplyBytes): void {
     this.hasEnded = true;
-    this.ended(result);
+    this.cancelTimer?.();
+    this.job.done(result, this.leave);
   }
 }

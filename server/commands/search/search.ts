@@ -18,6 +18,7 @@ const search = indexRead({
   complexity: 'O(N) for N documents that may match',
   syntax: 'FT.SEARCH index query [option ...]',
   hasQuery: true,
+  timeoutOf: (definition, argv) => parseSearch(definition, argv).timeoutMs,
   answer({ argv, index, reply, mostBytes, after }) {
     const request = parseSearch(index.definition, argv);
     index.search(

@@ -32,6 +32,7 @@ export interface AggregateCall {
   readonly index: HitSource;
   readonly reply: ReplyWriter;
   readonly mostBytes: number;
+  readonly isAbandoned?: () => boolean;
   done(): void;
   fail(error: Error): void;
 }
@@ -77,11 +78,14 @@ export class Aggregator {
   }
 
   private *finish(
-    { index, reply }: AggregateCall,
+    { index, reply, isAbandoned }: AggregateCall,
     { cursor }: AggregateRequest,
     aggregation: Aggregation,
   ): Generator<void> {
-    yield* aggregation.finish();
+    for (const _ of aggregation.finish()) {
+      yield;
+      if (isAbandoned?.()) throw new CommandError('ERR the aggregation was abandoned');
+    }
     const { result } = aggregation;
     yield* writePage(
       reply,

@@ -3,3 +3,4 @@
 export { Aggregator } from './aggregator.js';
 export { NO_CURSOR } from './cursors.js';
 export { filterOf } from './index-filter.js';
+export { AggregateRequest } from './request.js';

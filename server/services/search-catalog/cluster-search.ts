@@ -10,7 +10,8 @@ import type { ClientState } from '../client/index.js';
 import { copyArguments } from '../search/index.js';
 import type { SearchIndex, SearchIndexes } from '../search-index/index.js';
 import { Catalog, type ListedIndex } from './catalog.js';
-import { Lines, ReadTurns } from './read-turns.js';
+import { Lines } from './lines.js';
+import { ReadPlaces } from './read-turns.js';
 
 /** A vote that too few nodes answer is repeated this often. One node may have died as another came back. */
 const VOTE_RETRIES = 3;
@@ -40,7 +41,7 @@ interface SearchWorld {
 export class ClusterSearch {
   /** This node's copy. It is up to date after `refresh`, and during a read on the leader. */
   catalog = Catalog.EMPTY;
-  readonly turns = new ReadTurns();
+  readonly places = new ReadPlaces();
   /** Keeps each client's search commands in order. A transaction starts all of them at once. */
   readonly order = new Lines<ClientState>(1);
   readonly leader: SearchWorld['leader'];
@@ -71,6 +72,12 @@ export class ClusterSearch {
   /** Returns a clock reading between the writes that this node has seen and those that it will make. */
   newMark(): number {
     return this.world.hlc.next(this.world.clock.now(), 0);
+  }
+
+  /** Returns the function that cancels the timer. */
+  setTimer(ms: number, run: () => void): () => void {
+    const timer = this.world.clock.setTimer(ms, run);
+    return () => this.world.clock.clearTimer(timer);
   }
 
   newId(): string {

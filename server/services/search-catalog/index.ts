@@ -2,4 +2,4 @@
 
 export type { Catalog, ListedIndex } from './catalog.js';
 export { ClusterSearch } from './cluster-search.js';
-export { READS_AT_ONCE } from './read-turns.js';
+export { READS_AT_ONCE, Turn } from './read-turns.js';

@@ -57,6 +57,7 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
     keys,
     sortBy,
     dialect: options.dialect,
+    timeoutMs: options.timeoutMs,
     offset,
     limit,
     hasContent: !flags.has('NOCONTENT') && returned?.length !== 0,

@@ -14,6 +14,8 @@ export class QueryOptions {
   keepsStopWords = false;
   slop: number | undefined;
   isInOrder = false;
+  /** Zero means no limit. */
+  timeoutMs = 0;
   /** INFIELDS: words are looked for only in these fields. */
   textFields: ReadonlySet<string> | undefined;
   readonly parameters = new Map<string, string>();
@@ -31,9 +33,8 @@ export class QueryOptions {
     else if (words.accept('INORDER')) this.isInOrder = true;
     else if (words.accept('SLOP')) this.slop = words.accept('-1') ? undefined : words.count('SLOP');
     else if (words.accept('LANGUAGE')) this.language = readLanguage(words);
-    // A search is never cut short, so its timeout is only a hint.
     else if (words.accept('TIMEOUT'))
-      words.countOr('Need argument for TIMEOUT', 'TIMEOUT requires a non negative integer');
+      this.timeoutMs = words.countOr('Need argument for TIMEOUT', 'TIMEOUT requires a non negative integer');
     else if (words.accept('INFIELDS')) {
       const names = words.list('INFIELDS');
       this.textFields = names.length === 0 ? undefined : new Set(names);

@@ -23,6 +23,7 @@ export interface Selection {
 
 export interface SearchRequest extends Selection {
   readonly dialect: number;
+  readonly timeoutMs: number;
   readonly offset: number;
   readonly limit: number;
   /** False for NOCONTENT and RETURN 0. */
