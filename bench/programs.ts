@@ -25,6 +25,7 @@ export const BENCHMARKS: Programs = {
   import: ['bench/moving/import.ts', 'importing an RDB file beside Redis and redis-cli --pipe'],
   install: ['bench/install.ts', 'installation from a tarball and from git'],
   jobs: ['bench/jobs.ts', 'job queues: latency, and losses while nodes are killed'],
+  listings: ['bench/scale/listings.ts', 'the processor time of KEYS and of a whole SCAN, beside Redis'],
   many: ['bench/many/run.ts', 'commands, pipelines and transactions of a million keys'],
   memory: ['bench/memory.ts', 'data beyond the caches, and memory-limit'],
   paged: ['bench/paged/run.ts', 'long strings and large collections within 512 MB, beside Kvrocks'],

@@ -11,7 +11,7 @@ export { Filling } from './filling.js';
 export { Grace } from './grace.js';
 export { Handoff, type HandoffFigures } from './handoff.js';
 export type { ScanPlace } from './local-scan.js';
-export { ENOUGH_BYTES, type IsThere, scanLocal } from './local-scan.js';
+export { ENOUGH_BYTES, type IsThere, mostExamined, scanLocal } from './local-scan.js';
 export { OldFolder } from './old-folder.js';
 export { OldFolderWitness } from './old-folder-witness.js';
 export { StreamPace, servedBy } from './stream-pace.js';

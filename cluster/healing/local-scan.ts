@@ -43,6 +43,14 @@ export type NextSlot = (slot: number) => number | undefined;
 /** Whether the key exists for an ordinary client. */
 export type IsThere = (key: string, record: KeyRecord | null) => boolean;
 
+/** Gets each row of the database that a scan passes, in order. `record` is undefined if it is damaged. */
+type SeeRow = (row: DataKey, record: KeyRecord | null | undefined) => void;
+
+/** Returns how many rows or names a scan for `count` keys may examine. */
+export function mostExamined(count: number): number {
+  return Math.max(ROWS_AT_LEAST, count * ROWS_PER_KEY);
+}
+
 /**
  * Lists the live keys of a database on this node, from the position `from` up to but excluding `endSlot`.
  * `done` receives the keys and the position at which to continue, or null at the end. Keys with the same hash
@@ -58,6 +66,7 @@ export function scanLocal(
   isThere: IsThere,
   done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
   nextSlot?: NextSlot,
+  see?: SeeRow,
 ): void {
   store.whenSettled(() => {
     const rows = nextSlot ? ROWS_PER_SEEK : Math.min(MAX_ROWS_PER_READ, count + 1);
@@ -68,7 +77,7 @@ export function scanLocal(
       aheadBytes,
       seeks: nextSlot !== undefined,
     };
-    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done, nextSlot).readMore();
+    new LocalScan(store, store.iterate(range), rows, db, count, isThere, done, nextSlot, see).readMore();
   });
 }
 
@@ -89,8 +98,9 @@ class LocalScan {
     private readonly isThere: IsThere,
     private readonly done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
     private readonly nextSlot: NextSlot | undefined,
+    private readonly see: SeeRow | undefined,
   ) {
-    this.rowsLeft = Math.max(ROWS_AT_LEAST, count * ROWS_PER_KEY);
+    this.rowsLeft = mostExamined(count);
   }
 
   readMore(): void {
@@ -105,6 +115,7 @@ class LocalScan {
         this.rowsLeft--;
         if (row.db !== this.db) continue;
         const record = this.store.readRow(row, value);
+        this.see?.(row, record === UNKNOWN ? undefined : record);
         if (record === UNKNOWN) this.damaged.push(this.store.pin(row.db, row.slot, row.key));
         else if (this.isThere(row.key, record)) this.keys.push(row.key);
         else continue;

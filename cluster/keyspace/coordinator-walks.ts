@@ -1,8 +1,10 @@
+import { LAST_CURSOR } from '../../storage/records/index.js';
 import { SLOTS, type VersionType } from '../../storage/values/index.js';
-import { NOBODY, ONLY_GROUP } from '../ring/index.js';
+import { ClusterLevel, NOBODY, ONLY_GROUP } from '../ring/index.js';
 import { type Peers, SELF } from '../rpc/index.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
-import { HASHES, type LocalKeyspace } from './local-keyspace.js';
+import type { ScanRequest } from './listed-scan.js';
+import type { LocalKeyspace } from './local-keyspace.js';
 import type { StaleReplicas } from './stale-replicas.js';
 
 /**
@@ -26,10 +28,12 @@ export class CoordinatorWalks {
   }
 
   scan(
-    question: readonly [db: number, cursor: number, count: number, type?: VersionType],
+    { db, from, count, type, texts = [] }: Omit<ScanRequest, 'end'>,
     done: (found: [next: number, keys: string[]] | undefined) => void,
   ): void {
-    const payload = JSON.stringify(question.filter((one) => one !== undefined));
+    const question = JSON.stringify([db, from, count, type].filter((one) => one !== undefined));
+    const hasTexts = texts.length > 0 && this.node.topology.clusterLevel >= ClusterLevel.ScanTexts;
+    const payload = hasTexts ? `${question}\n${JSON.stringify(texts)}` : question;
     this.node.query(this.coordinator, Query.CoordinatorScan, payload, (answer) => done(parseFound(answer)));
   }
 
@@ -38,19 +42,14 @@ export class CoordinatorWalks {
   }
 
   answerScan(payload: string, reply: (answer: string) => void): void {
-    const [db, cursor, count, type] = numbers(payload);
-    if (count === undefined || cursor >= SLOTS * HASHES || !this.isCaughtUp()) return reply('');
+    const [question, rest = '[]'] = payload.split('\n');
+    const [db, from, count, type] = numbers(question);
+    const texts = parse<unknown>(rest);
+    if (!Array.isArray(texts) || !texts.every((text) => typeof text === 'string')) return reply('');
+    if (count === undefined || from >= LAST_CURSOR || !this.isCaughtUp()) return reply('');
     const told = (failure: string | null, keys: string[], next: number): void =>
       reply(failure === null ? foundText(next, keys) : '');
-    this.local.scan(
-      db,
-      Math.floor(cursor / HASHES),
-      cursor % HASHES,
-      SLOTS,
-      count,
-      told,
-      type as VersionType | undefined,
-    );
+    this.local.scan({ db, from, end: SLOTS, count, type: type as VersionType | undefined, texts }, told);
   }
 
   answerSize(payload: string, slots: readonly number[], reply: (answer: string) => void): void {

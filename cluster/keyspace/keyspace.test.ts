@@ -28,7 +28,7 @@ function keyspaceOf(
   const clock = { now: () => NOW, elapsed } as Clock;
   const listener = { flushed: () => {}, unreadable: () => {} };
   const { store, counts } = bench;
-  const recounter = { known: false, whenCounted: (run: () => void) => run() };
+  const recounter = { known: false, isRight: false, whenCounted: (run: () => void) => run() };
   return new ClusterKeyspace(
     node,
     {
@@ -73,68 +73,6 @@ describe('FLUSHALL', () => {
     const hlc = new HybridClock(0, () => 1000);
     keyspaceOf(new ReplicaStoreBench(), hlc, new FlushMarks(1, [mark]));
     expect(hlc.next(NOW, 0)).toBeGreaterThan(mark);
-  });
-});
-
-describe('the keys in the cache', () => {
-  /** Of a node that has found its disk empty at its start. */
-  function written(): StoreBench {
-    const bench = new ReplicaStoreBench();
-    bench.store.uncached.begin();
-    bench.store.uncached.end();
-    bench.put('here', 'v');
-    bench.put('deleted', null);
-    bench.put('expired', 'v', 1, NOW - 1);
-    return bench;
-  }
-
-  /** null: the disk has to be walked. */
-  function listed(bench: StoreBench, node = ALONE, most = 9): string[] | null | undefined {
-    const keys: string[] = [];
-    let told: string[] | null | undefined;
-    keyspaceOf(bench, new HybridClock(0, () => 1000), new FlushMarks(1), node).eachCached(
-      0,
-      most,
-      (key) => keys.push(key),
-      (isAll) => {
-        told = isAll ? keys : null;
-      },
-    );
-    bench.settle();
-    return told;
-  }
-
-  it('are listed without the deleted and the expired', () => {
-    expect(listed(written())).toEqual(['here']);
-  });
-
-  it('are incomplete once one is evicted, until a flush voids it', () => {
-    const bench = written();
-    bench.settle();
-    bench.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) bench.read('another');
-    expect(listed(bench)).toBeNull();
-    bench.flushedUpTo = () => 1;
-    expect(listed(bench)).toEqual([]);
-  });
-
-  it('are not listed if they exceed the requested number', () => {
-    expect(listed(written(), ALONE, 1)).toBeNull();
-  });
-
-  it('are incomplete while the contents of the disk are unknown', () => {
-    expect(listed(new ReplicaStoreBench())).toBeNull();
-  });
-
-  it('are incomplete if this node does not hold all slots', () => {
-    const topology = new Topology(membersOf(2), 0, 1, 8);
-    expect(listed(written(), { topology } as unknown as Peers)).toBeNull();
-  });
-
-  it('do not count when one of them could not be written', () => {
-    const bench = written();
-    bench.writeFailure = new Error('the disk is full');
-    expect(listed(bench)).toBeNull();
   });
 });
 

@@ -1,5 +1,5 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
-import type { RecordStore } from '../../storage/records/index.js';
+import { HASHES, type RecordStore } from '../../storage/records/index.js';
 import { fnv1a, SLOTS, type VersionType } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import type { WritePause } from '../replication/index.js';
@@ -20,7 +20,8 @@ import {
   parseFound,
   Query,
 } from './keyspace-questions.js';
-import { type Counted, HASHES, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
+import type { ScanFilter } from './listed-scan.js';
+import { type Counted, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
 
 /**
@@ -104,16 +105,16 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Returns the next keys of a cluster-wide scan (see `server/services/call/keyspace.ts`). `type` filters by
-   * value type. With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has
-   * too few keys and no `type` is given, the following slots are requested from their nodes in parallel.
+   * Returns the next keys of a cluster-wide scan (see `server/services/call/keyspace.ts`). With more nodes
+   * than replicas, a node holds only short runs of adjacent slots. If one run has too few keys and no type is
+   * given, the following slots are requested from their nodes in parallel.
    */
   scan(
     db: number,
     cursor: number,
     count: number,
     done: (f: Failure, next: number, items: FoundKey[]) => void,
-    type?: VersionType,
+    filter: ScanFilter = {},
   ): void {
     const end: Scanned = (failure, next, keys) =>
       done(
@@ -121,33 +122,21 @@ export class ClusterKeyspace implements NodePart {
         next,
         keys.map((key) => ({ key })),
       );
-    if (!this.walks.isElsewhere) return this.scanReplicas(db, cursor, count, end, type);
-    this.walks.scan([db, cursor, count, type], (found) =>
-      found === undefined ? this.scanReplicas(db, cursor, count, end, type) : end(null, ...found),
+    if (!this.walks.isElsewhere) return this.scanReplicas(db, cursor, count, end, filter);
+    this.walks.scan({ db, from: cursor, count, ...filter }, (found) =>
+      found === undefined ? this.scanReplicas(db, cursor, count, end, filter) : end(null, ...found),
     );
   }
 
-  private scanReplicas(db: number, cursor: number, count: number, end: Scanned, type?: VersionType): void {
-    if (type !== undefined) return this.scanBefore(SLOTS, db, cursor, count, end, undefined, type);
-    this.scanBefore(SLOTS, db, cursor, count, (failure, next, keys) => {
-      const isStretch = next !== 0 && next % HASHES === 0;
+  private scanReplicas(db: number, cursor: number, count: number, end: Scanned, filter: ScanFilter): void {
+    const scanned: Scanned = (failure, next, keys) => {
+      const isStretch = filter.type === undefined && next !== 0 && next % HASHES === 0;
       if (failure !== null || !isStretch || keys.length >= count) return end(failure, next, keys);
       this.scanAhead(db, next / HASHES, count - keys.length, (further, more) =>
         end(null, further, keys.concat(more)),
       );
-    });
-  }
-
-  /**
-   * Tries to visit all keys of a database from the local cache. `isAll` is false, possibly after some visits,
-   * if the cache cannot answer for all of them. The caller must then scan. See
-   * `server/services/call/keyspace.ts`.
-   */
-  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    const { epoch } = this.node.topology;
-    if (this.walks.isElsewhere || !ALL_SLOTS.every((slot) => this.serverOf(slot) === SELF))
-      return done(false);
-    this.local.eachCached(db, most, visit, (isAll) => done(isAll && this.node.topology.epoch === epoch));
+    };
+    this.scanBefore(SLOTS, db, cursor, count, scanned, undefined, filter);
   }
 
   /**
@@ -210,7 +199,7 @@ export class ClusterKeyspace implements NodePart {
     count: number,
     done: Scanned,
     until?: number,
-    type?: VersionType,
+    filter: ScanFilter = {},
   ): void {
     const slot = Math.floor(cursor / HASHES);
     if (slot >= SLOTS) return done(null, 0, []);
@@ -220,31 +209,23 @@ export class ClusterKeyspace implements NodePart {
     if (server === NOBODY) return done(unreachable(slot), 0, []);
     const end = Math.min(endSlot, this.endOfRun(slot, server));
     if (server === SELF) {
-      this.local.scan(
-        db,
-        slot,
-        hash,
-        end,
-        count,
-        (failure, keys, next) => {
-          // After a local read error, retry if another replica has taken over some of these slots.
-          if (failure !== null && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
-            return this.scanBefore(endSlot, db, cursor, count, done, until, type);
-          done(failure, next, keys);
-        },
-        type,
-      );
+      this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, keys, next) => {
+        // After a local read error, retry if another replica has taken over some of these slots.
+        if (failure !== null && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
+          return this.scanBefore(endSlot, db, cursor, count, done, until, filter);
+        done(failure, next, keys);
+      });
       return;
     }
     const kind = this.isFilling(server) ? Query.ScanAnyway : Query.Scan;
-    const question = [db, slot, hash, end, count, ...(type === undefined ? [] : [type])];
+    const question = [db, slot, hash, end, count, ...(filter.type === undefined ? [] : [filter.type])];
     this.node.query(server, kind, JSON.stringify(question), (answer, failure) => {
       if (answer === FILLING) {
         this.node.topology.setFilling(server, true);
-        return this.scanBefore(endSlot, db, cursor, count, done, until, type);
+        return this.scanBefore(endSlot, db, cursor, count, done, until, filter);
       }
       if (answer === MOVED || isGone(failure)) {
-        const again = (next?: number) => this.scanBefore(endSlot, db, cursor, count, done, next, type);
+        const again = (next?: number) => this.scanBefore(endSlot, db, cursor, count, done, next, filter);
         const giveUp = () => done(unreachable(slot), 0, []);
         return askAgain(this.node, membershipVersion, this.context, until, again, giveUp);
       }
@@ -359,18 +340,11 @@ export class ClusterKeyspace implements NodePart {
       const slots = Array.from({ length: Math.min(end, SLOTS) - slot }, (_, i) => slot + i);
       const objection = this.objection(slots, kind === Query.ScanAnyway);
       if (objection !== null) return reply(objection);
-      this.local.scan(
-        db,
-        slot,
-        hash,
-        end,
-        count,
-        (failure, keys, next) => {
-          if (failure === null) reply(foundText(next, keys));
-          else reply(this.objection(slots, kind === Query.ScanAnyway) ?? '');
-        },
-        type as VersionType | undefined,
-      );
+      const request = { db, from: slot * HASHES + hash, end, count, type: type as VersionType | undefined };
+      this.local.scan(request, (failure, keys, next) => {
+        if (failure === null) reply(foundText(next, keys));
+        else reply(this.objection(slots, kind === Query.ScanAnyway) ?? '');
+      });
     } else if (kind === Query.ScanSlots) {
       const [db, count, ...slots] = numbers(payload);
       if (count === undefined) return reply('');
@@ -464,6 +438,7 @@ export class ClusterKeyspace implements NodePart {
 
   /** Returns the first slot after `slot` that is not read from `server`, or `SLOTS` if there is none. */
   private endOfRun(slot: number, server: number): number {
+    if (this.node.topology.samples.every((sample) => this.serverOf(sample.slot) === server)) return SLOTS;
     let end = slot + 1;
     while (end < SLOTS && this.serverOf(end) === server) end++;
     return end;

@@ -1,27 +1,26 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
-import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import {
+  cursorOf,
+  HASHES,
+  LAST_CURSOR,
+  type RecordEntry,
+  type RecordStore,
+  visitRecords,
+} from '../../storage/records/index.js';
 import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { ENOUGH_BYTES, type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
+import { CachedNames } from './cached-names.js';
 import type { ExpiredKeys } from './expired-keys.js';
+import { containsAll, type ScanRequest, scanListed } from './listed-scan.js';
 
-/**
- * The number of key hashes per slot. A scan cursor is the position of the next key: `slot * HASHES + hash`.
- */
-export const HASHES = 2 ** 32;
 /** The maximum number of runs of adjacent slots that are scanned for one answer. */
 const MOST_STRETCHES = 256;
-/** The number of cached keys examined in one slice of work. */
-const CACHED_AT_ONCE = 2000;
 /** A seek costs as much as reading so many rows. */
 const ROWS_PER_SEEK = 32;
-/**
- * Or as examining so many cached keys. A scan looks at the cache only if the database has at most
- * `MOST_CACHED`.
- */
-const CACHED_PER_SEEK = 100;
-const MOST_CACHED = 20_000;
+/** A scan waits for at most so many cached keys to be listed, for each key that it asks for. */
+const CACHED_PER_KEY = 200;
 
 /** Lets scans find keys that a conflict policy shows although their newest version is deleted or expired. */
 export interface ShownByPolicy {
@@ -33,6 +32,8 @@ export interface ShownByPolicy {
 /** Tells whether the key counts are complete. The keys are recounted after an unclean shutdown. */
 export interface Counted {
   readonly known: boolean;
+  /** False while the counts await a correction. */
+  readonly isRight: boolean;
   whenCounted(run: () => void): void;
 }
 
@@ -42,6 +43,9 @@ export type LocalDone = (failure: string | null, keys: string[], next: number) =
 /** Lists and counts the keys on this node's own disk. */
 export class LocalKeyspace {
   private readonly work: LongWork;
+  private readonly cached: CachedNames;
+  /** For each database, whether a conflict policy applied at its last scan. */
+  private readonly hadPolicy: boolean[] = [];
 
   constructor(
     private readonly store: RecordStore,
@@ -54,88 +58,82 @@ export class LocalKeyspace {
     private readonly unreadable: (error: Error) => void,
   ) {
     this.work = new LongWork(clock);
+    this.cached = new CachedNames(store, this.work);
   }
 
   /**
-   * Visits a database's keys from the cache, which is ten times as fast as a disk scan. `isAll` is false if
-   * the cache lacks some keys, there are more than `most`, or a commit failed meanwhile.
+   * Lists keys from the database's list of names, and from the disk where the list has a gap. The next cursor
+   * is 0 after the last slot of the keyspace.
    */
-  eachCached(
-    db: number,
-    most: number,
-    visit: (key: string, place: ScanPlace) => void,
-    done: (isAll: boolean) => void,
-    type?: VersionType,
-  ): void {
-    const { store } = this;
-    const entries = this.counts.total(db) > most ? undefined : store.allOf(db, 2 * most);
-    if (entries === undefined) return done(false);
-    const { failedSeq } = store;
-    const isThere = this.thereIn(db, type);
-    let isAll = true;
-    const look = (entry: RecordEntry): void => {
-      const { key, record } = entry;
-      if (record === undefined) isAll = false;
-      else if (isThere(key, record)) visit(key, entry);
-    };
-    // The cache can be ahead of the log, so report the result only once pending writes are logged.
-    const end = (): void => store.whenSettled(() => done(isAll && store.failedSeq === failedSeq));
-    this.work.each(entries, CACHED_AT_ONCE, look, end);
-  }
-
-  /**
-   * Lists about `count` keys, starting at the given slot and hash and stopping before slot `end`. `type`
-   * filters by value type. The next cursor is 0 after the last slot of the keyspace.
-   */
-  scan(
-    db: number,
-    slot: number,
-    hash: number,
-    end: number,
-    count: number,
-    done: LocalDone,
-    type?: VersionType,
-  ): void {
-    const nextSlot = (start: number): number | undefined => {
-      for (let next = start; next < end; next++) if (!this.isEmpty(db, next)) return next;
-      return undefined;
-    };
-    const first = nextSlot(slot);
-    if (first === undefined) return done(null, [], end === SLOTS ? 0 : end * HASHES);
-    const from = first === slot ? { slot, hash } : { slot: first, hash: 0 };
-    const scanned = (error: Error | null, keys: string[], next: ScanPlace | null): void => {
-      if (error !== null) {
-        this.unreadable(error);
-        return done(`ERR read failed: ${error.message}`, [], 0);
-      }
-      const cursor = next === null ? end * HASHES : cursorOf(next);
-      done(null, keys, cursor >= SLOTS * HASHES ? 0 : cursor);
-    };
-    const isSparse = this.isSparse(db);
-    const fromDisk = (): void =>
-      scanLocal(
-        this.store,
-        db,
-        from,
-        end,
-        count,
-        this.thereIn(db, type),
-        scanned,
-        isSparse ? nextSlot : undefined,
-      );
-    if (!isSparse) return fromDisk();
-    const found: Placed[] = [];
-    const visit = (key: string, place: ScanPlace): void => {
-      if (cursorOf(place) >= cursorOf(from) && place.slot < end) found.push({ key, place });
-    };
-    const most = Math.min(MOST_CACHED, CACHED_PER_SEEK * count);
-    this.eachCached(
-      db,
-      most,
-      visit,
-      (isAll) => (isAll ? scanned(null, ...firstOf(found, count)) : fromDisk()),
-      type,
+  scan(request: ScanRequest, done: LocalDone): void {
+    const { db, from, count } = request;
+    const { names } = this.store;
+    const hasPolicy = this.byPolicy?.concerns(db) === true;
+    // Walks without a policy have skipped the slots whose keys only a policy shows.
+    if (hasPolicy && !this.hadPolicy[db]) names.drop(db);
+    this.hadPolicy[db] = hasPolicy;
+    const end: LocalDone = (failure, keys, next) => done(failure, keys, next >= LAST_CURSOR ? 0 : next);
+    if (this.nextSlot(request, Math.floor(from / HASHES)) === undefined)
+      return end(null, [], request.end * HASHES);
+    this.cached.whenListed(db, from, CACHED_PER_KEY * count, () =>
+      names.use(db).covers(from) ? this.fromList(request, end) : this.fromDisk(request, end),
     );
+  }
+
+  private fromList(request: ScanRequest, done: LocalDone): void {
+    const { store } = this;
+    const { failedSeq } = store;
+    const { db, count, type } = request;
+    const { keys, unsure, next, isAtGap } = scanListed(store.names.use(db), request, this.clock.now());
+    const isThere = this.thereIn(db, type);
+    let isReadable = true;
+    const judge = ({ key, record, corrupt }: RecordEntry): boolean => {
+      // A record that stays damaged is listed, as in a walk of the disk.
+      if (record === undefined ? corrupt : isThere(key, record)) keys.push(key);
+      isReadable = record !== undefined || corrupt;
+      return isReadable;
+    };
+    const end = (): void => {
+      if (!isReadable || store.failedSeq !== failedSeq) return this.fromDisk(request, done);
+      if (!isAtGap) return done(null, keys, next);
+      this.fromDisk({ ...request, from: next, count: count - keys.length }, (failure, more, further) =>
+        done(failure, keys.concat(more), further),
+      );
+    };
+    // The list can be ahead of the log, so wait for pending writes. Then let other clients have a turn.
+    const judged = (): void => store.whenSettled(() => this.work.soon(end));
+    if (unsure.length === 0) judged();
+    else visitRecords(store, unsure, judge, judged, true);
+  }
+
+  /** Walks the rows, and adds their names to the list. */
+  private fromDisk(request: ScanRequest, done: LocalDone): void {
+    const { store, counted } = this;
+    const { db, from, end, count, type, texts = [] } = request;
+    // Wrong counts make the walk skip keys, which the list would lack for good.
+    const fill = counted.known && !counted.isRight ? undefined : store.names.beginFill(db);
+    const scanned = (error: Error | null, keys: string[], place: ScanPlace | null): void => {
+      const next = place === null ? end * HASHES : cursorOf(place);
+      if (fill !== undefined) store.names.endFill(db, fill, from, error === null ? next : from);
+      if (error === null)
+        return done(
+          null,
+          keys.filter((key) => containsAll(key, texts)),
+          next,
+        );
+      this.unreadable(error);
+      done(`ERR read failed: ${error.message}`, [], 0);
+    };
+    const slot = this.nextSlot(request, Math.floor(from / HASHES));
+    if (slot === undefined) return scanned(null, [], null);
+    const start = { slot, hash: Math.max(0, from - slot * HASHES) };
+    const nextSlot = this.isSparse(db) ? (first: number) => this.nextSlot(request, first) : undefined;
+    scanLocal(store, db, start, end, count, this.thereIn(db, type), scanned, nextSlot, fill?.see);
+  }
+
+  private nextSlot({ db, end }: ScanRequest, first: number): number | undefined {
+    for (let slot = first; slot < end; slot++) if (!this.isEmpty(db, slot)) return slot;
+    return undefined;
   }
 
   /** Whether seeking to each slot of the database costs less than reading the rows of the other databases. */
@@ -161,7 +159,7 @@ export class LocalKeyspace {
       let after = at + 1;
       while (slots[after] === slots[after - 1] + 1) after++;
       const end = slots[after - 1] + 1;
-      this.scan(db, slots[at], 0, end, count - found.length, (failure, keys, next) => {
+      this.scan({ db, from: slots[at] * HASHES, end, count: count - found.length }, (failure, keys, next) => {
         if (failure !== null) return done(failure, [], 0);
         for (const key of keys) {
           found.push(key);
@@ -215,26 +213,3 @@ export class LocalKeyspace {
 }
 
 const UNCOUNTED_SLOTS = 1024;
-
-interface Placed {
-  readonly key: string;
-  readonly place: ScanPlace;
-}
-
-function cursorOf({ slot, hash }: ScanPlace): number {
-  return slot * HASHES + hash;
-}
-
-/** Returns what `scanLocal` would: the first keys in scan order, and the place of the next one. */
-function firstOf(found: Placed[], count: number): [keys: string[], next: ScanPlace | null] {
-  found.sort((a, b) => a.place.slot - b.place.slot || a.place.hash - b.place.hash);
-  const keys: string[] = [];
-  let bytes = 0;
-  for (const { key, place } of found) {
-    const isEnough = keys.length >= count || bytes >= ENOUGH_BYTES;
-    if (isEnough && cursorOf(place) !== cursorOf(found[keys.length - 1].place)) return [keys, place];
-    keys.push(key);
-    bytes += key.length;
-  }
-  return [keys, null];
-}

@@ -140,6 +140,7 @@ export class LocalStore {
     if (this.journal.wantsCommit) this.store.probe();
     this.store.upkeep.tick();
     this.store.cache.tick();
+    this.store.names.tick();
     this.scrub.tick(isMended);
     this.store.bodies.reclaimer.tick();
     this.forkRows.tick();

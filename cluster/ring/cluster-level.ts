@@ -75,6 +75,8 @@ export const ClusterLevel = {
   BareVotes: 17,
   /** From this level, a search index may have a `FILTER`, a `LANGUAGE` or `SKIPINITIALSCAN`. */
   IndexOptions: 17,
+  /** From this level, a scan tells the coordinator which texts its keys must contain. */
+  ScanTexts: 17,
 } as const;
 
 /**

@@ -161,7 +161,6 @@ export class FakeKeyspace implements Keyspace {
   readonly joinObjection = null;
   /** If set, every method that can fail reports this error. */
   error: string | null = null;
-  isCached = false;
   /** The name and arguments of each call to `scan`, `slotSize`, `slotKeys`, `flush` and `swap`, in order. */
   readonly asked: unknown[][] = [];
 
@@ -177,12 +176,6 @@ export class FakeKeyspace implements Keyspace {
     const items = this.keys.slice(cursor, cursor + count).map((key) => ({ key }));
     const next = cursor + count;
     done(this.error, next < this.keys.length ? next : 0, items);
-  }
-
-  eachCached(_db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    // Visit the keys even if `isAll` will be false. The caller must then discard them.
-    for (const key of this.keys) visit(key);
-    done(this.isCached && this.keys.length <= most);
   }
 
   size(_db: number, done: (error: string | null, keys: number) => void): void {

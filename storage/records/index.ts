@@ -57,6 +57,8 @@ export {
 } from './key-layout.js';
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
+export { cursorOf, HASHES, LAST_CURSOR } from './names/listed-name.js';
+export type { NameList } from './names/name-list.js';
 export { loadStubs, loadStubsNow } from './page-file.js';
 export { GRACE } from './reclaimer.js';
 export type { Certainty, WhenCertain } from './record-cache.js';

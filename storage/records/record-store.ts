@@ -17,6 +17,7 @@ import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import { type DataKey, INTERNAL_DB } from './key-layout.js';
 import { inChunks, inMemory } from './large-records.js';
+import { NameCache } from './names/name-cache.js';
 import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { MendingWaiter, RecordLoads } from './record-loads.js';
@@ -59,6 +60,7 @@ export class RecordStore implements CommitHost {
   readonly engine: WatchedEngine;
   readonly uncached: Uncached;
   readonly rows: RowCache;
+  readonly names: NameCache;
   readonly forgotten: ForgottenDots;
   readonly cache: RecordCache;
   private readonly commits: GroupCommit;
@@ -87,7 +89,9 @@ export class RecordStore implements CommitHost {
     this.uncached = new Uncached(options.cacheBytes);
     this.forgotten = new ForgottenDots(writers);
     this.rows = new RowCache(options.rowCacheBytes);
-    this.cache = new RecordCache(options.cacheBytes, this.uncached, this.rows, options.admit, options.Entry);
+    this.names = new NameCache(options.cacheBytes, writers);
+    const recordBytes = (): number => Math.max(0, options.cacheBytes() - this.names.bytes);
+    this.cache = new RecordCache(recordBytes, this.uncached, this.rows, options.admit, options.Entry);
     this.upkeep = new BodyUpkeep(this.cache, this, options.cacheBytes, (entry) => this.commits.add(entry));
     const reclaimer = new Reclaimer(engine, this);
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
@@ -286,6 +290,7 @@ export class RecordStore implements CommitHost {
     this.commits.beforePut(entry);
     if (this.derived.sets.size > 0) this.derived.beforePut(entry, record);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
+    this.names.changed(entry, before, record);
     this.cache.replace(entry, record);
     this.listener.changed?.(entry, before, record);
     if (entry.corrupt) this.heal(entry);
@@ -417,6 +422,7 @@ export class RecordStore implements CommitHost {
    * part which covers the key must be recomputed.
    */
   doubt({ db, slot, hash }: DataKey): void {
+    this.names.drop(db);
     this.observer.doubted(db, slot, hash);
   }
 
@@ -436,6 +442,7 @@ export class RecordStore implements CommitHost {
    */
   readmit(db: number, mark: number): void {
     this.commits.beforeReadmit();
+    this.names.drop(db);
     this.observer.cleared(db, this.uncached.isVoid(db, mark));
     this.cache.forEach((entry) => {
       if (entry.record == null || entry.db !== db) return;
@@ -549,6 +556,7 @@ export class RecordStore implements CommitHost {
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     this.derived.commitEnds(error);
     for (const entry of entries) {
+      if (error) this.names.drop(entry.db);
       // A record whose write failed must not be served, so reload it from disk.
       if (error && entry.dirtySeq === seq) this.forget(entry, seq);
       else if (entry.body !== null) this.upkeep.changed(entry);
@@ -569,6 +577,8 @@ export class RecordStore implements CommitHost {
     this.reloading++;
     const loaded = (): void => {
       this.reloading--;
+      // Walks skip slots by the key counts, which were wrong until here.
+      this.names.drop(entry.db);
       const found = entry.dirtySeq === seq ? (entry.record ?? null) : null;
       this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key);
       this.listener.changed?.(entry, lost, found);

@@ -1,7 +1,10 @@
-import { globMatch } from '../../protocol/formats/index.js';
+import { globMatch, globTexts } from '../../protocol/formats/index.js';
 import { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ScanItem, Walks } from '../../services/call/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
+/** The number of keys to request in each call of `keyspace.scan`. */
+const KEYS_PER_SCAN = 10_000;
 /** The estimated bytes that a key adds to a reply, in addition to its name. */
 const KEY_BYTES = 16;
 /** The most keys in one reply. This applies even if `client-output-buffer-limit` sets no limit. */
@@ -28,12 +31,48 @@ export class FoundKeys {
     return this.bytes > this.mostBytes || this.count > MOST_KEYS;
   }
 
-  readonly take = (key: string): void => {
+  /**
+   * Scans the database from its start, until it ends or the keys take `enoughBytes` or are too many. `done`
+   * gets the cursor from which to continue.
+   */
+  collect(
+    keyspace: Walks,
+    db: number,
+    enoughBytes: number,
+    done: (error: string | null, next: number) => void,
+  ): void {
+    const filter = { texts: globTexts(this.pattern) };
+    let cursor = 0;
+    let running = false;
+    let goOn = true;
+    const scanned = (error: string | null, next: number, items: readonly ScanItem[]): void => {
+      if (error !== null) return done(error, 0);
+      for (const { key } of items) this.take(key);
+      cursor = next;
+      if (next === 0 || this.areTooMany || this.bytes >= enoughBytes) done(null, next);
+      else scanOn();
+    };
+    // `keyspace.scan` may call back synchronously. Loop instead of recursing, so that the stack does not
+    // overflow.
+    const scanOn = (): void => {
+      goOn = true;
+      if (running) return;
+      running = true;
+      while (goOn) {
+        goOn = false;
+        keyspace.scan(db, cursor, KEYS_PER_SCAN, scanned, filter);
+      }
+      running = false;
+    };
+    scanOn();
+  }
+
+  private take(key: string): void {
     if (this.areTooMany || !globMatch(this.pattern, key)) return;
     this.count++;
     this.bytes += key.length + KEY_BYTES;
     this.names.bulk(key);
-  };
+  }
 
   tell(reply: ReplyWriter): void {
     reply.array(this.count);

@@ -57,12 +57,10 @@ describe('SCAN', () => {
 });
 
 describe('the whole keyspace', () => {
-  it('tells all keys in one SCAN that asks for as many, if they are cached', () => {
+  it('tells all keys in one SCAN that asks for as many', () => {
     const keyspace = new FakeKeyspace(Array.from({ length: 12_000 }, (_, n) => `k${n}`));
     bench = new TestBench(withServer([scanCommand], keyspace));
     const cursorOf = (rest: string): string => run(`scan ${rest}`).split('\r\n')[2];
-    expect(cursorOf('0 count 12000')).toBe('10000');
-    keyspace.isCached = true;
     expect(run('scan 0 count 12000 match k11999')).toBe('*2\r\n$1\r\n0\r\n*1\r\n$6\r\nk11999\r\n');
     const others = ['0 count 11999', '1 count 12000', '0 count 12000 type string'];
     expect(others.map(cursorOf)).toEqual(['10000', '10001', '10000']);

@@ -1,5 +1,5 @@
 import { typeNamed } from '../../../storage/values/index.js';
-import { globMatch, parseInt64 } from '../../protocol/formats/index.js';
+import { globMatch, globTexts, parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
 import { type ScanItem, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
@@ -10,6 +10,8 @@ import { FoundKeys } from './found-keys.js';
  * are sent.
  */
 const MAX_COUNT = 10_000;
+/** A reply to a larger COUNT ends with a cursor once its keys take this fraction of `cache-size`. */
+const REPLY_SHARE = 1 / 4;
 const DEFAULT_COUNT = 10;
 const MAX_UINT64 = 2n ** 64n - 1n;
 
@@ -46,17 +48,21 @@ export const scanCommand: ServerCommandSpec = {
     const { db } = call;
     const { settings } = call.server;
     const keyspace = walksOf(call);
-    const step = (): void => keyspace.scan(db, cursor, options.count, tell, type);
-    if (options.askedFor === undefined || cursor !== 0 || type !== undefined) return step();
-    // A COUNT above the cap asks for many keys at once. If the cache has all keys and COUNT covers them,
-    // return them in one reply, as KEYS does.
-    const found = new FoundKeys(options.pattern ?? '*', settings.values);
-    keyspace.eachCached(db, options.askedFor, found.take, (isAll) => {
-      if (!isAll || found.areTooMany) return step();
-      reply.array(2);
-      reply.bulk('0');
-      found.tell(reply);
-      done();
+    const { count, askedFor, pattern = '*' } = options;
+    const step = (): void => keyspace.scan(db, cursor, count, tell, { type, texts: globTexts(pattern) });
+    if (askedFor === undefined || cursor !== 0 || type !== undefined) return step();
+    // A COUNT above the cap asks for many keys at once. If it covers all keys, return them in one reply, as
+    // KEYS does.
+    keyspace.size(db, (failure, size) => {
+      if (failure !== null || size > askedFor) return step();
+      const found = new FoundKeys(pattern, settings.values);
+      found.collect(keyspace, db, settings.values.cacheSize * REPLY_SHARE, (error, next) => {
+        if (error !== null || found.areTooMany) return step();
+        reply.array(2);
+        reply.bulk(String(next));
+        found.tell(reply);
+        done();
+      });
     });
   },
 };

@@ -1,5 +1,5 @@
+import type { ScanFilter } from '../../../cluster/keyspace/index.js';
 import { storedDatabases } from '../../../storage/records/index.js';
-import type { VersionType } from '../../../storage/values/index.js';
 import type { Keyspace, ScanItem } from '../../services/call/index.js';
 
 type Failure = string | null;
@@ -30,7 +30,6 @@ export interface DatabasesStore {
 function refusing(why: string): StoredKeyspace {
   return {
     scan: (_db, _cursor, _count, done) => done(why, 0, []),
-    eachCached: (_db, _most, _visit, done) => done(false),
     size: (_db, done) => done(why, 0),
     slotSize: (_db, _slot, done) => done(why, 0),
     slotKeys: (_db, _slot, _count, done) => done(why, []),
@@ -95,13 +94,9 @@ export class Databases implements Keyspace {
     cursor: number,
     count: number,
     done: (error: Failure, next: number, items: ScanItem[]) => void,
-    type?: VersionType,
+    filter?: ScanFilter,
   ): void {
-    this.store.whenCurrent(() => this.stored.scan(this.physical[db], cursor, count, done, type));
-  }
-
-  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    this.store.whenCurrent(() => this.stored.eachCached(this.physical[db], most, visit, done));
+    this.store.whenCurrent(() => this.stored.scan(this.physical[db], cursor, count, done, filter));
   }
 
   size(db: number, done: (error: Failure, keys: number) => void): void {

@@ -1,5 +1,6 @@
+import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { globMatch } from './glob.js';
+import { globMatch, globTexts } from './glob.js';
 
 it.each([
   ['*', '', true],
@@ -34,4 +35,18 @@ it('ignores the case of ASCII letters only, and not of an escaped one in a class
 
 it('takes no exponential time', () => {
   expect(globMatch(`${'a*'.repeat(5000)}b`, 'a'.repeat(10_000))).toBe(false);
+});
+
+it('every match of a pattern contains its texts', () => {
+  expect(globTexts('a?b\\*c*de[fg]h')).toEqual(['b*c', 'de', 'a']);
+  const bytes = [...'ab*?[]^\\'];
+  const names = ['', ...bytes].flatMap((first) => bytes.map((second) => first + second));
+  fc.assert(
+    fc.property(fc.string({ unit: fc.constantFrom(...bytes), maxLength: 5 }), (pattern) =>
+      names.every(
+        (name) => !globMatch(pattern, name) || globTexts(pattern).every((text) => name.includes(text)),
+      ),
+    ),
+    { numRuns: 1000 },
+  );
 });

@@ -35,6 +35,23 @@ export function globMatch(pattern: string, text: string, ignoreCase = false): bo
   return p === pattern.length;
 }
 
+/** `globTexts` reads so many bytes of a pattern, and returns at most so many texts. */
+const TEXTS = { bytes: 256, most: 4 };
+
+/** Returns texts that every match of the pattern contains, longest first. It reads up to the first class. */
+export function globTexts(pattern: string): string[] {
+  const texts = [''];
+  for (let p = 0; p < Math.min(pattern.length, TEXTS.bytes) && pattern.charCodeAt(p) !== OPEN; p++) {
+    const char = pattern.charCodeAt(p);
+    if (char === STAR || char === QUESTION) texts.push('');
+    else texts[texts.length - 1] += pattern.charAt(char === BACKSLASH ? ++p : p);
+  }
+  return texts
+    .filter((text) => text !== '')
+    .sort((a, b) => b.length - a.length)
+    .slice(0, TEXTS.most);
+}
+
 const STAR = 42;
 const QUESTION = 63;
 const OPEN = 91;

@@ -11,7 +11,7 @@ export {
   radians,
 } from './earth.js';
 export { generalText } from './general-text.js';
-export { globMatch } from './glob.js';
+export { globMatch, globTexts } from './glob.js';
 export { imagePassword } from './image-password.js';
 export { type Halves, murmur64 } from './murmur64.js';
 export {

@@ -1,4 +1,4 @@
-import type { VersionType } from '../../../storage/values/index.js';
+import type { ScanFilter } from '../../../cluster/keyspace/index.js';
 
 /** One key found by a scan. */
 export interface ScanItem {
@@ -10,7 +10,7 @@ export interface Keyspace {
   /** Explains why no other node can join this one, and what to do about it. It is null if nodes can join. */
   readonly joinObjection: string | null;
   /**
-   * Finds about `count` live keys from `cursor` on, optionally only those of one `type`. Cursors are
+   * Finds about `count` live keys from `cursor` on, optionally narrowed by a `filter`. Cursors are
    * non-negative safe integers: 0 begins a scan, and a `next` of 0 ends it. A scan returns every key that
    * existed throughout, and none twice. `error` is a Redis error line without the `-`.
    */
@@ -19,13 +19,8 @@ export interface Keyspace {
     cursor: number,
     count: number,
     done: (error: string | null, next: number, items: ScanItem[]) => void,
-    type?: VersionType,
+    filter?: ScanFilter,
   ): void;
-  /**
-   * Visits each live key once, in any order, if this node has all keys in memory and there are at most about
-   * `most`. If `isAll` is false, the caller must discard the keys visited.
-   */
-  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void;
   size(db: number, done: (error: string | null, keys: number) => void): void;
   /** Counts the live keys of one slot. */
   slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void;

@@ -2,7 +2,7 @@ import { DEFAULT, parseLevel } from '../../../cluster/ring/index.js';
 import type { Keyspace } from './keyspace.js';
 import type { ServerCall } from './server-call.js';
 
-export type Walks = Pick<Keyspace, 'scan' | 'eachCached' | 'size' | 'slotSize' | 'slotKeys' | 'randomKey'>;
+export type Walks = Pick<Keyspace, 'scan' | 'size' | 'slotSize' | 'slotKeys' | 'randomKey'>;
 
 /**
  * Returns the walks of the keyspace for this call. They fail if this node reaches too few replicas for the
@@ -16,9 +16,7 @@ export function walksOf(call: ServerCall): Walks {
     (error: string | null, ...result: Result): void =>
       done(error ?? refusalOf(call, slot), ...result);
   return {
-    scan: (db, cursor, count, done, type) => keyspace.scan(db, cursor, count, checked(done), type),
-    eachCached: (db, most, visit, done) =>
-      keyspace.eachCached(db, most, visit, (isAll) => done(isAll && refusalOf(call) === null)),
+    scan: (db, cursor, count, done, filter) => keyspace.scan(db, cursor, count, checked(done), filter),
     size: (db, done) => keyspace.size(db, checked(done)),
     slotSize: (db, slot, done) => keyspace.slotSize(db, slot, checked(done, slot)),
     slotKeys: (db, slot, count, done) => keyspace.slotKeys(db, slot, count, checked(done, slot)),

@@ -70,6 +70,7 @@ export function memory(
     record_cache_records: store.cachedRecords,
     record_cache_max_bytes: cacheBytes(server.settings.values),
     json_cache_bytes: hotDocuments.bytes,
+    name_cache_bytes: store.names.bytes,
     row_cache_bytes: store.rows.bytes,
     row_cache_max_bytes: rowCacheBytes(server.settings.values),
     row_cache_hits: store.rows.hits,

@@ -11,10 +11,10 @@ const STEP = 10_000;
  */
 const AHEAD = [1000, STEP, 2 * STEP, 4 * STEP, 8 * STEP];
 /**
- * The COUNT of a single attempt to scan the whole database from cursor 0. If it has no more keys than this
- * and all are cached, SCAN answers without reading the disk.
+ * The COUNT of a single attempt to scan the whole database from cursor 0. If it has no more keys than this,
+ * SCAN returns them in one reply.
  */
-const MOST_FROM_CACHE = 200_000;
+const MOST_AT_ONCE = 200_000;
 /**
  * Limits the keys in one reply, whatever COUNT says. Scripts pass them to `unpack`, which takes fewer than
  * 8,000 values. In Redis a larger COUNT is safe if few keys match.
@@ -92,7 +92,7 @@ export class ScanPages {
         for (const [at, page] of pagesOf(argv[1], found, count, next)) this.keep(walk, at, page);
         done();
       });
-    if (ahead === STEP) step('0', MOST_FROM_CACHE, 0);
+    if (ahead === STEP) step('0', MOST_AT_ONCE, 0);
     else step(argv[1], Math.min(ahead, STEP), ahead - STEP);
   }
 

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ClusterLevel } from '../../../../cluster/ring/cluster-level.js';
+import { COMMANDS_DB } from '../../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
 
 const WALKS = ['KEYS *', 'SCAN 0', 'SCAN 0 COUNT 10000000', 'DBSIZE', 'RANDOMKEY'];
@@ -59,4 +61,20 @@ describe.each([3, 4])('walks of the keyspace on %i nodes', (size) => {
     for (const end = world.queue.now + 1500; world.queue.now < end; world.runFor(7))
       expect(scene.ask(second, 'DBSIZE')).toBe('3');
   });
+});
+
+it.each([
+  [ClusterLevel.ScanTexts, ['other']],
+  [ClusterLevel.ScanTexts - 1, ['begun', 'other']],
+])('a scan sends its texts to the coordinator only if all nodes can read them: level %i', (level, sent) => {
+  const scene = new ThreeNodes(1, {}, level);
+  const { keyspace, store } = scene.second.instance!.assembly;
+  scene.ask(scene.first, 'SET other 1');
+  const found: string[] = [];
+  const filter = { texts: ['the'] };
+  keyspace.scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items.map(({ key }) => key)), filter);
+  scene.world.runUntil(() => found.length > 0);
+  expect(found.sort()).toEqual(sent);
+  expect(scene.ask(scene.second, 'KEYS ?the*')).toBe('[other]');
+  expect(store.names.bytes).toBe(0);
 });

@@ -1,0 +1,71 @@
+import { HASHES, type NameList } from '../../storage/records/index.js';
+import type { VersionType } from '../../storage/values/index.js';
+import { ENOUGH_BYTES, mostExamined } from '../healing/index.js';
+
+/** Says which keys a scan is looking for. */
+export interface ScanFilter {
+  readonly type?: VersionType | undefined;
+  /** The scan may leave out keys that lack one of these texts. */
+  readonly texts?: readonly string[];
+}
+
+/** Asks for about `count` keys, from the cursor `from` to before the slot `end`. */
+export interface ScanRequest extends ScanFilter {
+  readonly db: number;
+  readonly from: number;
+  readonly end: number;
+  readonly count: number;
+}
+
+interface Listed {
+  readonly keys: string[];
+  /** The keys whose records must tell whether they exist. */
+  readonly unsure: { db: number; slot: number; key: string }[];
+  readonly next: number;
+  /** Whether the list ended before the scan had enough keys. */
+  readonly isAtGap: boolean;
+}
+
+export function containsAll(key: string, texts: readonly string[]): boolean {
+  for (const text of texts) if (!key.includes(text)) return false;
+  return true;
+}
+
+/** Like `scanLocal`, from a list of names. Keys with the same cursor are always returned together. */
+export function scanListed(list: NameList, request: ScanRequest, now: number): Listed {
+  const { db, from, count, type, texts = [] } = request;
+  const to = request.end * HASHES;
+  const keys: string[] = [];
+  const unsure: Listed['unsure'] = [];
+  let left = mostExamined(count);
+  let bytes = 0;
+  let last = -1;
+  let next = from;
+  const isEnough = (): boolean => keys.length + unsure.length >= count || left <= 0 || bytes >= ENOUGH_BYTES;
+  for (let index = list.indexOf(from); next < to; index++) {
+    const block = list.blocks.at(index);
+    if (block === undefined || block.from > next) return { keys, unsure, next, isAtGap: !isEnough() };
+    next = block.to;
+    if (left > 0 && !block.mayContain(texts)) {
+      left -= block.count;
+      continue;
+    }
+    const text = block.text();
+    for (let at = block.seek(from); at < block.used; at = block.behind(at)) {
+      const cursor = block.cursorAt(at);
+      if (cursor >= to) break;
+      if (cursor !== last && isEnough()) return { keys, unsure, next: cursor, isAtGap: false };
+      last = cursor;
+      left--;
+      const exists = block.existsAt(at, now);
+      if (exists === false || (exists && type !== undefined && block.typeAt(at) !== type)) continue;
+      const key = block.keyIn(text, at);
+      if (!containsAll(key, texts)) continue;
+      // A few matches must not keep the texts of many blocks in memory.
+      if (exists) keys.push(texts.length === 0 && type === undefined ? key : block.keyAt(at));
+      else unsure.push({ db, slot: Math.floor(cursor / HASHES), key });
+      bytes += key.length;
+    }
+  }
+  return { keys, unsure, next: to, isAtGap: false };
+}
