@@ -1,5 +1,5 @@
-// `npm run bench -- search`: JSON beside strings, writes with and without an index, selective and broad queries
-// among many documents, and the nearest vectors. Each part has new nodes.
+// `npm run bench -- search`: JSON beside strings, writes with and without an index, selective and broad
+// queries among many documents, and the nearest vectors. Each part has new nodes.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { RespConnection } from '../compat-tests/harness/connection.js';

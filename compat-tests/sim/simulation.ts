@@ -14,6 +14,8 @@ import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { ExpiryWorkload } from './search/expiry-workload.js';
+import { useFreeCache } from './search/free-cache.js';
 import { type SearchPlan, SearchWorkload } from './search/search-workload.js';
 import { type PopPlan, PopWorkload } from './service/pop-workload.js';
 import { type ServicePlan, ServiceWorkload } from './service/service-workload.js';
@@ -163,12 +165,17 @@ export function simulate(plan: Plan): Report {
 /** Sets the global size thresholds for the plan. Returns a function that restores the previous ones. */
 function setBounds(plan: Plan): () => void {
   const areLarge = plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge;
-  if (plan.repairedBy !== 'reads') {
-    const restores = [areLarge ? useTinyPages() : null, plan.hasChunks ? useTinyChunks() : null];
-    return () => {
-      for (const restore of restores) restore?.();
-    };
-  }
+  const restores =
+    plan.repairedBy === 'reads'
+      ? [useNoBounds()]
+      : [areLarge ? useTinyPages() : null, plan.hasChunks ? useTinyChunks() : null];
+  if (plan.search?.isCached) restores.push(useFreeCache());
+  return () => {
+    for (const restore of restores) restore?.();
+  };
+}
+
+function useNoBounds(): () => void {
   const usual = { ...LARGE };
   Object.assign(LARGE, NO_BOUNDS);
   return () => void Object.assign(LARGE, usual);
@@ -192,7 +199,8 @@ function play(world: SimWorld, plan: Plan): Report {
   const tourist = plan.tourEveryMs === undefined ? undefined : new TourClient(world, plan.tourEveryMs);
   const spanning = plan.steps && new StepWorkload(world, plan.steps);
   const users = plan.users && new UserWorkload(world, plan.users);
-  const search = plan.search && new SearchWorkload(world, plan.search);
+  const search =
+    plan.search && new (plan.search.expires ? ExpiryWorkload : SearchWorkload)(world, plan.search);
   const cache = plan.cache && new CacheWorkload(world, plan.cache);
   const backups = plan.backups && new BackupWorkload(world, plan.backups);
   const pops = plan.pops && new PopWorkload(world, plan.pops);

@@ -35,7 +35,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^compat-tests\/sim\/(commands\/|mutants\/(command|group|load)-)/,
     /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
-  [/^compat-tests\/sim\/large-values\//, /^(compat-tests\/sim|cluster|server|storage)\//],
+  [/^compat-tests\/sim\/(large-values|search)\//, /^(compat-tests\/sim|cluster|server|storage)\//],
   // Simulated clients use the server's own stream commands.
   [
     /^compat-tests\/sim\/clients\/stream-commands\.ts$/,

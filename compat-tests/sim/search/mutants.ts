@@ -3,8 +3,18 @@ import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrie
 import { FactVoter } from '../../../cluster/facts/fact-voter.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
 import { AutoSharding } from '../../../cluster/rebalance/auto-sharding.js';
+import { Bitmap } from '../../../server/services/search-index/cache/bitmap.js';
+import { CachedIndex } from '../../../server/services/search-index/cache/cached-index.js';
+import { DocumentTable } from '../../../server/services/search-index/cache/document-table.js';
 import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
-import { deposedLeader, leaderBehind, missedDefinition, olderPeers, shardingRace } from './scenes.js';
+import {
+  cachedSearches,
+  deposedLeader,
+  leaderBehind,
+  missedDefinition,
+  olderPeers,
+  shardingRace,
+} from './scenes.js';
 
 /** Deliberate bugs in the way of a search through the cluster. */
 export const searchMutants: readonly Mutant[] = [
@@ -22,5 +32,11 @@ export const searchMutants: readonly Mutant[] = [
   ),
   inScene('search: older peers asked', 'a voted fact ignores the cluster level', olderPeers, () =>
     replaceGetter(FactVoter.prototype, 'isInUse', () => true),
+  ),
+  inScene('search: stale cache', 'a write does not reach the cache', cachedSearches, () =>
+    replace(CachedIndex.prototype, 'replacing', () => () => {}),
+  ),
+  inScene('search: cached for ever', 'the cache ignores expiries', cachedSearches, () =>
+    replace(DocumentTable.prototype, 'takeExpired', () => () => new Bitmap()),
   ),
 ];

@@ -1,6 +1,7 @@
 import { SEARCH_INDEXES } from '../../../cluster/facts/index.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
+import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { messagesOf } from '../world/rough-frames.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -27,6 +28,13 @@ export class SearchScene extends ThreeNodes {
       message[LENGTH_BYTES] !== Message.Query || passes(message[LENGTH_BYTES + 5]);
     this.world.network.meddle = (frame) => Buffer.concat([...messagesOf(frame)].filter(isKept));
   }
+}
+
+/** The cache answers all searches, while documents expire and are flushed. No node fails. */
+export function cachedSearches(seed: number): readonly string[] {
+  const search = { thinkMs: 60, isCached: true, expires: true };
+  return simulate({ seed, nodes: 3, seconds: 4, clients: 0, settings: { sharding: 'auto' }, search })
+    .violations;
 }
 
 /** A node misses a write, and then takes the lead from a dead leader. */

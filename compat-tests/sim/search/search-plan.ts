@@ -4,6 +4,8 @@ import type { SwarmOptions } from '../swarm-options.js';
 import { SimRandom } from '../world/sim-random.js';
 
 const SERVICE_CHANCE = 0.3;
+const CACHE_CHANCE = 0.75;
+const EXPIRY_CHANCE = 0.5;
 
 /**
  * Returns an unsharded plan with only the clients of search. Its faults are those of a plan that judges
@@ -14,12 +16,17 @@ export function searchPlan(given: SwarmOptions, usualPlan: (options: SwarmOption
   // With fewer replicas a node that is about to join would need sharding, which an index forbids.
   const kinds = { elastic: random.chance(0.4), handovers: random.chance(0.4), replicas: false };
   const options = { ...kinds, ...given, search: false, unsharded: true };
-  const search = { thinkMs: random.pick([60, 150, 400]) };
+  const thinkMs = random.pick([60, 150, 400]);
+  const judgesService = given.service ?? random.chance(SERVICE_CHANCE);
+  // A flush would remove the keys by which service is judged.
+  const expires = !judgesService && random.chance(EXPIRY_CHANCE);
+  const search = { thinkMs, expires, isCached: random.chance(CACHE_CHANCE) };
   const alone = { clients: 0, collections: undefined, steps: undefined, pops: undefined, rounds: 1, search };
-  if (given.service ?? random.chance(SERVICE_CHANCE))
-    return { ...servicePlan(options), ...alone, tourEveryMs: undefined };
+  if (judgesService) return { ...servicePlan(options), ...alone, tourEveryMs: undefined };
   const plan = usualPlan(options);
-  const faults = plan.troubles!.faults.filter((name) => name !== 'mode changed');
+  const faults = plan.troubles!.faults.filter(
+    (name) => name !== 'mode changed' && !(expires && name.startsWith('clock')),
+  );
   return {
     ...plan,
     ...alone,

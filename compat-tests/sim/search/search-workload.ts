@@ -1,6 +1,7 @@
-import { BusyClient, count } from '../clients/client-habits.js';
-import { ClientLink, type Command, errorIn, type Reply } from '../commands/client-link.js';
+import type { BusyClient } from '../clients/client-habits.js';
+import { errorIn, type Reply } from '../commands/client-link.js';
 import type { SimWorld } from '../world/sim-world.js';
+import { excuse, type Request, SearchClient } from './search-client.js';
 
 export const SEARCHED_PREFIX = 'doc:';
 const GROUPS = 3;
@@ -20,15 +21,14 @@ const ROTATE = `
 /** Each of these matches exactly the red documents. */
 const QUERIES = ['@color:{red}', '@n:[1 +inf]', 'burns', 'coal -cold', '-@color:{blue}'];
 const SEARCH_SCRIPT = 'return redis.call(unpack(ARGV))';
-/** The errors that a fault may cause. */
-const EXCUSED = /^(NOQUORUM|CLUSTERDOWN|TRYAGAIN|MISCONF|IOERR|connection)/;
 
 export interface SearchPlan {
   readonly thinkMs: number;
+  /** If true, even the smallest search uses the index's cache. */
+  readonly isCached: boolean;
+  /** If true, the clients are those of `ExpiryWorkload`. The nodes' clocks must be right. */
+  readonly expires: boolean;
 }
-
-/** A client's next request, and the check of its last reply. */
-type Request = readonly [commands: readonly Command[], judge: (reply: Reply) => void];
 
 /**
  * Clients that write documents, search them, and create and drop indexes. A search must find exactly the red
@@ -90,7 +90,7 @@ export class SearchWorkload {
     const name = isDrop ? living.splice(1, 1)[0] : `index${this.made++}`;
     const judge = (reply: Reply): void => {
       if (reply === 'OK') (isDrop ? dropped : living).push(name);
-      else this.excuse(`the change of ${name}`, reply);
+      else excuse(world, `the change of ${name}`, reply);
     };
     return [[isDrop ? ['FT.DROPINDEX', name] : ['FT.CREATE', name, ...SCHEMA]], judge];
   }
@@ -115,7 +115,7 @@ export class SearchWorkload {
     const judge = (reply: Reply): void => {
       const error = errorIn(reply);
       if (error?.includes('no such index') && !living.includes(name)) return;
-      if (error !== undefined) return this.excuse(what, reply);
+      if (error !== undefined) return excuse(world, what, reply);
       if (isGone) return checker.violation(`${what} finds an index that was dropped`);
       this.judge(what, (commands === inMulti ? (reply as Reply[])[0] : reply) as Reply[], least);
     };
@@ -145,42 +145,5 @@ export class SearchWorkload {
 
   private see(group: string, n: number): void {
     this.seen.set(group, Math.max(n, this.seen.get(group) ?? 0));
-  }
-
-  private excuse(what: string, reply: Reply): void {
-    if (!EXCUSED.test(errorIn(reply) ?? '')) this.world.checker.violation(`${what} fails: ${reply}`);
-  }
-}
-
-class SearchClient extends BusyClient {
-  constructor(
-    world: SimWorld,
-    name: string,
-    private readonly thinkMs: number,
-    private readonly nextRequest: () => Request,
-  ) {
-    super(world, name);
-  }
-
-  protected ask(): void {
-    const { random, nodes, queue } = this.world;
-    const [commands, judge] = this.nextRequest();
-    const link = new ClientLink(random.pick(nodes));
-    const what = (): string => commands.flat().join(' ').replace(ROTATE, 'ROTATE');
-    this.open = { what, node: link.node.address, at: queue.now };
-    link.send([['SELECT', '0'], ...commands], (replies) => {
-      const reply = replies.at(-1)!;
-      this.world.tell(`${this.name} at ${link.node.address}: ${what()}: ${reply}`);
-      if (reply instanceof Error)
-        count(
-          this.failures,
-          `${reply.message.split(' ')[0].replace(/\d+:/, ' missing')} of ${commands[0][0]}`,
-        );
-      judge(reply);
-      queue.defer(() => {
-        link.close();
-        this.next(this.thinkMs);
-      });
-    });
   }
 }

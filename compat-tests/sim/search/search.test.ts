@@ -3,7 +3,7 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
-import { COUNT, CREATE, SearchScene, shardingRace } from './scenes.js';
+import { COUNT, CREATE, cachedSearches, SearchScene, shardingRace } from './scenes.js';
 
 const SCRIPT = "EVAL return(redis.call('ft.search','idx','*','nocontent')) 1 k";
 const SEARCHES = [
@@ -15,6 +15,10 @@ it.each([1, 2, 3, 4])('searches under faults are exact and fresh: seed %i', (see
   const { violations, steps } = simulate(swarmPlan({ seed, nodes: 3, minutes: 0.1, search: true }));
   expect(violations).toEqual([]);
   expect(steps).toBeGreaterThan(0);
+});
+
+it('cached searches follow expiries and flushes', () => {
+  expect(cachedSearches(1)).toEqual([]);
 });
 
 it('concurrent FT.CREATEs of one name have one winner, whose schema every node uses', () => {

@@ -28,7 +28,7 @@ export class Coordinates extends Projection {
     return true;
   }
 
-  /** Returns the documents with an entry that begins with a value from `min` to `max`, and passes the test. */
+  /** Returns the documents with an entry whose first value is from `min` to `max`, and passes the test. */
   *within(min: number, max: number, test: (values: Float64Array, at: number) => boolean): Steps<Bitmap> {
     const found = new Bitmap(this.filled);
     yield* inSteps(this.size, (from, to) => {
