@@ -16,7 +16,7 @@ const FILL_BYTES = 4 << 20;
 const NAME_BYTES = 100;
 
 /** Collects the names that one walk of the disk finds, and the writes that its snapshot may lack. */
-export class NameFill {
+class NameFill {
   readonly found: ListedName[] = [];
   readonly written: ListedName[] = [];
   private bytes = 0;
