@@ -41,7 +41,7 @@ export class IndexBench extends StoreBench {
   msPerLook = 0;
   private elapsed = 0;
   private readonly due: (() => void)[] = [];
-  private readonly upkeep: DerivedUpkeep;
+  readonly upkeep: DerivedUpkeep;
 
   constructor(
     found?: MemoryDisk,

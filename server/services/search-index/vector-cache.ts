@@ -70,6 +70,8 @@ export class VectorCache {
   constructor(
     private readonly mostBytes: () => number,
     private readonly clock: Pick<Clock, 'elapsed'>,
+    /** Frees shared memory that was last used before this time, or returns false. */
+    private readonly shedShared: (idleAt: number) => boolean,
   ) {}
 
   get isUsed(): boolean {
@@ -92,6 +94,7 @@ export class VectorCache {
       if (fits() || other.usedAt > table.usedAt - IDLE_MS) break;
       this.drop(other);
     }
+    while (!fits()) if (!this.shedShared(table.usedAt - IDLE_MS)) break;
     return fits() && table.set.watchers.has(table);
   }
 

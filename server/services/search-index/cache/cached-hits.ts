@@ -24,6 +24,8 @@ export class CachedHits {
   private known = new Bitmap();
   private readonly matches: Matches;
   private readonly words: Postings | undefined;
+  /** The documents that count for the rarity of a word. As among the rows, expired ones do too. */
+  private readonly counted: Bitmap;
   private readonly doubted: Bitmap;
   private readonly stale: Bitmap;
   private readonly replaced: readonly string[];
@@ -34,6 +36,7 @@ export class CachedHits {
     private readonly selection: Selection,
   ) {
     const live = table.live.copy();
+    this.counted = table.latest();
     this.stale = table.stale.copy();
     // The table may have later values of these keys than the search must see.
     this.replaced = old.keys();
@@ -79,7 +82,7 @@ export class CachedHits {
     if (id < 0) return 0;
     let [count, last] = [0, -1];
     for (const entries = this.words!.entriesOf(id); entries.next(); last = entries.number)
-      if (entries.number !== last && this.matches.live.has(entries.number)) count++;
+      if (entries.number !== last && this.counted.has(entries.number)) count++;
     return count;
   };
 

@@ -29,6 +29,8 @@ import type { ProjectionSpec } from './projection.js';
 
 /** The table is compacted once its garbage exceeds this share of its documents. */
 const GARBAGE_SHARE = 1 / 2;
+/** A new projection gets so many documents for each stale key that is loaded, so that it catches up. */
+const FILLS_PER_REFRESH = 2;
 /** The validity of a document that each search has to load. */
 const NEVER_VALID: Validity = { until: -Infinity, vanishes: false };
 
@@ -54,6 +56,10 @@ export class CachedIndex implements RowWatcher {
   sweeps = 0;
   private wantedSweeps = 0;
   private sweepFrom: number | undefined;
+  /** Later keys are left to the next pass, so that an import cannot prolong this one. */
+  private sweepTo = 0;
+  /** The number of documents to fill in before the pass goes on. */
+  private dueFills = 0;
   private compacted: DocumentTable | undefined;
   isWorking = false;
   private readonly waiting: (() => void)[] = [];
@@ -115,13 +121,12 @@ export class CachedIndex implements RowWatcher {
     try {
       if (!this.isListed) yield* this.list();
       while (this.sweeps < this.wantedSweeps || this.table.filled < this.table.size) {
-        if (this.sweeps < this.wantedSweeps) yield* this.sweepSome();
+        if (this.sweeps < this.wantedSweeps && this.dueFills <= 0) yield* this.sweepSome();
         yield* this.fillSome();
+        if (this.table.filled === this.table.size) this.dueFills = 0;
         this.endSlice();
         yield* this.reading.pause();
-        const { garbage, liveCount, staleCount } = this.table;
-        if (this.sweepFrom === undefined && garbage > (liveCount + staleCount) * GARBAGE_SHARE)
-          yield* this.compact();
+        if (this.sweepFrom === undefined && this.table.hasGarbage(GARBAGE_SHARE)) yield* this.compact();
       }
     } catch (error) {
       if (!(error instanceof CommandError || error instanceof UnreadablePage)) throw error;
@@ -147,14 +152,16 @@ export class CachedIndex implements RowWatcher {
 
   private *sweepSome(): Task<void> {
     const { table } = this;
+    if (this.sweepFrom === undefined) this.sweepTo = table.keys.size;
     this.sweepFrom ??= 0;
-    const ids = table.stale.list(this.sweepFrom, this.batch);
+    const ids = table.stale.list(this.sweepFrom, this.batch).filter((id) => id < this.sweepTo);
     const keys = Array.from(ids, (id) => table.keys.at(id));
     const loaded = yield* this.load(keys, (i, document, validity) => {
       const number = table.size;
       table.refresh(ids[i], validity);
       if (validity !== undefined) table.project(number, number, document);
     });
+    this.dueFills = FILLS_PER_REFRESH * loaded;
     const isOver = loaded === ids.length && loaded < this.batch;
     this.sweepFrom = isOver ? undefined : ids[loaded - 1] + 1;
     if (isOver) this.sweeps++;
@@ -168,7 +175,7 @@ export class CachedIndex implements RowWatcher {
     if (numbers.length === 0) return table.project(from, table.size - 1, undefined);
     const keys = Array.from(numbers, (number) => table.keyOf(number));
     // A key that was written meanwhile has a dead number, under which the new values do no harm.
-    yield* this.load(keys, (i, document) =>
+    this.dueFills -= yield* this.load(keys, (i, document) =>
       table.project(i === 0 ? from : numbers[i - 1] + 1, numbers[i], document),
     );
   }

@@ -42,9 +42,10 @@ export class DocumentTable {
     return bytes + live.bytes + stale.bytes + vanishing.bytes;
   }
 
-  /** The number of dead documents or of deleted keys, whichever is higher. */
-  get garbage(): number {
-    return Math.max(this.size, this.keys.size - this.staleCount) - this.liveCount;
+  /** Returns true if the dead numbers, or the deleted keys, exceed this share of the documents. */
+  hasGarbage(share: number): boolean {
+    const { size, keys, liveCount, staleCount } = this;
+    return Math.max(size, keys.size - staleCount) - liveCount > (liveCount + staleCount) * share;
   }
 
   /** The lowest number that some projection lacks. */
@@ -59,6 +60,13 @@ export class DocumentTable {
   /** Returns the key's latest number, or -1. */
   numberOf(keyId: number): number {
     return this.numbers[keyId] - 1;
+  }
+
+  /** Returns the live numbers, and the last ones of the stale keys. */
+  latest(): Bitmap {
+    const latest = this.live.copy();
+    for (const id of this.stale.list()) if (this.numberOf(id) >= 0) latest.add(this.numberOf(id));
+    return latest;
   }
 
   compareKeys(a: number, b: number): number {
@@ -78,6 +86,7 @@ export class DocumentTable {
   refresh(keyId: number, validity: Validity | undefined): void {
     this.stale.delete(keyId);
     this.staleCount--;
+    this.numbers[keyId] = 0;
     if (validity === undefined) return;
     const number = this.size++;
     this.numbers[keyId] = this.size;

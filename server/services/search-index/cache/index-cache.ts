@@ -12,6 +12,8 @@ const RETRY_MS = 10 * 60_000;
 const LEAST_DOCUMENT_BYTES = 32;
 /** Positions in a table's arrays have 31 bits. */
 const MOST_BYTES = 1.5 * 2 ** 30;
+/** At the bound, a table whose garbage exceeds this share of its documents is begun anew. */
+const REBUILT_SHARE = 1 / 4;
 /** Stands for the whole table among the names of projections. */
 const TABLE = '';
 
@@ -29,7 +31,11 @@ export class IndexCache {
     private readonly sharedBytes: () => number,
     private readonly onShortage: (index: string) => void,
   ) {
-    this.vectors = new VectorCache(() => Math.max(0, sharedBytes() - this.bytes), context.clock);
+    this.vectors = new VectorCache(
+      () => Math.max(0, sharedBytes() - this.bytes),
+      context.clock,
+      (idleAt) => this.shedIdle(idleAt),
+    );
   }
 
   private get mostBytes(): number {
@@ -69,7 +75,8 @@ export class IndexCache {
   }
 
   grew(index: CachedIndex): void {
-    while (this.count() > this.mostBytes && !index.isDropped) if (!this.shedIdle(index)) this.shedOwn(index);
+    while (this.count() > this.mostBytes && !index.isDropped)
+      if (!this.shedIdle(index.usedAt - IDLE_MS)) this.shedOwn(index);
     this.vectors.trim();
   }
 
@@ -97,25 +104,28 @@ export class IndexCache {
     return this.bytes;
   }
 
-  /** Drops a table or projection that was last used long before the growing index, or returns false. */
-  private shedIdle(growing: CachedIndex): boolean {
-    const idleAt = growing.usedAt - IDLE_MS;
+  /** Drops a table or projection that was last used before this time, or returns false. */
+  private shedIdle(idleAt: number): boolean {
     for (const index of this.indexes.values()) {
       if (index.usedAt < idleAt) {
         this.drop(index);
         return true;
       }
       for (const name of index.table.projections.keys())
-        if ((index.projectionsUsedAt.get(name) ?? -Infinity) < idleAt)
-          return index.table.projections.delete(name);
+        if ((index.projectionsUsedAt.get(name) ?? -Infinity) < idleAt) {
+          index.table.projections.delete(name);
+          this.count();
+          return true;
+        }
     }
     return false;
   }
 
   /** Gives up the largest projection of the index, or at last its table. */
   private shedOwn(index: CachedIndex): void {
-    // Writes alone have filled the table, so a new one may well fit.
-    if (!index.isWorking && index.usedAt < this.context.clock.elapsed() - IDLE_MS) return this.drop(index);
+    // Writes have filled the table, so a new one may well fit.
+    const isIdle = !index.isWorking && index.usedAt < this.context.clock.elapsed() - IDLE_MS;
+    if (isIdle || index.table.hasGarbage(REBUILT_SHARE)) return this.drop(index);
     const { projections } = index.table;
     const [largest] = [...projections].sort(([, a], [, b]) => b.bytes - a.bytes);
     this.onShortage(index.definition.name);

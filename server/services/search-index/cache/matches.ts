@@ -32,7 +32,7 @@ export class Matches {
   constructor(
     readonly definition: IndexDefinition,
     private readonly projections: ReadonlyMap<string, Projection>,
-    readonly live: Bitmap,
+    private readonly live: Bitmap,
   ) {}
 
   projection<Kind extends Projection>({ name }: ProjectionSpec<Kind>): Kind {
