@@ -79,7 +79,7 @@ export {
 } from './collections/expired-fields.js';
 export { lastMove, NAMED_ONLY, naming, withMove } from './collections/inherited.js';
 export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
-export { lazyDifferences } from './collections/lazy-differences.js';
+export { lazyComparison, lazyDifferences } from './collections/lazy-differences.js';
 export {
   BY_SCORE,
   type Ranked,

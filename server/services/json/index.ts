@@ -10,7 +10,7 @@ export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
 export { type Layout, printJson } from './print.js';
 export { prunedText, type Reach, reachOf } from './prune.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
-export { parseStored, treeBytesOf } from './stored-text.js';
+export { endOfChild, endOfString, parseStored, treeBytesOf } from './stored-text.js';
 export {
   isContainer,
   isJsonInteger,

@@ -29,6 +29,7 @@ export { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from './sav
 export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js';
 export { splitStream, withoutProducers } from './stream.js';
 export { STREAM_TYPES } from './stream-decoder.js';
+export { VERSION_WITH_STREAMS } from './stream-encoder.js';
 export { packedString } from './string.js';
 export { UnexpiredFields } from './unexpired-fields.js';
 export { dumpOf, fieldExpiryCommands, streamParts, TYPE_COMMANDS } from './value-commands.js';

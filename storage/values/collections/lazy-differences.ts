@@ -8,17 +8,30 @@ type TreeItem = BTreeNode<Place, Element> | Element;
  * Yields the differences between two versions of a collection, in order. It also yields undefined for each
  * tree node that it opens, so that the caller can pause. Nodes that both versions share are skipped.
  */
-export function* lazyDifferences(
+export function lazyDifferences(
   before: LargeElements,
   later: LargeElements,
 ): Generator<Difference | undefined, void> {
+  return lazyComparison(before, later, isSame, (gone, element) => ({
+    name: (element ?? gone!).name,
+    element,
+  }));
+}
+
+/** Like `lazyDifferences`, with the caller's test for equal elements and its own form of a difference. */
+export function* lazyComparison<T>(
+  before: LargeElements,
+  later: LargeElements,
+  isEqual: typeof isSame,
+  differenceOf: (gone: Element | undefined, come: Element | undefined) => T,
+): Generator<T | undefined, void> {
   // Two stacks of unvisited tree nodes and elements, each with the next one on top.
   const old: TreeItem[] = before.size === 0 ? [] : [before.tree.root];
   const young: TreeItem[] = later.size === 0 ? [] : [later.tree.root];
   while (old.length + young.length > 0) {
     const [a, b] = [old.at(-1), young.at(-1)];
     const order = a === undefined ? 1 : b === undefined ? -1 : byPlace(firstIn(a), firstIn(b));
-    if (order === 0 && areEqual(a!, b!)) {
+    if (order === 0 && areEqual(a!, b!, isEqual)) {
       old.pop();
       young.pop();
       continue;
@@ -32,7 +45,7 @@ export function* lazyDifferences(
     }
     const gone = order <= 0 ? (old.pop() as Element) : undefined;
     const element = order >= 0 ? (young.pop() as Element) : undefined;
-    yield { name: (element ?? gone!).name, element };
+    yield differenceOf(gone, element);
   }
 }
 
@@ -44,8 +57,8 @@ function heightOf(item: TreeItem): number {
   return item instanceof Element ? -1 : item.height;
 }
 
-function areEqual(a: TreeItem, b: TreeItem): boolean {
-  if (a instanceof Element) return b instanceof Element && isSame(a, b);
+function areEqual(a: TreeItem, b: TreeItem, isEqual: typeof isSame): boolean {
+  if (a instanceof Element) return b instanceof Element && isEqual(a, b);
   return !(b instanceof Element) && isShared(a, b);
 }
 

@@ -1,0 +1,77 @@
+/** Something that not every replica can hold. `new-streams` is all that Redis 8.6 and 8.8 added to streams. */
+export type Feature = 'json' | 'bloom' | 'search' | 'field-expiries' | 'new-streams' | 'databases';
+
+export interface CommandSink {
+  /** The arguments are latin1 strings. */
+  command(argv: readonly string[]): void;
+  /** Called before a command that Redis 7.0 cannot take. */
+  needs(feature: Feature): void;
+}
+
+/** Work that yields every few milliseconds. */
+export type Steps<Result = void> = Generator<void, Result>;
+
+/** A command that can be split ends after about this many bytes. */
+export const PIECE_BYTES = 64 * 1024;
+/** Handling an element or an argument takes about as long as copying this many bytes. */
+const ITEM_BYTES = 128;
+const BYTES_IN_STEP = 256 * 1024;
+
+/** Sends the commands for one key, and measures the work between pauses. */
+export class KeyCommands {
+  private work = 0;
+
+  constructor(
+    readonly sink: CommandSink,
+    readonly key: string,
+  ) {}
+
+  /** Sends a command whose first argument is the key. */
+  send(name: string, ...args: string[]): void {
+    this.command([name, this.key, ...args]);
+  }
+
+  command(argv: readonly string[]): void {
+    for (const { length } of argv) this.work += length;
+    this.sink.command(argv);
+  }
+
+  /** Counts the work for one item, and returns true if the caller should yield. */
+  shouldPause(bytes = 0): boolean {
+    this.work += ITEM_BYTES + bytes;
+    if (this.work < BYTES_IN_STEP) return false;
+    this.work = 0;
+    return true;
+  }
+}
+
+/** Gathers the items of a variadic command into commands of bounded size. Only `flush` sends the last item. */
+export class Variadic {
+  private argv: string[] | undefined;
+  private bytes = 0;
+
+  constructor(
+    private readonly out: KeyCommands,
+    private readonly name: string,
+  ) {}
+
+  add(first: string, second?: string): void {
+    if (this.bytes >= PIECE_BYTES) this.flush();
+    this.argv ??= [this.name, this.out.key];
+    this.argv.push(first);
+    if (second !== undefined) this.argv.push(second);
+    this.bytes += ITEM_BYTES + first.length + (second?.length ?? 0);
+  }
+
+  flush(): void {
+    if (this.argv !== undefined) this.out.command(this.argv);
+    this.argv = undefined;
+    this.bytes = 0;
+  }
+}
+
+/** Prints a time or a count. The largest 64-bit integers round up as doubles, and Redis would refuse that. */
+export function int64Text(n: number): string {
+  if (Number.isSafeInteger(n)) return String(n);
+  return String(n >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(n));
+}
