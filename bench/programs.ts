@@ -30,10 +30,11 @@ export const BENCHMARKS: Programs = {
   memory: ['bench/memory.ts', 'data beyond the caches, and memory-limit'],
   paged: ['bench/paged/run.ts', 'long strings and large collections within 512 MB, beside Kvrocks'],
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
+  replica: ['bench/moving/replica.ts', 'what a Redis replica costs three nodes, and its lag'],
   requests: ['bench/paged/requests.ts', 'the memory of nodes whose clients all send the largest requests'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   scale: ['bench/scale/run.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
-  search: ['bench/search.ts', 'JSON, indexed writes, selective queries and the nearest vectors'],
+  search: ['bench/search.ts', 'JSON, indexed writes, selective and broad queries, and the nearest vectors'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   steady: [

@@ -291,15 +291,6 @@ describe('SYNC', () => {
     expect((await ownFields(functions)).map(({ kind }) => kind)).toEqual(['version']);
   });
 
-  it('tells a replica that it cannot follow, which keeps its keys', async () => {
-    const replica = await RedisServer.start();
-    onTestFinished(() => replica.stop());
-    await replica.command('SET', 'own', 'key');
-    await replica.command('REPLICAOF', '127.0.0.1', String(node.port));
-    await replica.process.says(/aborted replication with an error: ERR RingKV sends no stream of writes/);
-    expect(await replica.command('GET', 'own')).toBe('$3\r\nkey\r\n');
-  });
-
   it('waits for a slow client, and sends no end mark when the node stops meanwhile', async () => {
     const megabytes = 40;
     await ours.pipeline(

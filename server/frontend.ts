@@ -20,6 +20,7 @@ import {
   Question,
   type SavedRows,
 } from './execution/node/index.js';
+import { ReplicaLinks } from './execution/psync/index.js';
 import { DenialLog, usersOf } from './services/acl/index.js';
 import { Aggregator } from './services/aggregate/index.js';
 import {
@@ -83,6 +84,7 @@ export class Frontend {
   private readonly pause: Pause;
   private readonly sleep: Pause;
   readonly backups: Backups;
+  readonly replicas: ReplicaLinks;
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly blocking: BlockingCommands;
@@ -103,10 +105,10 @@ export class Frontend {
     this.keyEvents = KeyEvents.of(this.subscribers, settings, cluster, this.keyspace);
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();
-    this.backups = new Backups(
-      { cluster, clock, log: host.log, settings, server: () => this.server },
-      () => node.id,
-    );
+    const backupHost = { cluster, clock, log: host.log, settings, server: () => this.server };
+    this.backups = new Backups(backupHost, () => node.id);
+    this.replicas = new ReplicaLinks({ ...backupHost, random: host.random });
+    node.addPart(this.replicas);
     this.server = this.makeContext();
     this.executor = new Executor(
       this.server,
@@ -160,6 +162,7 @@ export class Frontend {
       save: (mapping, done) => {
         this.blocking.blocking.swapped();
         this.server.search.define();
+        this.replicas.feeds.stream?.recorder.swapped();
         store.putRow(DATABASES_ROW, jsonRow(mapping));
         store.whenSettled((error) => {
           done(
@@ -329,6 +332,7 @@ export class Frontend {
       hotKeys: this.hotKeys,
       hotReads: this.hotReads,
       backups: this.backups,
+      replicas: this.replicas,
       scripts: this.makeScripts(),
       search: this.makeSearch(),
       aggregator: new Aggregator(clock, host.random, () => commandBytes(settings.values)),
@@ -336,7 +340,7 @@ export class Frontend {
       followed: this.makeFollowed(),
       sharedEvents: this.makeSharedEvents(),
       availability: cluster.availability,
-      roles: new Roles(cluster.availability),
+      roles: new Roles(cluster.availability, this.replicas),
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),

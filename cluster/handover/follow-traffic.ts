@@ -35,6 +35,8 @@ const AGAIN_BY_PEER_MS = 20;
 const LONGEST_PAUSE_MS = 300_000;
 
 const EFFECT = 'effect';
+/** An answer that is no number cancels the effects of all nodes. */
+const VETO = 'no';
 
 export interface FollowSettings {
   /**
@@ -63,6 +65,8 @@ export class FollowTraffic implements NodePart {
    * because each one would make those clients reconnect.
    */
   doClientsFollow = false;
+  /** True while replicas follow this node by PSYNC. A handover would make them copy all data again. */
+  hasReplicas = false;
   private readonly node: HandoverNode;
   private readonly traffic: Traffic;
   private readonly leaderCatchUp: LeaderCatchUp;
@@ -90,6 +94,7 @@ export class FollowTraffic implements NodePart {
   answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
     if (question === FOLLOWS) return reply(this.succession.answer(peer));
     if (question !== EFFECT) return this.handover.answer(peer, question, reply);
+    if (this.hasReplicas) return reply(VETO);
     const topology = this.context.topology();
     const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
     reply(`${moved} ${saved}`);
@@ -112,7 +117,7 @@ export class FollowTraffic implements NodePart {
     const isFixed = topology.unsharded ? this.doClientsFollow : topology.hasSteps;
     const least = isFixed ? 0 : this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
-    if (topology.alone || (least === 0 && !isPreferred)) return;
+    if (topology.alone || this.hasReplicas || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
     if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
       this.streak = 0;

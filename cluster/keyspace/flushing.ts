@@ -206,6 +206,7 @@ export class Flushing {
     const raised = this.marks.raise(marks);
     if (raised.length > 0) {
       for (const db of raised) this.store.readmit(db, this.marks.all[db]);
+      this.store.tap?.flushed(raised);
       this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
       this.flushed(raised);
       // Forward the marks to all peers, including new members that the flushing node does not know yet and

@@ -77,6 +77,8 @@ export const ClusterLevel = {
   IndexOptions: 17,
   /** From this level, a scan tells the coordinator which texts its keys must contain. */
   ScanTexts: 17,
+  /** From this level, the leader feeds the replicas that follow any node by PSYNC. */
+  Replicas: 17,
 } as const;
 
 /**

@@ -1,4 +1,5 @@
-import { DATABASES, type RowReader, SnapshotBodies } from '../../storage/records/index.js';
+import { DATABASES, type RowReader, RowView, SnapshotBodies } from '../../storage/records/index.js';
+import { BEFORE_ALL_EXPIRIES, SLOTS } from '../../storage/values/index.js';
 import { servedBy } from '../healing/index.js';
 import { randomId } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
@@ -8,9 +9,18 @@ import { type Ask, Cut, type Views } from './cut.js';
 import { KeyReader, type Moment } from './key-reader.js';
 import { NO_VIEW } from './member-view.js';
 import { MemberViews, type ToldFact } from './member-views.js';
-import { Snapshot } from './snapshot.js';
-import { Sources } from './sources.js';
-import { AWAITED, parseQuestion, parseRows, type Question, SNAPSHOT_QUERY, YES } from './wire.js';
+import { Snapshot, type SnapshotHost } from './snapshot.js';
+import { type Source, Sources } from './sources.js';
+import {
+  AWAITED,
+  parseQuestion,
+  parseRows,
+  type Question,
+  SNAPSHOT_QUERY,
+  Summary,
+  UNSUMMED,
+  YES,
+} from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
@@ -78,6 +88,18 @@ export class Snapshots implements NodePart {
     cut.attempt();
   }
 
+  /** Takes a snapshot of the rows in this node's log, with those that have expired. It asks no other node. */
+  openOwn(now: number, flushMarks: readonly number[], databases: readonly number[]): Snapshot {
+    const { members, self, epoch } = this.context.topology();
+    const rows = new RowView(this.context.store);
+    const summary = new Summary(epoch, flushMarks);
+    for (let slot = 0; slot < SLOTS; slot++) summary.flag(slot, UNSUMMED);
+    const source = { name: members[self].name, summary, rows, isOwn: true };
+    return this.read(this.readerOf([source], { now: BEFORE_ALL_EXPIRIES, databases }), now, [], (ask) => {
+      if (ask === 'close') rows.close();
+    });
+  }
+
   answer(from: PeerId, payload: string, reply: (answer: string) => void): void {
     const question = parseQuestion(payload);
     if (question === undefined) reply('does not understand the question');
@@ -113,30 +135,44 @@ export class Snapshots implements NodePart {
   };
 
   private snapshotOf({ name, topology, summaries }: Views, moment: Omit<Moment, 'marks'>): Snapshot {
-    const { store, clock } = this.context;
-    const { node, registers } = this.world;
     const { members, self, peers } = topology;
-    const marks = new FlushMarks(DATABASES);
-    for (const summary of summaries.values()) marks.raise(summary.marks);
     const sources = [...summaries].map(([member, summary]) => {
       const isOwn = member === self;
       const rows = isOwn ? this.ownRows(name) : this.rowsOf(member, name);
       return { name: members[member].name, summary, rows, isOwn };
     });
+    const absent = [self, ...peers].filter((one) => !summaries.has(one)).map((one) => members[one].name);
+    return this.read(this.readerOf(sources, moment), moment.now, absent, (ask) => {
+      for (const member of summaries.keys()) this.ask(member, { ask, name }, () => {});
+    });
+  }
+
+  private readerOf(sources: readonly Source[], moment: Omit<Moment, 'marks'>): KeyReader {
+    const { store, clock } = this.context;
+    const marks = new FlushMarks(DATABASES);
+    for (const { summary } of sources) marks.raise(summary.marks);
+    const bodies = new SnapshotBodies(store, (run) => clock.defer(run));
+    return new KeyReader(store, bodies, new Sources(sources), { ...moment, marks });
+  }
+
+  private read(
+    reader: KeyReader,
+    now: number,
+    absent: readonly string[],
+    tell: SnapshotHost['tell'],
+  ): Snapshot {
+    const { node, registers } = this.world;
     const host = {
-      clock,
+      clock: this.context.clock,
       share: this.share,
       served: () =>
         servedBy(node.coordinator, node.replica) + registers.held.taken + node.forwarder.counters.sent,
       tell: (ask: 'keep' | 'close'): void => {
         if (ask === 'close') this.opened.delete(snapshot);
-        for (const member of summaries.keys()) this.ask(member, { ask, name }, () => {});
+        tell(ask);
       },
     };
-    const absent = [self, ...peers].filter((one) => !summaries.has(one)).map((one) => members[one].name);
-    const bodies = new SnapshotBodies(store, (run) => clock.defer(run));
-    const reader = new KeyReader(store, bodies, new Sources(sources), { ...moment, marks });
-    const snapshot: Snapshot = new Snapshot(host, reader, moment.now, absent);
+    const snapshot: Snapshot = new Snapshot(host, reader, now, absent);
     this.opened.add(snapshot);
     return snapshot;
   }

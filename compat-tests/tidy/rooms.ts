@@ -13,7 +13,7 @@ const FLOORS: Readonly<Record<string, string>> = {
   services: `table/ streams/ json/ bloom/ search/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
     sharding/ aggregate/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
   commands: '',
-  execution: 'node/ exec/ backup/',
+  execution: 'node/ exec/ backup/ psync/',
   connections: 'net/ sentinel/',
   tools: 'plan/ page/ operator/ import/ follow/ http/',
   process: '',

@@ -67,7 +67,7 @@ export { RecordStore } from './record-store.js';
 export { behindRow, type RowReader, RowView } from './row-view.js';
 export { SnapshotBodies } from './snapshot-bodies.js';
 export { PIECES, StagedBody } from './staged-body.js';
-export type { RecordObserver } from './store-listener.js';
+export type { RecordObserver, StoreTap } from './store-listener.js';
 export { useTinyChunks, useTinyPages } from './tiny-pages.js';
 export { flushedBy } from './uncached.js';
 export { visitRecords } from './visit-records.js';

@@ -23,7 +23,7 @@ import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.j
 import { MendingWaiter, RecordLoads } from './record-loads.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
-import type { RecordObserver } from './store-listener.js';
+import type { RecordObserver, StoreTap } from './store-listener.js';
 import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
 import { WatchedEngine } from './watched-engine.js';
@@ -57,6 +57,7 @@ export class StoreCounters {
 export class RecordStore implements CommitHost {
   readonly counters = new StoreCounters();
   readonly listener: Readonly<StoreListener> = { ...NO_LISTENER };
+  tap: StoreTap | null = null;
   readonly engine: WatchedEngine;
   readonly uncached: Uncached;
   readonly rows: RowCache;
@@ -292,6 +293,7 @@ export class RecordStore implements CommitHost {
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.names.changed(entry, before, record);
     this.cache.replace(entry, record);
+    this.tap?.changed(entry, before, record);
     this.listener.changed?.(entry, before, record);
     if (entry.corrupt) this.heal(entry);
     this.commits.moveExpiries(entry, before, record);

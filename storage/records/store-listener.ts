@@ -96,3 +96,11 @@ export interface RecordObserver {
    */
   doubted(db: number, slot: number, hash: number): void;
 }
+
+/** Sees each change of the records, in order, for a stream of changes. */
+export interface StoreTap {
+  /** Called for each put. `before` is UNKNOWN if the old record was damaged. */
+  changed(entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void;
+  /** Called once a flush has been applied to all these databases. */
+  flushed(dbs: readonly number[]): void;
+}

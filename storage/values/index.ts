@@ -262,6 +262,7 @@ export {
   type VersionType,
 } from './version-type.js';
 export {
+  BEFORE_ALL_EXPIRIES,
   countedFrom,
   emptiedType,
   hasExpired,

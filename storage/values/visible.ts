@@ -129,7 +129,8 @@ function mayNeedMerge(record: KeyRecord): boolean {
   );
 }
 
-const BEFORE_ALL_EXPIRIES = 0;
+/** A time at which nothing has expired yet. */
+export const BEFORE_ALL_EXPIRIES = 0;
 /** A string longer than this is not a number that can be incremented. */
 const LONGEST_NUMBER = 64;
 

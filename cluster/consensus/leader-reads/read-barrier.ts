@@ -55,6 +55,22 @@ export class ReadBarrier {
     this.registers.whenCurrent(count);
   }
 
+  /**
+   * Gives the leader's term if this node had every chosen write at the call, and otherwise undefined. In a
+   * term that is `known` from an earlier call, no other node has chosen a write, so no catch-up is needed.
+   */
+  confirmTerm(known: number | undefined, done: (term: number | undefined) => void): void {
+    const { term } = this;
+    const end: Checked = (isTrue) => done(isTrue && this.term === term ? term : undefined);
+    if (term !== known || term === 0) this.check(end);
+    else this.confirmLead(undefined, (isTrue) => (isTrue ? end(true) : this.check(() => end(false))));
+  }
+
+  private get term(): number {
+    const { alone, hasSteps } = this.node.topology;
+    return hasSteps && !alone ? this.registers.groupLeader(ONLY_GROUP).term : 0;
+  }
+
   answer(question: string): string {
     const proposer = question.slice(question.indexOf(' ') + 1);
     const isSameRing = Number.parseInt(question, 10) === this.node.topology.epoch;
@@ -65,7 +81,7 @@ export class ReadBarrier {
     return this.node.topology.hasSteps ? this.registers.groupLeader(ONLY_GROUP).steadyLease : 0;
   }
 
-  private confirmLead(lease: number, done: Checked): void {
+  private confirmLead(lease: number | undefined, done: Checked): void {
     const { topology } = this.node;
     const asked = otherReplicas(topology, ONLY_GROUP);
     const voters = new Set([topology.self]);

@@ -106,6 +106,11 @@ export class GroupLeader extends Leader {
     return this.isSteady && this.isCaughtUp && this.hasOwnPromise ? this.lease : 0;
   }
 
+  /** Identifies the time since this node won the lead, whichever members came or went. It is 0 otherwise. */
+  get term(): number {
+    return this.lease !== 0 && this.hasOwnPromise ? this.first.round : 0;
+  }
+
   get hasLongScript(): boolean {
     return this.suspended !== null;
   }

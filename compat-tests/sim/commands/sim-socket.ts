@@ -11,9 +11,11 @@ export class SimSocket extends EventEmitter {
     super();
   }
 
-  write(text: string, encoding: BufferEncoding, written?: () => void): void {
-    this.received(Buffer.from(text, encoding));
-    written?.();
+  write(data: string | Buffer, encoding: BufferEncoding | (() => void), written?: () => void): void {
+    this.received(
+      typeof data === 'string' ? Buffer.from(data, encoding as BufferEncoding) : Buffer.from(data),
+    );
+    (typeof encoding === 'function' ? encoding : written)?.();
   }
 
   destroy(): void {

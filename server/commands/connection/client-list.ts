@@ -6,11 +6,9 @@ import { clientAdminRow, clientRow } from './connection-row.js';
 
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';
 
-/**
- * Returns the client's type for CLIENT LIST and KILL. It is never `master` or `replica`, because nodes talk
- * over their own port.
- */
+/** Returns the client's type for CLIENT LIST and KILL. It is never `master`. */
 export function typeOf(client: ClientState): ClientType {
+  if (client.isReplica) return 'replica';
   return client.subscribed ? 'pubsub' : 'normal';
 }
 
@@ -33,6 +31,7 @@ export function presentClients(server: ServerContext, self: ClientState): Client
 function flagsOf(client: ClientState, { stats }: ServerContext): string {
   const flags =
     (stats.monitors.has(client) ? 'O' : '') +
+    (client.isReplica ? 'S' : '') +
     (client.subscribed ? 'P' : '') +
     (client.queued >= 0 ? 'x' : '') +
     (client.countsAsBlocked ? 'b' : '') +

@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
-/** ROLE. Its offsets are 0, because nodes replicate records and not a stream of bytes. */
+/** ROLE. The offsets of members are 0, because nodes replicate records and not a stream of bytes. */
 export const roleCommand: ServerCommandSpec = {
   name: 'role',
   arity: 1,
@@ -27,11 +27,11 @@ export const roleCommand: ServerCommandSpec = {
     const online = role.replicas.filter(({ isSyncing }) => !isSyncing);
     reply.array(3);
     reply.bulk('master');
-    reply.integer(0);
+    reply.integer(Number(server.replicas.figures()['master_repl_offset']));
     reply.array(online.length);
-    for (const { host, port } of online) {
+    for (const { host, port, offset = 0 } of online) {
       reply.array(3);
-      for (const text of [host, String(port), '0']) reply.bulk(text);
+      for (const text of [host, String(port), String(offset)]) reply.bulk(text);
     }
   },
 };

@@ -4,12 +4,12 @@ import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js
 import { NO_KEYS } from '../../services/table/index.js';
 import { backupError } from './backup.js';
 
-/**
- * The error for a replica's SYNC or PSYNC. A replica would expect a stream of writes after the file, and
- * would silently become stale.
- */
-const NO_REPLICAS =
-  'ERR RingKV sends no stream of writes, so no replica can follow it. For a copy of one moment, use ringkv backup, or redis-cli --rdb of Redis 6.2 or later';
+/** A replica falls back on SYNC if PSYNC was refused. */
+const ONLY_COPIES =
+  'ERR SYNC only serves redis-cli --rdb of Redis 6.2 or later. A replica needs PSYNC: if that was refused, its error names the cause';
+const CAPABILITIES: readonly string[] = ['eof', 'rdb-channel-repl', 'ringkv'];
+const LONGEST_HOST = 255;
+const ID_DIGITS = 40;
 
 const COMMON = {
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
@@ -23,13 +23,13 @@ const sync: ServerCommandSpec = {
   arity: 1,
   since: '1.0.0',
   summary: 'Sends a backup of the whole cluster',
-  note: 'Only for `redis-cli --rdb`, which sends `REPLCONF capa eof rdb-only 1`. A replica gets an error',
+  note: 'Only for `redis-cli --rdb`, which sends `REPLCONF capa eof rdb-only 1`. A replica needs `PSYNC`',
   complexity: 'O(N) for N keys',
   syntax: 'SYNC',
   run(call) {
     const { client, server } = call;
-    if (!client.syncOptions?.rdbOnly || !client.syncOptions.takesEndMark)
-      return call.reply.error(NO_REPLICAS);
+    if (!client.syncOptions?.rdbOnly || !client.syncOptions.capabilities.has('eof'))
+      return call.reply.error(ONLY_COPIES);
     server.stats.fullSyncs++;
     const { reply, done } = call.later();
     server.backups
@@ -49,10 +49,47 @@ const psync: ServerCommandSpec = {
   name: 'psync',
   arity: -3,
   since: '2.8.0',
-  summary: 'Tells a replica that it cannot follow RingKV',
-  complexity: 'O(1)',
+  summary: 'Sends a replica a snapshot, and then every write',
+  note: 'A sharded cluster refuses it. See [replicas](replicas.md)',
+  complexity: 'O(N) for N keys',
   syntax: 'PSYNC replicationid offset',
-  run: ({ reply }) => reply.error(NO_REPLICAS),
+  run(call) {
+    const { argv, client, server } = call;
+    if (client.isReplica) return;
+    if (argv[3]?.toLowerCase() === 'failover')
+      return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
+    const next = parseInt64(argv[2]);
+    if (next === undefined) return call.reply.error(Errors.notInteger);
+    const { reply, done } = call.later();
+    server.replicas.follow(client, argv[1].slice(0, ID_DIGITS + 1), Number(next) - 1, (failure) => {
+      if (failure !== undefined) reply.error(failure);
+      done();
+    });
+  },
+};
+
+const offset: ServerCommandSpec = {
+  ...COMMON,
+  name: 'kv.offset',
+  arity: 1,
+  since: '1.0.0',
+  summary: 'Returns the replication id, and the offset at which a replica has all acknowledged writes',
+  note: 'The reply is null if no [replica](replicas.md) follows',
+  complexity: 'O(1)',
+  syntax: 'KV.OFFSET',
+  run(call) {
+    const { reply, done } = call.later();
+    call.server.replicas.offset(({ failure, id, offset }) => {
+      if (failure !== undefined) reply.error(failure);
+      else if (id === undefined) reply.bulk(undefined);
+      else {
+        reply.array(2);
+        reply.bulk(id);
+        reply.integer(offset!);
+      }
+      done();
+    });
+  },
 };
 
 const replconf: ServerCommandSpec = {
@@ -61,13 +98,15 @@ const replconf: ServerCommandSpec = {
   arity: -1,
   flags: ['admin', 'noscript', 'loading', 'stale', 'allow_busy'],
   since: '3.0.0',
-  summary: 'Says what SYNC is to send',
+  summary: 'Says what SYNC or PSYNC is to send, or acknowledges an offset',
   complexity: 'O(1)',
   syntax: 'REPLCONF [option value ...]',
   run(call) {
     const { argv, reply } = call;
     if (argv.length % 2 === 0) return reply.error(Errors.syntax);
     for (let i = 1; i < argv.length; i += 2) {
+      const acked = argv[i].toLowerCase() === 'ack' ? parseInt64(argv[i + 1]) : undefined;
+      if (acked !== undefined) call.server.replicas.acknowledge(call.client, Number(acked));
       // Redis does not reply to ACK or GETACK. In a transaction, however, every command needs a reply.
       if (/^(get)?ack$/i.test(argv[i])) return call.isInner ? reply.ok() : undefined;
       const objection = take(call, argv[i], argv[i + 1]);
@@ -82,13 +121,13 @@ const replconf: ServerCommandSpec = {
  * otherwise.
  */
 function take({ client }: ServerCall, option: string, value: string): string | undefined {
-  client.syncOptions ??= { rdbOnly: false, takesEndMark: false, only: null };
+  client.syncOptions ??= { rdbOnly: false, capabilities: new Set(), port: 0, only: null };
   const options = client.syncOptions;
   const name = option.toLowerCase();
   const number = parseInt64(value);
   switch (name) {
     case 'capa':
-      options.takesEndMark ||= value.toLowerCase() === 'eof';
+      if (CAPABILITIES.includes(value.toLowerCase())) options.capabilities.add(value.toLowerCase());
       return undefined;
     case 'rdb-only':
     case 'rdb-no-compress':
@@ -105,8 +144,12 @@ function take({ client }: ServerCall, option: string, value: string): string | u
       return undefined;
     }
     case 'listening-port':
+      options.port = Number(number ?? options.port);
       return number === undefined ? Errors.notInteger : undefined;
     case 'ip-address':
+      // INFO shows the address, so it must not break a line there.
+      if (value.length <= LONGEST_HOST && /^[\w.:%-]+$/.test(value)) options.host = value;
+      return undefined;
     // Only Valkey sends the `version` option.
     case 'version':
       return undefined;
@@ -115,5 +158,5 @@ function take({ client }: ServerCall, option: string, value: string): string | u
   }
 }
 
-/** SYNC, PSYNC, REPLCONF. */
-export const syncCommands: readonly ServerCommandSpec[] = [sync, psync, replconf];
+/** SYNC, PSYNC, REPLCONF, KV.OFFSET. */
+export const syncCommands: readonly ServerCommandSpec[] = [sync, psync, replconf, offset];

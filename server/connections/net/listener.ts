@@ -278,6 +278,7 @@ export class Listener {
     server.stats.monitors.delete(client);
     server.subscribers.forget(client);
     server.backups.forget(client);
+    server.replicas.forget(client);
   }
 }
 

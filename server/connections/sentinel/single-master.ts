@@ -1,6 +1,6 @@
 import type { Assembly } from '../../../cluster/node/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
-import { endpoint, plainHost, type ReplicaLink, type Role, STRANDED } from '../../services/call/index.js';
+import { endpoint, type ListedReplica, plainHost, type Role, STRANDED } from '../../services/call/index.js';
 import { type ClientState, isStackExchange } from '../../services/client/index.js';
 import type { Listener } from '../net/index.js';
 import type { Monitor } from './monitor.js';
@@ -79,7 +79,7 @@ export class SingleMaster implements NodePart {
     }
   }
 
-  private liveReplicas(view: View): ReplicaLink[] {
+  private liveReplicas(view: View): ListedReplica[] {
     const { node, handoff, registers } = this.cluster;
     const hints = handoff.figures().filter(({ count }) => count > 0);
     return replicasIn(view)

@@ -1,6 +1,7 @@
 import type { Clock, Log } from '../../../cluster/environment.js';
 import type { Assembly } from '../../../cluster/node/index.js';
 import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
+import { BEFORE_ALL_EXPIRIES } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
@@ -26,6 +27,23 @@ export interface BackupHost {
 /** What a backup holds: keys, indexes, libraries and users (`all`), only libraries, or none of these. */
 export type Contents = 'all' | 'functions' | 'nothing';
 
+/** What a backup holds besides keys and users. */
+export interface Definitions {
+  readonly libraries: ServerContext['scripts']['functions']['all'];
+  readonly indexes: ServerContext['search']['catalog']['indexes'];
+}
+
+export function definitionsOf({ scripts, search }: ServerContext): Definitions {
+  return { libraries: scripts.functions.all, indexes: search.catalog.indexes };
+}
+
+/** The moment at which a replica begins. Its expired keys are written too, because their deletions follow. */
+export interface GivenMoment extends Definitions {
+  readonly snapshot: Snapshot;
+  /** Sees each key before it is written, and may throw. */
+  readonly inspect?: (found: SnapshotKey) => void;
+}
+
 /** Encodes one snapshot of the cluster as an RDB file. It reads the snapshot only as pieces are requested. */
 export class Backup {
   /** True once `nextPiece` has reached the end of the file. */
@@ -33,6 +51,7 @@ export class Backup {
   private readonly file: RdbWriter;
   private readonly chunks = this.write();
   private snapshot: Snapshot | undefined;
+  private given: GivenMoment | undefined;
   private writer: KeyWriter | undefined;
   private cancelled: Error | undefined;
   /**
@@ -48,6 +67,17 @@ export class Backup {
     private readonly acceptsMinority = false,
   ) {
     this.file = new RdbWriter(format);
+  }
+
+  static at(given: GivenMoment, host: BackupHost, format: RdbFormat): Backup {
+    const backup = new Backup(host, format);
+    backup.given = given;
+    backup.snapshot = given.snapshot;
+    return backup;
+  }
+
+  get crashesOlderRedis(): boolean {
+    return this.file.lacking.readableEntries > 0;
   }
 
   get keys(): number {
@@ -107,9 +137,10 @@ export class Backup {
   }
 
   private async *write(): AsyncGenerator<Buffer> {
-    const { file, contents } = this;
-    const snapshot = await this.open();
-    const { origin, scripts, search, users, policies, writers } = this.host.server();
+    const { file, contents, given } = this;
+    const snapshot = given?.snapshot ?? (await this.open());
+    const { libraries, indexes } = given ?? definitionsOf(this.host.server());
+    const { origin, users, policies, writers } = this.host.server();
     // The default user comes last, because a restore that runs as that user may lose its rights by restoring
     // it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
@@ -118,11 +149,11 @@ export class Backup {
     file.field('ctime', String(Math.floor(snapshot.now / 1000)));
     file.ownField({ kind: 'version', version: VERSION });
     if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
-    if (contents !== 'nothing') for (const { code } of scripts.functions.all.values()) file.library(code);
+    if (contents !== 'nothing') for (const { code } of libraries.values()) file.library(code);
     if (contents === 'all') {
-      for (const { definition, aliases } of search.catalog.indexes)
+      for (const { definition, aliases } of indexes)
         file.ownField({ kind: 'index', create: copyArguments(definition), aliases });
-      this.writer = new KeyWriter(file, policies, writers, snapshot.now);
+      this.writer = new KeyWriter(file, policies, writers, given ? BEFORE_ALL_EXPIRIES : snapshot.now);
       yield* this.writeKeys(snapshot, this.writer);
       for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });
     }
@@ -135,6 +166,7 @@ export class Backup {
       const batch = await nextBatch(snapshot);
       isLast = batch.isLast;
       for (const key of batch.keys) {
+        this.given?.inspect?.(key);
         const steps = writer.write(key);
         while (steps !== undefined && !steps.next().done) yield* this.giveWay();
         if (this.file.isFull) yield* this.giveWay();

@@ -59,12 +59,12 @@ export class KeyWriter {
     yield* this.file.unexpiredHash(db, key, expireAt, fields);
   }
 
-  private writeSiblings({ db, key, record, shown }: SnapshotKey): void {
+  private writeSiblings(found: SnapshotKey): void {
     const { file, policies, now, writers } = this;
-    const policy = policies.of(db, key);
-    const versions = written(policy === null ? reconciled(record.siblings, writers) : record.siblings);
-    if (!versions.some((version) => isLive(version, now))) return;
-    const value = policy === null ? shown : policies.resolveOrNewest(policy, versions, key, now);
+    const { db, key } = found;
+    const resolved = resolveSiblings(found, { policies, writers }, now);
+    if (resolved === undefined) return;
+    const { value, versions } = resolved;
     if (value !== undefined) {
       this.keys++;
       file.string(db, key, value.expireAt, value.payload);
@@ -77,4 +77,21 @@ export class KeyWriter {
         : { value: null, expireAt: 0 };
     file.ownField({ kind: 'siblings', db, key, versions: versions.map(sibling).reverse() });
   }
+}
+
+/** Returns a key's concurrent versions and the one that an ordinary client reads, unless none is live. */
+export function resolveSiblings(
+  { db, key, record, shown }: SnapshotKey,
+  { policies, writers }: { readonly policies: ConflictPolicies; readonly writers: WriterTable },
+  now: number,
+):
+  | {
+      readonly versions: readonly Version[];
+      readonly value: Pick<Version, 'expireAt' | 'payload'> | undefined;
+    }
+  | undefined {
+  const policy = policies.of(db, key);
+  const versions = written(policy === null ? reconciled(record.siblings, writers) : record.siblings);
+  if (!versions.some((version) => isLive(version, now))) return undefined;
+  return { versions, value: policy === null ? shown : policies.resolveOrNewest(policy, versions, key, now) };
 }

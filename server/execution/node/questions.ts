@@ -16,6 +16,7 @@ export const Question = {
   Events: TELL_EVENTS,
   /** This query is answered in `server/connections/sentinel`. */
   Sentinel: 87,
+  Feed: 91,
 } as const;
 
 /** Answers a peer's query through `reply`. Returns false if the query is not one of those handled here. */
@@ -32,6 +33,7 @@ export function answered(
   else if (question === Question.Origin) server.origin.answer(payload, reply);
   else if (question === Question.Import) server.followed.answer(payload, reply);
   else if (question === Question.Events) server.sharedEvents.answer(payload, reply);
+  else if (question === Question.Feed) server.replicas.answer(payload, reply);
   else return false;
   return true;
 }

@@ -11,15 +11,17 @@ const ASKED_WITHIN_MS = 2000;
 const MAX_HOSTS = 10_000;
 
 /** A live replica, as its master reports it. */
-export interface ReplicaLink extends Endpoint {
+export interface ListedReplica extends Endpoint {
   /** True while the replica's new or restored disk is catching up. */
   readonly isSyncing: boolean;
   /** The age of the oldest write that the replica is known to lack. */
   readonly lagSeconds: number;
+  /** The acknowledged offset of a replica that follows by PSYNC. Members have none. */
+  readonly offset?: number;
 }
 
 export type Role =
-  | { readonly name: 'master'; readonly replicas: readonly ReplicaLink[] }
+  | { readonly name: 'master'; readonly replicas: readonly ListedReplica[] }
   | {
       readonly name: 'slave';
       readonly master: Endpoint;
@@ -27,7 +29,6 @@ export type Role =
       readonly isSyncing: boolean;
     };
 
-const LONE_MASTER: Role = { name: 'master', replicas: [] };
 /** The role of a node that knows no master. */
 export const STRANDED: Role = {
   name: 'slave',
@@ -51,7 +52,10 @@ export class Roles {
   /** When each host last asked for replicas, Unix ms. */
   private readonly askedMs = new Map<string, number>();
 
-  constructor(private readonly availability: Pick<Availability, 'isOutOfService'>) {}
+  constructor(
+    private readonly availability: Pick<Availability, 'isOutOfService'>,
+    private readonly replicas: { readonly connected: readonly ListedReplica[] },
+  ) {}
 
   expectReplicaClient(host: string, nowMs: number): void {
     this.askedMs.delete(host);
@@ -67,9 +71,10 @@ export class Roles {
     if (this.singleMaster !== undefined)
       return this.singleMaster.tell(client, mayBeBalancer || client.lastCommand === 'role');
     if (this.availability.isOutOfService(client)) return STRANDED;
-    if (mayBeBalancer || this.primary === undefined) return LONE_MASTER;
+    const master: Role = { name: 'master', replicas: this.replicas.connected };
+    if (mayBeBalancer || this.primary === undefined) return master;
     const askedMs = this.askedMs.get(plainHost(endpoint(client.address).host)) ?? 0;
-    if (Math.abs(client.createdMs - askedMs) >= ASKED_WITHIN_MS) return LONE_MASTER;
+    if (Math.abs(client.createdMs - askedMs) >= ASKED_WITHIN_MS) return master;
     return { name: 'slave', master: this.primary, isLinkUp: true, isSyncing: false };
   }
 }

@@ -32,6 +32,7 @@ import type { BackupCalls } from './backups.js';
 import type { FollowedImport } from './followed-import.js';
 import type { Keyspace } from './keyspace.js';
 import type { Origin } from './origin.js';
+import type { ReplicaCalls } from './replicas.js';
 import type { Roles } from './roles.js';
 import type { SharedEvents } from './shared-events.js';
 import type { SyncedCopies } from './synced-copies.js';
@@ -164,6 +165,7 @@ export interface ServerContext {
   readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;
+  readonly replicas: ReplicaCalls;
   readonly origin: Origin;
   readonly followed: FollowedImport;
   readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;

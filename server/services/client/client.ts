@@ -20,9 +20,12 @@ interface SyncOptions {
   /** True if the client wants only the RDB file, and no stream of writes after it. */
   rdbOnly: boolean;
   /**
-   * True if the client accepts an RDB file that ends with an EOF mark instead of beginning with its length.
+   * The known ones of the client's `capa` options. With `eof`, an RDB file need not begin with its length.
    */
-  takesEndMark: boolean;
+  readonly capabilities: Set<string>;
+  /** The address that the replica has announced for itself. */
+  host?: string;
+  port: number;
   /** The parts of the RDB file that `rdb-filter-only` selects, or null for the whole file. */
   only: readonly 'functions'[] | null;
 }
@@ -114,6 +117,8 @@ export class ClientState {
   readonly lanes = new Lanes();
   /** The client's MULTI and WATCH state. It is set once, when the session is created. */
   transaction!: ClientTransaction;
+  /** True once PSYNC has made this the connection of a replica. */
+  isReplica = false;
   /** The options for SYNC that the client has set with REPLCONF, or null if it has set none. */
   syncOptions: SyncOptions | null = null;
   /**

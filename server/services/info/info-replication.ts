@@ -1,14 +1,14 @@
-// The replication section of INFO. Nodes replicate records and not a stream of bytes, so there is no backlog,
-// and all offsets are 0.
+// The replication section of INFO. Nodes replicate records and not a stream of bytes, so the backlog and
+// the offsets concern only replicas that follow by PSYNC.
 import type { Role, ServerContext } from '../call/index.js';
 import type { InfoFields } from './info-fields.js';
 
 /** Returns the fields that begin the section. `outageMs` is infinite if the node has never served. */
 export function roleFields(role: Role, outageMs: number, priority: number): InfoFields {
   if (role.name === 'master') {
-    const lines = role.replicas.map(({ host, port, isSyncing, lagSeconds }, i) => [
+    const lines = role.replicas.map(({ host, port, isSyncing, lagSeconds, offset = 0 }, i) => [
       `slave${i}`,
-      `ip=${host},port=${port},state=${isSyncing ? 'send_bulk' : 'online'},offset=0,lag=${lagSeconds}`,
+      `ip=${host},port=${port},state=${isSyncing ? 'send_bulk' : 'online'},offset=${offset},lag=${lagSeconds}`,
     ]);
     return { role: 'master', connected_slaves: lines.length, ...Object.fromEntries(lines) };
   }
@@ -33,7 +33,7 @@ export function roleFields(role: Role, outageMs: number, priority: number): Info
 }
 
 /** Returns the fields that are the same in every role. */
-export function replication({ runId, followed }: ServerContext): InfoFields {
+export function replication({ runId, followed, replicas }: ServerContext): InfoFields {
   return {
     master_failover_state: 'no-failover',
     master_replid: runId,
@@ -44,6 +44,7 @@ export function replication({ runId, followed }: ServerContext): InfoFields {
     repl_backlog_size: 0,
     repl_backlog_first_byte_offset: 0,
     repl_backlog_histlen: 0,
+    ...replicas.figures(),
     ...(followed.isOn && { import_source: followed.state.source }),
   };
 }

@@ -151,8 +151,6 @@ function clients({ server }: InfoSources): InfoFields {
  * evict clients, keep a socket after MIGRATE, or resume a replication stream.
  */
 const NEVER_DONE = {
-  sync_partial_ok: 0,
-  sync_partial_err: 0,
   evicted_clients: 0,
   latest_fork_usec: 0,
   total_forks: 0,
@@ -202,6 +200,8 @@ function stats({ server, sweeper, transport }: InfoSources): InfoFields {
     acl_access_denied_key: server.denials.counts.key,
     acl_access_denied_channel: server.denials.counts.channel,
     sync_full: stats.fullSyncs,
+    sync_partial_ok: stats.partialSyncs,
+    sync_partial_err: stats.refusedPartialSyncs,
     ...NEVER_DONE,
   };
 }

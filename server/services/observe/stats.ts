@@ -62,6 +62,8 @@ export class Stats {
   slow = { count: 0, usec: 0, mostUsec: 0 };
   /** The number of copies of all data that clients have asked for with SYNC. */
   fullSyncs = 0;
+  partialSyncs = 0;
+  refusedPartialSyncs = 0;
   hits = 0;
   misses = 0;
   /**
@@ -192,7 +194,7 @@ export class Stats {
     this.inputLimitCloses = 0;
     this.outputLimitCloses = 0;
     this.slow = { count: 0, usec: 0, mostUsec: 0 };
-    this.fullSyncs = 0;
+    this.fullSyncs = this.partialSyncs = this.refusedPartialSyncs = 0;
     this.hits = 0;
     this.misses = 0;
     this.scriptCallsRun = 0;

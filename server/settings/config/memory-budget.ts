@@ -91,7 +91,7 @@ export function defaultsWithin(limit: number): Partial<Record<SettingName, strin
     'cache-size': size(defaultCacheBytes(limit), MOST_CACHE_BYTES),
     'max-hints-bytes': size(spare / 7, 256 * MB),
     'max-pending-write-bytes': size(spare / 16, 64 * MB),
-    'client-output-buffer-limit': size(spare / 3, 256 * MB),
+    'client-output-buffer-limit': `${size(spare / 3, 256 * MB)} replica ${size(spare / 7, 256 * MB)} 64mb 60`,
   };
 }
 

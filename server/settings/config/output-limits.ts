@@ -11,10 +11,7 @@ export interface OutputLimit {
   readonly seconds: number;
 }
 
-/**
- * The output limits for each of Redis's client classes. `slave` has no effect, because RingKV's replicas are
- * not clients.
- */
+/** The output limits for each of Redis's client classes. `slave` is for replicas that follow by PSYNC. */
 export interface OutputLimits {
   readonly normal: OutputLimit;
   readonly slave: OutputLimit;

@@ -1,6 +1,7 @@
 import { integer, oneOf, text } from '../kinds.js';
 import { mutable, row } from '../setting-row.js';
 
+const FEATURES = ['json', 'bloom', 'search', 'field-expiries', 'new-streams', 'databases'];
 const YEAR_S = 365 * 86_400;
 
 /**
@@ -17,6 +18,15 @@ export const BACKUPS = {
     oneOf('redis-8', 'redis-7'),
     'redis-8',
     'File format of backups. RingKV and Redis 8 load both formats; Redis 7 and Valkey need redis-7.',
+    mutable,
+  ),
+  'replica-features': row(
+    text(
+      `any of ${FEATURES.join(', ')}, separated by spaces`,
+      new RegExp(`^((${FEATURES.join('|')})( +|$))*$`),
+    ),
+    '',
+    'What the Redis replicas of this node can hold beyond Redis 7.0. A replica is disconnected if the data needs more.',
     mutable,
   ),
   'backup-interval': row(

@@ -39,7 +39,7 @@ export const CLIENTS = {
   'client-output-buffer-limit': row(
     outputLimits(),
     'normal 256mb 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60',
-    'Unread bytes at which a client is disconnected; 0 = no limit. `normal` covers replies, and `pubsub` messages. The hard limit applies at once, the soft one after its seconds. The unsent rest of a long reply counts once its client has stopped reading for a minute. Classes that are not named keep their limits; `replica` has no effect.',
+    'Unread bytes at which a client is disconnected; 0 = no limit. `normal` covers replies, `pubsub` messages, and `replica` the writes that the leader keeps for a replica. The hard limit applies at once, the soft one after its seconds. The unsent rest of a long reply counts once its client has stopped reading for a minute. Classes that are not named keep their limits.',
     { mutable: true, inParts: true },
   ),
   'max-pipeline': row(

@@ -1,0 +1,249 @@
+import { Readable } from 'node:stream';
+import { setImmediate as realTurn } from 'node:timers/promises';
+import RedisParser from 'redis-parser';
+import { expect, it, onTestFinished } from 'vitest';
+import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { readRdb } from '../../../server/services/rdb/file/read-rdb.js';
+import type { SimSocket } from '../commands/sim-socket.js';
+import { replace } from '../mutants/mutant.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+const PAIRS = 40;
+/** Each step raises a counter, and gives two keys its value. */
+const STEP = `EVAL local\tn=redis.call('incr','n')redis.call('mset','a'..n%${PAIRS},n,'b'..n%${PAIRS},n) 1 n`;
+const SEEDS = Array.from({ length: Number(process.env['PSYNC_SEEDS'] ?? 3) }, (_, i) => i + 1);
+
+/** A replica of strings. After each transaction its data must be that of exactly `n` steps. */
+class Replica {
+  readonly data = new Map<string, string>();
+  readonly wrongs: string[] = [];
+  copies = 0;
+  resumes = 0;
+  private id = '?';
+  private offset = -2;
+  private link:
+    | { node: SimNode; instance: unknown; socket?: SimSocket; text: string; isGranted?: true }
+    | undefined;
+
+  constructor(private readonly nodeOf: () => SimNode) {}
+
+  get steps(): number {
+    return Number(this.data.get('n') ?? 0);
+  }
+
+  cut(): void {
+    this.onSocket((socket) => socket.destroy());
+    this.link = undefined;
+  }
+
+  async goOn(): Promise<void> {
+    const { link } = this;
+    if (link === undefined || link.instance !== link.node.instance) return this.connect();
+    if (link.text.startsWith('+OK\r\n-')) return this.cut();
+    const grant = link.isGranted
+      ? null
+      : /^\+OK\r\n\+(?:CONTINUE \w+\r\n|FULLRESYNC (\w+) (\d+)\r\n\$EOF:(\w+)\r\n(.*)\3)/s.exec(link.text);
+    if (grant !== null) {
+      Object.assign(link, { isGranted: true, text: link.text.slice(grant[0].length) });
+      if (grant[1] === undefined) this.resumes++;
+      else await this.load(grant);
+    }
+    if (!link.isGranted) return;
+    this.apply(link.text);
+    link.text = '';
+    this.onSocket((socket) => socket.emit('data', Buffer.from(`REPLCONF ACK ${this.offset}\r\n`)));
+  }
+
+  private connect(): void {
+    const node = this.nodeOf();
+    this.link = node.instance && { node, instance: node.instance, text: '' };
+    this.onSocket((socket) =>
+      socket.emit('data', Buffer.from(`REPLCONF capa eof\r\nPSYNC ${this.id} ${this.offset + 1}\r\n`)),
+    );
+  }
+
+  private onSocket(use: (socket: SimSocket) => void): void {
+    const { link } = this;
+    if (link === undefined || link.instance !== link.node.instance) return;
+    link.node.clock!.defer(() => {
+      link.socket ??= link.node
+        .instance!.server!.connect((bytes) => {
+          link.text += bytes.latin1Slice();
+        })
+        .on('close', () => Object.assign(link, { instance: null }));
+      use(link.socket);
+    });
+  }
+
+  private async load([, id, offset, , file]: string[]): Promise<void> {
+    const { steps } = this;
+    [this.id, this.offset] = [id, Number(offset)];
+    this.copies++;
+    this.data.clear();
+    for await (const items of readRdb(Readable.from([Buffer.from(file, 'latin1')])))
+      for (const item of items)
+        if (item.kind === 'key') this.data.set(item.key, (item.value as { payload: string }).payload);
+    this.judge(steps);
+  }
+
+  private apply(text: string): void {
+    let [isInMulti, before] = [false, this.steps];
+    const run = ([name, key, value]: string[]): void => {
+      if (name === 'SET') this.data.set(key, value);
+      else if (name === 'MULTI' || name === 'EXEC') isInMulti = name === 'MULTI';
+      else expect(['PING', 'SELECT']).toContain(name);
+      if (isInMulti) return;
+      this.judge(before);
+      before = this.steps;
+    };
+    new RedisParser({ returnReply: run, returnError: expect.unreachable }).execute(
+      Buffer.from(text, 'latin1'),
+    );
+    this.offset += text.length;
+  }
+
+  private judge(before: number): void {
+    const { steps, data } = this;
+    if (steps < before) this.wrongs.push(`went back from step ${before} to ${steps}`);
+    for (let n = steps; n > steps - PAIRS; n--)
+      for (const key of ['a', 'b'].map((letter) => letter + ((n + PAIRS) % PAIRS)))
+        if (Number(data.get(key) ?? 0) !== Math.max(0, n))
+          this.wrongs.push(`${key} is ${data.get(key)} at step ${steps}`);
+  }
+}
+
+class Scene extends ThreeNodes {
+  followed = (): SimNode => this.first;
+  readonly replica = new Replica(() => this.followed());
+
+  /** Snapshots are written by promises, which need turns of the real event loop. */
+  async run(ms: number, writer?: () => SimNode): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 25) {
+      await this.replica.goOn();
+      if (writer !== undefined) this.send(writer(), STEP, STEP);
+      this.world.runFor(25);
+      await realTurn();
+    }
+  }
+
+  async expectEqual(): Promise<void> {
+    await this.run(3 * NOTICED_MS);
+    expect(this.replica.wrongs).toEqual([]);
+    expect(`${this.replica.steps}`).toBe(this.ask(this.first, 'GET n'));
+  }
+}
+
+it.each(SEEDS)(
+  'a replica sees whole steps in order, and misses none, under faults: seed %i',
+  async (seed) => {
+    const scene = new Scene(seed, { repairIntervalSeconds: 2 });
+    const { nodes, network, random } = scene.world;
+    const any = (): SimNode => random.pick(nodes);
+    scene.followed = any;
+    network.delay = () => random.between(0.2, 6);
+    for (const { disk } of nodes) disk.delay = () => random.between(0.1, 15);
+    for (let round = 0; round < 6; round++) {
+      await scene.run(1000, any);
+      const node = any();
+      random.pick([
+        () => node.crash(),
+        () => node.freeze(),
+        () => scene.isolate(node),
+        () => node.instance?.node.ready && scene.putFirst(node),
+        () => scene.replica.cut(),
+      ])();
+      await scene.run(random.pick([200, 1500, NOTICED_MS]), any);
+      network.healAll();
+      node.heal();
+      if (!node.running) node.start();
+    }
+    await scene.expectEqual();
+  },
+);
+
+it('neither a broken link, a restarted follower nor the traffic of another node needs a new copy', async () => {
+  const scene = new Scene(1, { handoverMinWrites: 1 });
+  const { replica, second, third } = scene;
+  await scene.run(500, () => second);
+  scene.followed = () => second;
+  replica.cut();
+  third.crash();
+  await scene.run(1000, () => second);
+  third.start();
+  await scene.run(3 * NOTICED_MS, () => second);
+  await scene.expectEqual();
+  expect([replica.copies, replica.resumes]).toEqual([1, 1]);
+});
+
+/** The leader misses another leader's writes, and gets them by repair when it leads again. */
+async function deposedForAMoment(): Promise<Scene> {
+  const scene = new Scene(1, { maxHintsBytes: 0 });
+  const { first, second, third, world } = scene;
+  await scene.run(500, () => first);
+  await scene.run(200);
+  scene.isolate(first);
+  for (const { address } of [second, third]) world.network.reset(first.address, address);
+  await scene.run(700, () => second);
+  await scene.run(100);
+  world.network.healAll();
+  for (let i = 0; i < 10; i++) {
+    scene.putFirst(first);
+    await scene.run(100, () => first);
+  }
+  return scene;
+}
+
+it('the writes of another leader in between come as one transaction', async () => {
+  const scene = await deposedForAMoment();
+  await scene.expectEqual();
+  expect(scene.replica.copies).toBe(1);
+});
+
+it.each([
+  [
+    'the lead is not confirmed',
+    () =>
+      replace(
+        ReadBarrier.prototype,
+        'confirmTerm',
+        () => (_: number, done: (term: number) => void) => done(1),
+      ),
+  ],
+  [
+    'the groups between two terms are not joined',
+    () => replace(ChangeStream.prototype, 'join', () => () => {}),
+  ],
+])('the replica sees half a step if %s', async (_, mutate) => {
+  onTestFinished(mutate());
+  const scene = await deposedForAMoment();
+  await scene.run(NOTICED_MS);
+  expect(scene.replica.wrongs).not.toEqual([]);
+});
+
+it('a node without replicas records nothing, also once the last one has gone', async () => {
+  const scene = new Scene(1);
+  const { store } = scene.first.instance!;
+  expect([store.tap, scene.ask(scene.second, 'KV.OFFSET')]).toEqual([null, 'nil']);
+  await scene.run(1000);
+  scene.replica.cut();
+  scene.world.runFor(100_000);
+  expect(store.tap).not.toBeNull();
+  scene.world.runFor(30_000);
+  expect(store.tap).toBeNull();
+});
+
+it('sharding ends the stream, and a sharded or older cluster refuses PSYNC by name', async () => {
+  const psync = ['REPLCONF capa eof', 'PSYNC ? -1'];
+  const scene = new Scene(1);
+  await scene.run(500);
+  expect(scene.replica.copies).toBe(1);
+  scene.ask(scene.second, 'KV.SHARD');
+  await scene.run(NOTICED_MS);
+  expect(scene.first.instance!.store.tap).toBeNull();
+  expect(scene.ask(scene.second, ...psync)).toContain('a sharded cluster refuses PSYNC');
+  const older = new Scene(1, {}, ClusterLevel.Replicas - 1);
+  expect(older.ask(older.first, ...psync)).toContain('upgrade all nodes');
+});

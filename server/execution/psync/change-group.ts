@@ -1,0 +1,124 @@
+import {
+  BEFORE_ALL_EXPIRIES,
+  type KeyRecord,
+  STRING,
+  UNKNOWN,
+  type Version,
+  visible,
+} from '../../../storage/values/index.js';
+import type { ServerContext } from '../../services/call/index.js';
+import { type CommandSink, type Feature, writeChange } from '../../services/change-commands/index.js';
+import { hasRivals } from '../../services/policies/index.js';
+import { resolveSiblings } from '../backup/index.js';
+import { CommandBuffer } from './command-buffer.js';
+import { USUAL_DATABASES } from './features.js';
+
+/** The encoder can pause after so many small changes. */
+const CHANGES_AT_ONCE = 32;
+
+interface RecordChange {
+  readonly db: number;
+  readonly key: string;
+  /** UNKNOWN if the replica's value is not known. */
+  readonly before: KeyRecord | null;
+  readonly after: KeyRecord | null;
+}
+
+interface PlainCommand {
+  readonly db: number;
+  readonly argv: readonly string[];
+}
+
+/** Changes that a replica applies as a whole. Databases have the numbers that clients use. */
+export class ChangeGroup {
+  readonly changes: (RecordChange | PlainCommand)[] = [];
+  /** The estimated memory of `changes`. */
+  bytes = 0;
+  releasePages: (() => void) | undefined;
+  readonly out = new CommandBuffer();
+  /** The number of commands in `out`, apart from SELECT. */
+  writes = 0;
+  /** The features that `out` needs, each with the name of a key or index. */
+  needs: Map<Feature, string> | undefined;
+  /** True if the records may have held a part of a step after this group. It then goes with the next one. */
+  isPartial = false;
+  /** Set for a group without changes. Gets the stream's offset here, or undefined if it is of no use. */
+  onOffset: ((offset: number | undefined) => void) | undefined;
+
+  /** `beganMs` is Unix time. */
+  constructor(readonly beganMs: number) {}
+}
+
+/** Turns the changes of groups into commands, in the order of the stream. */
+export class GroupEncoder implements CommandSink {
+  private group!: ChangeGroup;
+  private selected = -1;
+  private db = 0;
+  private name = '';
+
+  /** `grew` gets the length of each command. */
+  constructor(
+    private readonly server: Pick<ServerContext, 'policies' | 'writers'>,
+    private readonly grew: (bytes: number) => void,
+  ) {}
+
+  *encode(group: ChangeGroup): Generator<void> {
+    this.group = group;
+    // A new replica may begin here.
+    if (group.onOffset !== undefined) this.selected = -1;
+    let count = 0;
+    for (const change of group.changes.splice(0)) {
+      this.db = change.db;
+      if ('argv' in change) this.writeCommand(change.argv);
+      else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
+      if (++count % CHANGES_AT_ONCE === 0) yield;
+    }
+  }
+
+  command(argv: readonly string[]): void {
+    const { group, db } = this;
+    const { bytes } = group.out;
+    if (db >= USUAL_DATABASES) this.needs('databases');
+    if (db !== this.selected) group.out.add(['SELECT', String(db)]);
+    this.selected = db;
+    group.out.add(argv);
+    group.writes++;
+    this.grew(group.out.bytes - bytes);
+  }
+
+  needs(feature: Feature): void {
+    this.group.needs ??= new Map();
+    this.group.needs.set(feature, this.name);
+  }
+
+  private writeCommand(argv: readonly string[]): void {
+    const isSearch = argv[0].startsWith('FT.');
+    this.name = isSearch ? argv[1] : '';
+    if (isSearch) this.needs('search');
+    if (argv[0] === 'SWAPDB' && Number(argv[2]) >= USUAL_DATABASES) this.needs('databases');
+    this.command(argv);
+  }
+
+  private writeRecord({ key, before, after }: RecordChange): Iterator<void> | undefined {
+    this.name = key;
+    // The conflict policy may have changed since the replica got one of the rivals.
+    const isKnown = before !== UNKNOWN && (before === null || !hasRivals(before));
+    if (!isKnown) this.command(['DEL', key]);
+    return writeChange(
+      this,
+      key,
+      isKnown ? this.shown(before) : undefined,
+      this.shown(after),
+      this.server.writers,
+    );
+  }
+
+  /** A replica expires nothing by itself, so it holds a value until the record loses it. */
+  private shown(record: KeyRecord | null): Version | undefined {
+    const shown = visible(record, BEFORE_ALL_EXPIRIES, this.server.writers);
+    if (record === null || !hasRivals(record)) return shown;
+    const found = { db: this.db, key: this.name, record, shown };
+    const value = resolveSiblings(found, this.server, BEFORE_ALL_EXPIRIES)?.value;
+    return value && { writer: 0, hlc: 0, type: STRING, expireAt: value.expireAt, payload: value.payload };
+  }
+}

@@ -1,0 +1,231 @@
+import { LongWork } from '../../../cluster/long-work.js';
+import { UnreadablePage } from '../../../storage/values/index.js';
+import type { Feature } from '../../services/change-commands/index.js';
+import { type ChangeGroup, GroupEncoder } from './change-group.js';
+import { CommandBuffer } from './command-buffer.js';
+import type { PsyncHost } from './host.js';
+import { Recorder } from './recorder.js';
+import { ReplicationBacklog } from './replication-backlog.js';
+
+/** Groups gather for so long, and then share one confirmation and one write to each replica. */
+const GATHER_MS = 20;
+const PING_MS = 1000;
+/**
+ * The stream ends after so long without a confirmation if this node cannot lead, or else after the longer.
+ */
+const DEPOSED_MS = 2000;
+const UNCONFIRMED_MS = 60_000;
+const ID_DIGITS = 40;
+
+/**
+ * The changes of the leader's data, as the bytes that a Redis master sends to its replicas.
+ *
+ * Promise: a group enters the backlog only after a majority has confirmed that this node still led when the
+ * group was complete. So the stream has every chosen write, in order, and no part of a step alone.
+ */
+export class ChangeStream {
+  readonly id: string;
+  readonly backlog = new ReplicationBacklog();
+  readonly recorder: Recorder;
+  /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
+  readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
+  /** Why the stream has ended. */
+  ended: string | undefined;
+  /** The groups that are not in the backlog yet. The first ones are `encoded`, and `confirmed`. */
+  private readonly groups: ChangeGroup[] = [];
+  private encoded = 0;
+  private confirmed = 0;
+  private groupBytes = 0;
+  private readonly encoder: GroupEncoder;
+  private encoding: Generator<void> | undefined;
+  private readonly work: LongWork;
+  private isConfirming = false;
+  private unconfirmedSince: number | undefined;
+  private readonly failedCommits: number;
+  private sentMs: number;
+  private stampedSecond = 0;
+
+  /**
+   * This node must have caught up in `term`. `onNews` is called when the backlog grows or the stream ends.
+   */
+  constructor(
+    private readonly host: PsyncHost,
+    private term: number,
+    private readonly onNews: () => void,
+  ) {
+    const { cluster, clock, random } = host;
+    this.id = Array.from({ length: ID_DIGITS }, () => Math.floor(random.next() * 16).toString(16)).join('');
+    this.recorder = new Recorder(host, this);
+    this.encoder = new GroupEncoder(host.server(), (bytes) => {
+      this.groupBytes += bytes;
+    });
+    this.work = new LongWork(clock);
+    this.failedCommits = cluster.store.counters.failedCommits;
+    this.sentMs = clock.elapsed();
+    cluster.store.tap = this.recorder;
+    cluster.followTraffic.hasReplicas = true;
+  }
+
+  /** The memory of the changes that are not in the backlog yet. */
+  get pendingBytes(): number {
+    return this.groupBytes + this.recorder.bytes;
+  }
+
+  take(group: ChangeGroup): void {
+    if (this.ended !== undefined) return abandon(group);
+    this.groups.push(group);
+    this.groupBytes += group.bytes;
+    this.confirmSoon();
+  }
+
+  tick(): void {
+    const { cluster, clock } = this.host;
+    const { topology } = cluster.node;
+    const mayLead =
+      cluster.leaderReads.jobs.barrier.leader === topology.self && !cluster.availability.isCutOff;
+    if (!topology.unsharded && !topology.alone) return this.end('the cluster was sharded');
+    if (clock.elapsed() - (this.unconfirmedSince ?? Infinity) > (mayLead ? UNCONFIRMED_MS : DEPOSED_MS))
+      return this.end('its node does not lead any more');
+    this.recorder.catchUp();
+    this.endIfOverfull();
+    if (this.ended !== undefined || clock.elapsed() - this.sentMs < PING_MS) return;
+    this.sentMs = clock.elapsed();
+    if (this.groups.length === 0 && this.recorder.addEmpty()) return;
+    const out = new CommandBuffer();
+    out.add(['PING']);
+    this.send(out);
+  }
+
+  end(reason: string): void {
+    if (this.ended !== undefined) return;
+    this.ended = reason;
+    this.host.cluster.store.tap = null;
+    this.host.cluster.followTraffic.hasReplicas = false;
+    this.recorder.close();
+    this.groups.splice(0).forEach(abandon);
+    this.onNews();
+  }
+
+  private endIfOverfull(): void {
+    const { hard } = this.host.settings.values.clientOutputBufferLimit.slave;
+    if (hard > 0 && this.pendingBytes > hard)
+      this.end('its unsent changes exceed client-output-buffer-limit');
+  }
+
+  private confirmSoon(): void {
+    if (this.isConfirming || this.confirmed === this.groups.length) return;
+    this.isConfirming = true;
+    this.host.clock.setTimer(GATHER_MS, () => {
+      if (this.ended !== undefined) return;
+      const count = this.groups.length - this.confirmed;
+      if (this.encoding === undefined) this.work.soon(this.encodeSome);
+      this.encoding ??= this.encodeAll();
+      this.confirm((term) => this.takeConfirmation(count, term));
+    });
+  }
+
+  /** A single node has only its log to wait for. */
+  private confirm(done: (term: number | undefined) => void): void {
+    const { node, store, leaderReads } = this.host.cluster;
+    const ask = (): void => leaderReads.jobs.barrier.confirmTerm(this.term, done);
+    if (node.topology.alone) store.whenSettled(ask);
+    else ask();
+  }
+
+  private takeConfirmation(count: number, term: number | undefined): void {
+    if (this.ended !== undefined) return;
+    this.isConfirming = false;
+    if (term === undefined) this.unconfirmedSince ??= this.host.clock.elapsed();
+    else {
+      // Between two terms, repair may have brought another leader's writes key by key.
+      if (term !== this.term) this.join(this.groups.slice(this.confirmed, this.confirmed + count));
+      this.term = term;
+      this.confirmed += count;
+      this.unconfirmedSince = undefined;
+      this.release();
+    }
+    if (this.ended === undefined) this.confirmSoon();
+  }
+
+  private join(groups: readonly ChangeGroup[]): void {
+    for (const group of groups.slice(0, -1)) group.isPartial = true;
+  }
+
+  private *encodeAll(): Generator<void> {
+    for (; this.encoded < this.groups.length; this.encoded++) {
+      const group = this.groups[this.encoded];
+      this.groupBytes -= group.bytes;
+      yield* this.encoder.encode(group);
+      group.releasePages?.();
+      yield;
+    }
+  }
+
+  private readonly encodeSome = (): void => {
+    this.endIfOverfull();
+    if (this.ended !== undefined) return;
+    try {
+      if (!this.encoding!.next().done) return this.work.soon(this.encodeSome);
+    } catch (error) {
+      if (!(error instanceof UnreadablePage)) throw error;
+      return this.end(`a large value cannot be read (${error.message})`);
+    }
+    this.encoding = undefined;
+    this.release();
+  };
+
+  /** Moves the groups that are encoded and confirmed into the backlog. */
+  private release(): void {
+    if (this.host.cluster.store.counters.failedCommits > this.failedCommits)
+      return this.end('the disk has refused a write');
+    let count = Math.min(this.encoded, this.confirmed);
+    while (count > 0 && this.groups[count - 1].isPartial) count--;
+    const groups = this.groups.splice(0, count);
+    this.encoded -= count;
+    this.confirmed -= count;
+    const out = new CommandBuffer();
+    const offsets = new Map<ChangeGroup, number>();
+    for (let from = 0, last = 0; last < count; last++) {
+      if (groups[last].isPartial) continue;
+      this.write(out, groups.slice(from, last + 1));
+      from = last + 1;
+      if (groups[last].onOffset === undefined) continue;
+      offsets.set(groups[last], this.backlog.end + out.bytes);
+      this.stamp(out, groups[last].beganMs);
+    }
+    if (out.bytes > 0) this.send(out);
+    for (const group of groups) group.onOffset?.(offsets.get(group));
+  }
+
+  /** Writes the groups as one transaction. */
+  private write(out: CommandBuffer, groups: readonly ChangeGroup[]): void {
+    const { beganMs } = groups.at(-1)!;
+    if (Math.floor(beganMs / 1000) !== this.stampedSecond) this.stamp(out, beganMs);
+    const isSeveral = groups.reduce((sum, { writes }) => sum + writes, 0) > 1;
+    if (isSeveral) out.add(['MULTI']);
+    for (const group of groups) {
+      out.addAll(group.out);
+      this.groupBytes -= group.out.bytes;
+      for (const [feature, name] of group.needs ?? [])
+        this.needs.set(feature, { offset: this.backlog.end + out.bytes, name });
+    }
+    if (isSeveral) out.add(['EXEC']);
+  }
+
+  /** Tells a continuous backup the time. Redis ignores the argument. */
+  private stamp(out: CommandBuffer, unixMs: number): void {
+    this.stampedSecond = Math.floor(unixMs / 1000);
+    out.add(['PING', String(Math.floor(unixMs))]);
+  }
+
+  private send(out: CommandBuffer): void {
+    this.sentMs = this.host.clock.elapsed();
+    this.backlog.add(out.end(), this.host.clock.now());
+    this.onNews();
+  }
+}
+
+function abandon({ releasePages, onOffset }: ChangeGroup): void {
+  releasePages?.();
+  onOffset?.(undefined);
+}

@@ -1,0 +1,43 @@
+// Libraries, indexes and the order of the databases are no records, so they are compared as a whole.
+
+import { indexCommands } from '../../services/rdb/index.js';
+import { copyArguments } from '../../services/search/index.js';
+import type { Definitions } from '../backup/index.js';
+
+type Commands = Iterable<readonly string[]>;
+
+export function* libraryChanges(before: Definitions['libraries'], after: Definitions['libraries']): Commands {
+  const changed = [...after.values()].filter(({ name, code }) => before.get(name)?.code !== code);
+  // A function may have moved between two libraries, and no two may have it at once.
+  for (const { name, code } of before.values())
+    if (!after.has(name) || (changed.length > 1 && after.get(name)!.code !== code))
+      yield ['FUNCTION', 'DELETE', name];
+  for (const { code } of changed) yield ['FUNCTION', 'LOAD', 'REPLACE', code];
+}
+
+/** An altered index is made anew. The commands are safe to repeat. */
+export function* indexChanges(before: Definitions['indexes'], after: Definitions['indexes']): Commands {
+  const [old, next] = [before, after].map((all) => new Map(all.map((one) => [one.definition, one.aliases])));
+  for (const [definition, aliases] of old) {
+    if (!next.has(definition)) yield ['FT._DROPINDEXIFX', definition.name];
+    else
+      for (const alias of aliases)
+        if (!next.get(definition)!.includes(alias)) yield ['FT._ALIASDELIFX', alias];
+  }
+  for (const [definition, aliases] of next) {
+    const known = old.get(definition);
+    if (known === undefined || aliases.some((alias) => !known.includes(alias)))
+      yield* indexCommands({ create: copyArguments(definition), aliases });
+  }
+}
+
+/** Both lists give the stored database for each number that clients use. */
+export function* swaps(before: readonly number[], after: readonly number[]): Commands {
+  const order = [...before];
+  for (const [number, stored] of after.entries()) {
+    const other = order.indexOf(stored);
+    if (other === number) continue;
+    [order[number], order[other]] = [stored, order[number]];
+    yield ['SWAPDB', String(number), String(other)];
+  }
+}

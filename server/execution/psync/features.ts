@@ -1,0 +1,59 @@
+// A replica skips a command that it does not know, and says nothing. So it is sent only what it can hold.
+
+import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
+import {
+  collectionOf,
+  firstFieldExpiry,
+  isKind,
+  JSON_DOCUMENT,
+  STREAM,
+  type WriterTable,
+} from '../../../storage/values/index.js';
+import type { Feature } from '../../services/change-commands/index.js';
+import { Producers, Stream } from '../../services/streams/index.js';
+import { CollectionView } from '../../services/table/index.js';
+
+/** The number of databases that a Redis has by default. */
+export const USUAL_DATABASES = 16;
+const SHOWN_NAME_BYTES = 100;
+
+const NEEDED_BY: Readonly<Record<Feature, string>> = {
+  json: 'a JSON document',
+  bloom: 'a Bloom filter',
+  search: 'a search index',
+  'field-expiries': 'a hash with field expiries',
+  'new-streams': 'a stream that needs Redis 8.8',
+  databases: `a database above ${USUAL_DATABASES - 1}`,
+};
+
+/** Returns the features that a replica's `REPLCONF capa` proves, and those of `replica-features`. */
+export function featuresOf(capabilities: ReadonlySet<string>, declared: string): Feature[] {
+  const words = declared.split(' ');
+  // Only Redis 8 has this capability.
+  if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
+  return (Object.keys(NEEDED_BY) as Feature[]).filter(
+    (one) => capabilities.has('ringkv') || words.includes(one),
+  );
+}
+
+export function* neededBy({ db, shown }: SnapshotKey, writers: WriterTable): Iterable<Feature> {
+  if (db >= USUAL_DATABASES) yield 'databases';
+  if (shown === undefined) return;
+  if (isKind(shown.type)) yield shown.type === JSON_DOCUMENT ? 'json' : 'bloom';
+  if (firstFieldExpiry(shown) !== 0) yield 'field-expiries';
+  if (shown.type !== STREAM) return;
+  const stream = new Stream(new CollectionView(collectionOf(shown, writers).elements));
+  if (new Producers(stream).state !== undefined) yield 'new-streams';
+}
+
+export class MissingFeature extends Error {
+  constructor(
+    readonly feature: Feature,
+    name: string,
+  ) {
+    const shown = name === '' ? '' : ` (${JSON.stringify(name.slice(0, SHOWN_NAME_BYTES))})`;
+    super(
+      `ERR the replica may be unable to hold ${NEEDED_BY[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
+    );
+  }
+}

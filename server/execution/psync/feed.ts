@@ -1,0 +1,173 @@
+import { randomBytes } from 'node:crypto';
+import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
+import type { Feature } from '../../services/change-commands/index.js';
+import { Backup, type GivenMoment } from '../backup/index.js';
+import type { ChangeStream } from './change-stream.js';
+import { MissingFeature, neededBy } from './features.js';
+import type { PsyncHost } from './host.js';
+import { type FeedReply, type FeedRequest, type FeedState, NO_LEADER } from './wire.js';
+
+/** The most bytes in one answer. */
+const ANSWER_BYTES = 512 << 10;
+const OVER_LIMIT = 'ERR the replica lags by more than client-output-buffer-limit';
+
+/** All that the leader sends to one replica: the reply to PSYNC, perhaps a snapshot, and the stream. */
+export class Feed {
+  stream: ChangeStream | undefined;
+  failure: Error | undefined;
+  /** The offsets up to which the stream was handed out, and applied by the replica. */
+  sent: number | undefined;
+  acked: number | undefined;
+  /** True once the replica's connection has ended. The feed then only keeps the backlog for its return. */
+  isDetached = false;
+  askedMs: number;
+  readonly openedMs: number;
+  /** The bytes that precede the stream and are not handed out yet. */
+  private head = '';
+  private backup: Backup | undefined;
+  private isFetching = false;
+  private endMark = '';
+  private waiting: FeedReply | undefined;
+  private overSoftSince: number | undefined;
+
+  constructor(
+    private readonly host: PsyncHost,
+    readonly request: FeedRequest,
+    private readonly onMissing: (error: MissingFeature) => void,
+  ) {
+    this.askedMs = this.openedMs = host.clock.elapsed();
+  }
+
+  get state(): FeedState {
+    const { stream, failure } = this;
+    if (failure !== undefined || stream === undefined) return { failure: failure?.message };
+    const now = this.host.clock.now();
+    const oldestMs = stream.backlog.addedMsAt(this.acked ?? this.sent ?? Infinity) ?? now;
+    return { id: stream.id, offset: stream.backlog.end, lagMs: Math.max(0, now - oldestMs) };
+  }
+
+  start(stream: ChangeStream): void {
+    const { id, offset } = this.request;
+    this.stream = stream;
+    const isKept = id === stream.id && offset >= stream.backlog.start && offset <= stream.backlog.end;
+    if (!isKept || this.missingFrom(offset) !== undefined) return this.copy(stream);
+    this.sent = this.acked = offset;
+    this.head = `+CONTINUE ${id}\r\n`;
+    this.answer();
+  }
+
+  read(reply: FeedReply): void {
+    this.waiting = reply;
+    this.answer();
+  }
+
+  acknowledge(offset: number | undefined): void {
+    const hasSnapshot = this.sent !== undefined && this.backup === undefined;
+    if (offset !== undefined && hasSnapshot) this.acked = Math.min(offset, this.sent!);
+  }
+
+  /** Answers a waiting read if there are bytes for it, or if it `isDue` anyway. */
+  answer(isDue = false): void {
+    this.check();
+    const { waiting } = this;
+    if (waiting === undefined) return;
+    const bytes = this.failure === undefined ? this.nextBytes() : '';
+    if (bytes === '' && this.failure === undefined && !isDue) return;
+    this.waiting = undefined;
+    waiting(this.state, bytes);
+  }
+
+  fail(error: Error): void {
+    if (this.failure !== undefined) return;
+    this.failure = error;
+    this.backup?.cancel(error);
+    this.stream = this.backup = this.sent = this.acked = undefined;
+    if (error instanceof MissingFeature) this.onMissing(error);
+    this.answer();
+  }
+
+  private check(): void {
+    const { stream, sent } = this;
+    if (stream?.ended !== undefined)
+      return this.fail(new Error(`NOMASTERLINK the stream has ended, because ${stream.ended}`));
+    if (stream === undefined || sent === undefined) return;
+    const { hard, soft, seconds } = this.host.settings.values.clientOutputBufferLimit.slave;
+    const [unsent, now] = [stream.backlog.end - sent, this.host.clock.elapsed()];
+    this.overSoftSince = soft > 0 && unsent > soft ? (this.overSoftSince ?? now) : undefined;
+    const isOver = (hard > 0 && unsent > hard) || now - (this.overSoftSince ?? now) > 1000 * seconds;
+    const failure = isOver || sent < stream.backlog.start ? new Error(OVER_LIMIT) : this.missingFrom(sent);
+    if (failure !== undefined) this.fail(failure);
+  }
+
+  private missingFrom(from: number): MissingFeature | undefined {
+    for (const [feature, { offset, name }] of this.stream!.needs)
+      if (offset > from && !this.request.features.includes(feature)) return new MissingFeature(feature, name);
+    return undefined;
+  }
+
+  private nextBytes(): string {
+    const { head, backup, sent } = this;
+    this.head = head.slice(ANSWER_BYTES);
+    if (backup !== undefined && sent !== undefined && this.head === '' && !this.isFetching)
+      void this.fetch(backup);
+    // Redis finds the end of a snapshot only if nothing follows it before the first acknowledgement.
+    if (head !== '' || this.acked === undefined) return head.slice(0, ANSWER_BYTES);
+    const bytes = this.stream!.backlog.read(sent!, ANSWER_BYTES);
+    this.sent = sent! + bytes.length;
+    return bytes;
+  }
+
+  private copy(stream: ChangeStream): void {
+    let offset: number | undefined;
+    const goOn = (isFailed: boolean): void => {
+      if (isFailed) this.fail(new Error(NO_LEADER));
+      if (offset === undefined || this.backup === undefined) return;
+      this.sent = offset;
+      this.endMark = randomBytes(20).toString('hex');
+      this.head = `+FULLRESYNC ${stream.id} ${offset}\r\n$EOF:${this.endMark}\r\n`;
+      this.answer();
+    };
+    stream.recorder.snapshot(
+      (marked) => {
+        offset = marked;
+        goOn(marked === undefined);
+      },
+      (moment) => {
+        if (this.failure !== undefined) return moment?.snapshot.close();
+        this.backup = moment && this.backupOf(moment);
+        goOn(moment === undefined);
+      },
+    );
+  }
+
+  private backupOf(moment: GivenMoment): Backup {
+    const { features } = this.request;
+    const { writers } = this.host.server();
+    const isNewer = features.includes('field-expiries') || features.includes('new-streams');
+    const inspect = (found: SnapshotKey): void => {
+      for (const feature of neededBy(found, writers)) this.expect(feature, found.key);
+    };
+    return Backup.at({ ...moment, inspect }, this.host, isNewer ? 'redis-8' : 'redis-7');
+  }
+
+  private expect(feature: Feature, name: string): void {
+    if (!this.request.features.includes(feature)) throw new MissingFeature(feature, name);
+  }
+
+  private async fetch(backup: Backup): Promise<void> {
+    this.isFetching = true;
+    try {
+      const piece = await backup.nextPiece();
+      if (backup.crashesOlderRedis) this.expect('new-streams', '');
+      this.head += piece.latin1Slice() + (backup.isWhole ? this.endMark : '');
+      if (backup.isWhole) this.backup = undefined;
+    } catch (error) {
+      const { message } = error as Error;
+      this.fail(
+        error instanceof MissingFeature ? error : new Error(`ERR the snapshot has failed: ${message}`),
+      );
+    }
+    this.isFetching = false;
+    this.answer();
+  }
+}

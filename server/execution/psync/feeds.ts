@@ -1,0 +1,158 @@
+import type { Feature } from '../../services/change-commands/index.js';
+import { ChangeStream } from './change-stream.js';
+import { MissingFeature } from './features.js';
+import { Feed } from './feed.js';
+import type { PsyncHost } from './host.js';
+import { type FeedQuestion, type FeedReply, type FeedRequest, NO_LEADER } from './wire.js';
+
+/** A further replica is refused. */
+const MOST_REPLICAS = 16;
+/** A feed that is not asked for so long is forgotten, and the stream ends with the last one. */
+const KEPT_MS = 120_000;
+/**
+ * The backlog keeps this much before the oldest acknowledged offset, for a follower that saved an older one.
+ */
+const SPARE_BYTES = 4 << 20;
+/** A read without bytes is answered after so long, or after a quarter of `request-timeout`. */
+const EMPTY_ANSWER_MS = 200;
+/** PSYNC is refused if its reply is not ready in this time. A replica waits for a minute. */
+const OPENING_MS = 30_000;
+/** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
+const REFUSED_MS = 30_000;
+
+/** The leader's side of all replicas. There is a stream only while a replica follows, or may return. */
+export class Feeds {
+  stream: ChangeStream | undefined;
+  private readonly feeds = new Map<string, Feed>();
+  private readonly refusals = new Map<Feature, { readonly error: Error; readonly untilMs: number }>();
+  private isStarting = false;
+
+  constructor(private readonly host: PsyncHost) {}
+
+  answer(question: FeedQuestion, reply: FeedReply): void {
+    if (question.ask === 'offset') return this.tellOffset(reply);
+    if (question.ask === 'open') return this.open(question.name, question, reply);
+    const feed = this.feeds.get(question.name);
+    if (feed === undefined) return reply({ failure: NO_LEADER });
+    feed.askedMs = this.host.clock.elapsed();
+    feed.acknowledge(question.acked);
+    if (question.ask === 'read') return feed.read(reply);
+    if (question.ask === 'close') {
+      feed.isDetached = true;
+      if (feed.acked === undefined) this.forget(question.name);
+    }
+    reply(feed.state);
+  }
+
+  tick(now: number): void {
+    if (this.feeds.size === 0 && this.stream === undefined) return;
+    const patienceMs = Math.min(EMPTY_ANSWER_MS, this.host.settings.values.requestTimeout / 4);
+    this.stream?.tick();
+    for (const [name, feed] of this.feeds) {
+      const isLate = feed.sent === undefined && now - feed.openedMs > OPENING_MS;
+      if (isLate || (feed.stream === undefined && !this.mayLead)) feed.fail(new Error(NO_LEADER));
+      feed.answer(now - feed.askedMs >= patienceMs);
+      if (now - feed.askedMs > KEPT_MS || (feed.isDetached && feed.failure)) this.forget(name);
+    }
+    if (this.living.length === 0) this.stream?.end('no replica follows');
+    else this.startFeeds();
+    this.trim();
+  }
+
+  stop(): void {
+    this.stream?.end('its node is stopping');
+    for (const name of this.feeds.keys()) this.forget(name);
+  }
+
+  private get living(): Feed[] {
+    return [...this.feeds.values()].filter(({ failure }) => failure === undefined);
+  }
+
+  private get mayLead(): boolean {
+    const { node, leaderReads, availability } = this.host.cluster;
+    return node.ready && leaderReads.jobs.barrier.leader === node.topology.self && !availability.isCutOff;
+  }
+
+  private open(name: string, request: FeedRequest, reply: FeedReply): void {
+    const { clock } = this.host;
+    this.forgetReturned(request);
+    const failure = this.objection(request);
+    if (failure !== undefined) return reply({ failure });
+    const feed = new Feed(this.host, request, (error) =>
+      this.refusals.set(error.feature, { error, untilMs: clock.elapsed() + REFUSED_MS }),
+    );
+    this.feeds.set(name, feed);
+    feed.read(reply);
+    this.startFeeds();
+  }
+
+  /**
+   * Forgets the detached feed that a returning replica probably had, or the oldest one if there is no room.
+   */
+  private forgetReturned({ id, offset }: FeedRequest): void {
+    const detached = [...this.feeds].filter(([, { isDetached }]) => isDetached);
+    const own = detached.find(
+      ([, { stream, acked, sent }]) => stream?.id === id && acked! <= offset && offset <= sent!,
+    );
+    const [name] = own ?? (this.living.length >= MOST_REPLICAS ? detached[0] : undefined) ?? [];
+    if (name !== undefined) this.forget(name);
+  }
+
+  private objection({ features }: FeedRequest): string | undefined {
+    if (!this.mayLead) return NO_LEADER;
+    if (this.living.length >= MOST_REPLICAS)
+      return `ERR ${MOST_REPLICAS} replicas follow already, which is the limit`;
+    const [index] = this.host.server().search.catalog.indexes;
+    if (index !== undefined && !features.includes('search'))
+      return new MissingFeature('search', index.definition.name).message;
+    for (const [feature, { error, untilMs }] of this.refusals)
+      if (!features.includes(feature) && this.host.clock.elapsed() < untilMs) return error.message;
+    return undefined;
+  }
+
+  private forget(name: string): void {
+    const feed = this.feeds.get(name);
+    this.feeds.delete(name);
+    feed?.fail(new Error(NO_LEADER));
+  }
+
+  private startFeeds(): void {
+    const { stream } = this;
+    if (stream !== undefined)
+      for (const feed of this.living) if (feed.stream === undefined) feed.start(stream);
+    if (stream !== undefined || this.isStarting) return;
+    this.isStarting = true;
+    this.host.cluster.leaderReads.jobs.barrier.confirmTerm(undefined, (term) => {
+      this.isStarting = false;
+      if (term === undefined || this.living.length === 0) return;
+      this.stream = new ChangeStream(this.host, term, () => this.passOnNews());
+      this.startFeeds();
+    });
+  }
+
+  private passOnNews(): void {
+    if (this.stream?.ended !== undefined) this.stream = undefined;
+    for (const feed of this.feeds.values()) feed.answer();
+  }
+
+  private trim(): void {
+    if (this.stream === undefined) return;
+    const { backlog } = this.stream;
+    const { hard } = this.host.settings.values.clientOutputBufferLimit.slave;
+    const oldest = Math.min(...this.living.map(({ acked, sent }) => acked ?? sent ?? 0));
+    backlog.dropBefore(Math.max(oldest - SPARE_BYTES, hard > 0 ? backlog.end - hard : 0));
+  }
+
+  private tellOffset(reply: FeedReply): void {
+    const { stream } = this;
+    const { cluster, clock } = this.host;
+    if (stream === undefined) return reply(this.mayLead ? {} : { failure: NO_LEADER });
+    const tell = (offset: number | undefined): void =>
+      reply(offset === undefined ? { failure: NO_LEADER } : { id: stream.id, offset });
+    const mark = (): void => {
+      if (!stream.recorder.addEmpty(tell)) clock.setTimer(EMPTY_ANSWER_MS, mark);
+    };
+    // The check fetches the newest indexes. The stream confirms the lead by itself.
+    cluster.leaderReads.jobs.barrier.check(() => clock.defer(mark));
+  }
+}

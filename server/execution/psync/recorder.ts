@@ -1,0 +1,181 @@
+import type { Hold } from '../../../cluster/replication/index.js';
+import { largeSiblings, type RecordEntry, type StoreTap } from '../../../storage/records/index.js';
+import { type KeyRecord, payloadBytes, UNKNOWN } from '../../../storage/values/index.js';
+import { type Definitions, definitionsOf, type GivenMoment } from '../backup/index.js';
+import { ChangeGroup } from './change-group.js';
+import { indexChanges, libraryChanges, swaps } from './definitions.js';
+import type { PsyncHost } from './host.js';
+
+/** The memory of a recorded change, beyond its key and value. */
+const CHANGE_BYTES = 300;
+
+interface RecorderOutput {
+  take(group: ChangeGroup): void;
+  /** Called if the changes of the records cannot be told. */
+  end(reason: string): void;
+}
+
+/** A snapshot that will be taken when commit `seq` has ended. `mark` notes its place among the groups. */
+interface PlannedSnapshot {
+  readonly seq: number;
+  mark(): void;
+}
+
+/**
+ * Collects all changes of this node's data into groups. A step puts its records without a pause, so a group
+ * that ends between two turns of the event loop has whole steps. Only a long command of a single node takes
+ * several turns, and keeps its group open.
+ */
+export class Recorder implements StoreTap {
+  private open: ChangeGroup | undefined;
+  private longCommand: Hold | undefined;
+  private readonly planned: PlannedSnapshot[] = [];
+  // These three are as of the last recorded change.
+  private definitions: Definitions;
+  private databases: readonly number[];
+  private marks: readonly number[];
+
+  constructor(
+    private readonly host: PsyncHost,
+    private readonly output: RecorderOutput,
+  ) {
+    this.definitions = definitionsOf(host.server());
+    this.databases = [...host.server().physicalDatabases()];
+    this.marks = [...host.cluster.records.marks.all];
+  }
+
+  /** The estimated memory of the group that is still open. */
+  get bytes(): number {
+    return this.open?.bytes ?? 0;
+  }
+
+  changed({ db: stored, key }: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
+    const db = this.databases.indexOf(stored);
+    if (db < 0 || before === after) return;
+    if (this.planned.length > 0) this.markSnapshots();
+    if (this.longCommand !== undefined) this.closeIfWhole();
+    const group = this.open ?? this.begin();
+    group.changes.push({ db, key, before, after });
+    const isLarge = largeSiblings(after) !== undefined;
+    group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
+    if (isLarge || (before !== UNKNOWN && largeSiblings(before) !== undefined))
+      group.releasePages ??= this.host.cluster.store.bodies.reclaimer.hold();
+  }
+
+  flushed(stored: readonly number[]): void {
+    const { store, records } = this.host.cluster;
+    const numbers = stored.map((db) => this.databases.indexOf(db)).filter((db) => db >= 0);
+    const cached = numbers.map((db) => store.allOf(this.databases[db], Infinity));
+    if (cached.includes(undefined))
+      return this.output.end('a flush may have spared keys that are not cached');
+    if (numbers.length === this.databases.length) this.addCommands([['FLUSHALL']]);
+    else for (const db of numbers) this.addCommands([['FLUSHDB']], db);
+    this.marks = [...records.marks.all];
+    // A flush drops a replica's indexes, and spares the writes that were made while it was on its way.
+    this.addCommands(indexChanges([], this.definitions.indexes));
+    for (const entries of cached)
+      for (const entry of entries!) if (entry.record != null) this.changed(entry, null, entry.record);
+  }
+
+  swapped(): void {
+    const databases = [...this.host.server().physicalDatabases()];
+    this.addCommands(swaps(this.databases, databases));
+    this.databases = databases;
+  }
+
+  /** Closes the open group unless a long command goes on, and records changed definitions. */
+  catchUp(): void {
+    this.closeIfWhole();
+    if (this.open === undefined) this.compareDefinitions();
+  }
+
+  /** Adds a group without changes behind all changes so far. Returns false during a long command. */
+  addEmpty(onOffset?: ChangeGroup['onOffset']): boolean {
+    this.catchUp();
+    if (this.open !== undefined) return false;
+    this.markSnapshots();
+    this.output.take(Object.assign(this.newGroup(), { onOffset }));
+    return true;
+  }
+
+  /**
+   * Takes a snapshot of the disk at the end of the gathering commit, so no write has to pause. `onOffset`
+   * gets the stream's offset behind the changes of that commit, before or after `done` is called.
+   */
+  snapshot(onOffset: ChangeGroup['onOffset'], done: (moment: GivenMoment | undefined) => void): void {
+    const { cluster, clock } = this.host;
+    const { store, snapshots } = cluster;
+    this.betweenLongCommands((goOn) => {
+      let open: () => GivenMoment;
+      const mark = (): void => {
+        const [{ definitions, databases, marks }, now] = [this, clock.now()];
+        open = () => ({ ...definitions, snapshot: snapshots.openOwn(now, marks, databases) });
+        this.close();
+        this.output.take(Object.assign(new ChangeGroup(now), { onOffset }));
+        // Redis skips the indexes in our snapshots.
+        for (const argv of indexChanges([], definitions.indexes)) this.addCommand(argv, 0);
+      };
+      this.planned.push({ seq: store.currentSeq, mark });
+      store.commit();
+      store.whenOver(store.currentSeq, (error) => {
+        this.markSnapshots();
+        done(error === null ? open() : undefined);
+        goOn();
+      });
+    });
+  }
+
+  close(): void {
+    const { open } = this;
+    this.open = this.longCommand = undefined;
+    if (open !== undefined) this.output.take(open);
+  }
+
+  private betweenLongCommands(run: (goOn: () => void) => void): void {
+    const { topology, coordinator } = this.host.cluster.node;
+    const { holds } = coordinator;
+    if (!topology.alone && holds.current?.isWrite !== true) run(() => {});
+    else holds.take(false, (hold) => run(() => holds.release(hold, (rest) => rest())));
+  }
+
+  /** Must precede each change, which belongs behind the snapshots whose commits have begun. */
+  private markSnapshots(): void {
+    while (this.planned[0]?.seq < this.host.cluster.store.currentSeq) this.planned.shift()!.mark();
+  }
+
+  private newGroup(): ChangeGroup {
+    return new ChangeGroup(this.host.clock.now());
+  }
+
+  private begin(): ChangeGroup {
+    this.open = this.newGroup();
+    this.host.clock.defer(() => this.catchUp());
+    return this.open;
+  }
+
+  private closeIfWhole(): void {
+    const { current } = this.host.cluster.node.coordinator.holds;
+    if (this.open !== undefined && current?.isWrite === true) this.longCommand ??= current;
+    if (this.longCommand !== current) this.close();
+  }
+
+  private compareDefinitions(): void {
+    const [before, after] = [this.definitions, definitionsOf(this.host.server())];
+    if (before.libraries === after.libraries && before.indexes === after.indexes) return;
+    this.addCommands(libraryChanges(before.libraries, after.libraries));
+    this.addCommands(indexChanges(before.indexes, after.indexes));
+    this.definitions = after;
+  }
+
+  private addCommands(commands: Iterable<readonly string[]>, db = 0): void {
+    this.markSnapshots();
+    this.close();
+    for (const argv of commands) this.addCommand(argv, db);
+  }
+
+  private addCommand(argv: readonly string[], db: number): void {
+    const group = this.newGroup();
+    group.changes.push({ db, argv });
+    this.output.take(group);
+  }
+}

@@ -1,0 +1,89 @@
+import type { Clock } from '../../../cluster/environment.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { FeedQuestion, FeedReply, FeedRequest, FeedState } from './wire.js';
+
+/** While a replica does not read, the leader is asked this often whether it has given the replica up. */
+const LOOK_MS = 500;
+/**
+ * A replica that neither reads its snapshot nor acknowledges for so long is dropped, as by `repl-timeout`.
+ */
+const SILENCE_MS = 60_000;
+
+interface LinkHost {
+  readonly clock: Clock;
+  readonly name: string;
+  ask(question: FeedQuestion, reply: FeedReply): void;
+  /** Called with the first bytes for the replica. */
+  granted(isFull: boolean): void;
+  /** `failure` is undefined if the replica has closed the connection. */
+  ended(failure: string | undefined): void;
+}
+
+/** Passes the leader's bytes on to one replica, as fast as the replica reads them. */
+export class ReplicaLink {
+  state: FeedState = {};
+  acked: number | undefined;
+  isGranted = false;
+  /** When the replica last acknowledged an offset, or before that, read some bytes. */
+  heardMs: number;
+  private isWriting = false;
+  private askedMs = 0;
+  private isEnded = false;
+
+  constructor(
+    readonly client: ClientState,
+    private readonly host: LinkHost,
+  ) {
+    this.heardMs = host.clock.elapsed();
+  }
+
+  open(request: FeedRequest): void {
+    this.host.ask({ ask: 'open', name: this.host.name, ...request }, this.take);
+  }
+
+  acknowledge(offset: number): void {
+    this.acked = offset;
+    this.heardMs = this.host.clock.elapsed();
+  }
+
+  tick(now: number): void {
+    // The setting `timeout` is for idle clients.
+    this.client.lastCommandMs = this.host.clock.now();
+    if ((this.isWriting || this.acked !== undefined) && now - this.heardMs > SILENCE_MS)
+      this.end(`ERR the replica has been silent for ${SILENCE_MS / 1000} seconds`);
+    else if (this.isWriting && now - this.askedMs > LOOK_MS) this.ask('look', (state) => this.note(state));
+  }
+
+  end(failure?: string): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.ask('close', () => {});
+    this.host.ended(failure);
+  }
+
+  private ask(ask: 'read' | 'look' | 'close', reply: FeedReply): void {
+    this.askedMs = this.host.clock.elapsed();
+    this.host.ask({ ask, name: this.host.name, acked: this.acked }, reply);
+  }
+
+  private note(state: FeedState): void {
+    if (state.failure === undefined) this.state = state;
+    else this.end(state.failure);
+  }
+
+  private readonly take: FeedReply = (state, bytes = '') => {
+    this.note(state);
+    if (this.isEnded) return;
+    if (bytes === '') return this.ask('read', this.take);
+    if (this.acked === undefined) this.heardMs = this.host.clock.elapsed();
+    this.isWriting = true;
+    this.client.transfer(Buffer.from(bytes, 'latin1'), (error) => {
+      this.isWriting = false;
+      if (error) this.end();
+      else if (!this.isEnded) this.ask('read', this.take);
+    });
+    if (this.isGranted || this.isEnded) return;
+    this.isGranted = true;
+    this.host.granted(bytes.startsWith('+FULLRESYNC'));
+  };
+}

@@ -1,0 +1,176 @@
+import { randomId } from '../../../cluster/membership/index.js';
+import type { NodePart } from '../../../cluster/node-part.js';
+import { ClusterLevel, NOBODY } from '../../../cluster/ring/index.js';
+import type { PeerId } from '../../../cluster/rpc/index.js';
+import { endpoint, type ListedReplica, plainHost, type ReplicaCalls } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import { Question } from '../node/index.js';
+import { featuresOf } from './features.js';
+import { Feeds } from './feeds.js';
+import type { PsyncHost } from './host.js';
+import { ReplicaLink } from './replica-link.js';
+import { type FeedQuestion, type FeedReply, NO_LEADER } from './wire.js';
+
+/** A replica tries again each second, so the same failure is logged only this often. */
+const REPEATED_LOG_MS = 60_000;
+
+/** The replicas that are connected to this node. Their bytes come from the leader, which may be this node. */
+export class ReplicaLinks implements ReplicaCalls, NodePart {
+  readonly feeds: Feeds;
+  private readonly links = new Map<ClientState, ReplicaLink>();
+  private failures = 0;
+  private logged = { failure: '', atMs: 0 };
+
+  constructor(private readonly host: PsyncHost) {
+    this.feeds = new Feeds(host);
+  }
+
+  follow(client: ClientState, id: string, offset: number, done: (failure?: string) => void): void {
+    const { clock, random, settings, log } = this.host;
+    const { stats } = this.host.server();
+    const objection = this.clusterObjection ?? this.objectionTo(client);
+    if (objection !== undefined) return done(objection);
+    const { leader } = this;
+    const link: ReplicaLink = new ReplicaLink(client, {
+      clock,
+      name: randomId(random),
+      ask: (question, reply) => this.ask(leader, question, reply),
+      granted: (isFull) => {
+        stats[isFull ? 'fullSyncs' : 'partialSyncs']++;
+        if (isFull && id !== '?') stats.refusedPartialSyncs++;
+        log.info({ replica: client.address }, isFull ? 'a replica gets a snapshot' : 'a replica has resumed');
+        client.isReplica = true;
+        client.replyMode = 'off';
+        done();
+      },
+      ended: (failure) => {
+        this.links.delete(client);
+        if (failure !== undefined) this.noteFailure(client, failure);
+        if (link.isGranted) client.kill();
+        else done(failure ?? NO_LEADER);
+      },
+    });
+    this.links.set(client, link);
+    link.open({
+      id,
+      offset,
+      features: featuresOf(client.syncOptions!.capabilities, settings.values.replicaFeatures),
+    });
+  }
+
+  acknowledge(client: ClientState, offset: number): void {
+    this.links.get(client)?.acknowledge(offset);
+  }
+
+  forget(client: ClientState): void {
+    this.links.get(client)?.end();
+  }
+
+  offset(done: FeedReply): void {
+    const failure = this.clusterObjection;
+    if (failure !== undefined) done({ failure });
+    else this.ask(this.leader, { ask: 'offset' }, done);
+  }
+
+  answer(question: string, reply: (answer: string) => void): void {
+    this.feeds.answer(JSON.parse(question), (state, bytes = '') =>
+      reply(`${JSON.stringify(state)}\n${bytes}`),
+    );
+  }
+
+  get connected(): ListedReplica[] {
+    const now = this.host.clock.elapsed();
+    return this.granted.map(({ client: { address, syncOptions }, acked, heardMs }) => ({
+      host: syncOptions!.host ?? plainHost(endpoint(address).host),
+      port: syncOptions!.port,
+      offset: acked ?? 0,
+      isSyncing: acked === undefined,
+      lagSeconds: Math.floor((now - heardMs) / 1000),
+    }));
+  }
+
+  figures(): Readonly<Record<string, string | number>> {
+    const { granted } = this;
+    const { stream } = this.feeds;
+    const highest = (figure: (link: ReplicaLink) => number | undefined): number =>
+      Math.max(0, ...granted.map((link) => figure(link) ?? 0));
+    return {
+      master_replid: stream?.id ?? granted[0]?.state.id ?? this.host.server().runId,
+      master_repl_offset: stream?.backlog.end ?? highest(({ state }) => state.offset),
+      ...(stream && {
+        repl_backlog_active: 1,
+        repl_backlog_size: this.host.settings.values.clientOutputBufferLimit.slave.hard,
+        repl_backlog_first_byte_offset: stream.backlog.start + 1,
+        repl_backlog_histlen: stream.backlog.end - stream.backlog.start,
+      }),
+      ...(granted.length + this.failures > 0 && {
+        psync_replicas: granted.length,
+        psync_lag_bytes: highest(({ state, acked }) => (acked === undefined ? 0 : state.offset! - acked)),
+        psync_lag_seconds: Math.floor(highest(({ state }) => state.lagMs) / 1000),
+        psync_failures: this.failures,
+      }),
+    };
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.feeds.tick(elapsedMs);
+    for (const link of this.links.values()) link.tick(elapsedMs);
+  }
+
+  stop(): void {
+    this.feeds.stop();
+  }
+
+  private get granted(): ReplicaLink[] {
+    return [...this.links.values()].filter(({ isGranted }) => isGranted);
+  }
+
+  private get leader(): PeerId {
+    return this.host.cluster.leaderReads.jobs.barrier.leader;
+  }
+
+  private get clusterObjection(): string | undefined {
+    const topology = this.host.server().topology();
+    if (topology === null) return NO_LEADER;
+    if (topology.alone) return undefined;
+    if (!topology.unsharded)
+      return 'ERR a sharded cluster refuses PSYNC, because it has no single order of writes. For a copy of one moment, use ringkv backup';
+    if (topology.clusterLevel < ClusterLevel.Replicas)
+      return 'ERR PSYNC needs a newer release on some members: upgrade all nodes';
+    return undefined;
+  }
+
+  private objectionTo({ syncOptions }: ClientState): string | undefined {
+    const { origin, followed } = this.host.server();
+    if (!syncOptions?.capabilities.has('eof')) return 'ERR PSYNC needs REPLCONF capa eof first';
+    if (origin.isLoading) return 'LOADING Redis data files are still being loaded';
+    // The source of the import would replace its data with a copy of the copy.
+    if (followed.isOn && !syncOptions.capabilities.has('ringkv'))
+      return 'ERR no Redis can follow this cluster during ringkv import --follow: run ringkv switch first';
+    return undefined;
+  }
+
+  private ask(member: PeerId, question: FeedQuestion, reply: FeedReply): void {
+    const { node } = this.host.cluster;
+    // A feed may answer in the middle of a commit or a round.
+    const later: FeedReply = (state, bytes) => this.host.clock.defer(() => reply(state, bytes));
+    if (member === NOBODY) return later({ failure: NO_LEADER });
+    if (member === node.topology.self) return this.feeds.answer(question, later);
+    node.query(member, Question.Feed, JSON.stringify(question), (answer) => {
+      if (answer?.[0] !== '{') return later({ failure: NO_LEADER });
+      const end = answer.indexOf('\n');
+      later(JSON.parse(answer.slice(0, end)), answer.slice(end + 1));
+    });
+  }
+
+  private noteFailure({ address }: ClientState, failure: string): void {
+    const atMs = this.host.clock.elapsed();
+    this.failures++;
+    if (failure === this.logged.failure && atMs - this.logged.atMs < REPEATED_LOG_MS) return;
+    this.logged = { failure, atMs };
+    this.host.log.warn(
+      { replica: address, reason: failure },
+      'a replica was refused or disconnected, and gets no writes until it has connected again; if this repeats, resolve the cause that the reason field names',
+    );
+  }
+}

@@ -1,0 +1,32 @@
+// What a replica's node asks the leader, and the answers. A leader asks itself in the same way.
+
+import type { Feature } from '../../services/change-commands/index.js';
+
+export interface FeedRequest {
+  readonly id: string;
+  /** The number of bytes that the replica has of the stream `id`. */
+  readonly offset: number;
+  readonly features: readonly Feature[];
+}
+
+export type FeedQuestion =
+  | { readonly ask: 'offset' }
+  | ({ readonly ask: 'open'; readonly name: string } & FeedRequest)
+  // `read` waits a moment for bytes, and `look` takes none.
+  | { readonly ask: 'read' | 'look' | 'close'; readonly name: string; readonly acked: number | undefined };
+
+export interface FeedState {
+  /** An error line, after which the feed is gone. */
+  readonly failure?: string;
+  /** The stream's id and its end. They are missing while there is no stream. */
+  readonly id?: string;
+  readonly offset?: number;
+  /** The age of the oldest change that the replica has not acknowledged. */
+  readonly lagMs?: number;
+}
+
+/** `bytes` go to the replica as they are. */
+export type FeedReply = (state: FeedState, bytes?: string) => void;
+
+/** A Redis replica tries again after this error, and keeps its place in the stream. */
+export const NO_LEADER = 'NOMASTERLINK no leader with a majority is reachable at present';
