@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { blobOf, IndexBench } from '../index-bench.test-support.js';
 import { Reading } from '../reading.js';
 import type { Found } from '../search-index.js';
@@ -209,12 +210,16 @@ it('long values, expiries and stale keys are found during a compaction, and afte
   expect(first()).toEqual([241, 'before']);
 });
 
-it('a new table has the keys whose rows are deferred', () => {
-  const bench = filled(300).restarted();
+it('a new table has a deferred key that lacks a manifest', () => {
+  const bench = filled(300);
   bench.upkeep.stop();
+  bench.readFailure = ([key]) => (key.latin1Slice(0, 1) === 'i' ? new Error('IO error') : null);
   write(bench, 300);
+  const entry = bench.store.pin(0, slotOf('doc:300'), 'doc:300');
+  // A refresh makes the commit read the manifest.
+  bench.store.derived.refresh(bench.store.derived.sets.get('0')!, entry);
   bench.settle();
-  bench.define(SCHEMA);
+  bench.readFailure = null;
   expect(bench.search('-@t:{t1}').total).toBe(151);
 });
 
