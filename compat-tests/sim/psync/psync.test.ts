@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { setImmediate as realTurn } from 'node:timers/promises';
 import RedisParser from 'redis-parser';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
@@ -181,18 +181,18 @@ it('neither a broken link, a restarted follower nor the traffic of another node 
 /** The leader misses another leader's writes, and gets them by repair when it leads again. */
 async function deposedForAMoment(): Promise<Scene> {
   const scene = new Scene(1, { maxHintsBytes: 0 });
-  const { first, second, third, world } = scene;
+  const { first, second } = scene;
   await scene.run(500, () => first);
   await scene.run(200);
-  scene.isolate(first);
-  for (const { address } of [second, third]) world.network.reset(first.address, address);
-  await scene.run(700, () => second);
+  // A node that counts as slow could not take the lead back in time.
+  for (const { instance } of scene.world.nodes) instance!.assembly.registers.waitsFor = () => 0;
+  const deafness = vi.spyOn(first.instance!.assembly.registers, 'onMessage').mockReturnValue(true);
+  scene.putFirst(second);
+  await scene.run(500, () => second);
   await scene.run(100);
-  world.network.healAll();
-  for (let i = 0; i < 10; i++) {
-    scene.putFirst(first);
-    await scene.run(100, () => first);
-  }
+  deafness.mockRestore();
+  scene.putFirst(first);
+  await scene.run(500, () => first);
   return scene;
 }
 
