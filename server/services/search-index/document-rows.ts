@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { type Derivation, SUMS, UNSURE } from '../../../storage/records/index.js';
 import {
+  BEFORE_ALL_EXPIRIES,
   expiriesOf,
   firstFieldExpiry,
   type KeyRecord,
@@ -23,7 +24,6 @@ export const COUNTS = {
   unread: SUMS.deriver + 6,
 } as const;
 
-export const BEFORE_ALL_EXPIRIES = 0;
 /** A document with more bytes of indexed texts and tags gets a digest, which saves splitting them again. */
 const DIGESTED_BYTES = 8192;
 

@@ -7,10 +7,14 @@ import {
   UNSURE,
   visitRecords,
 } from '../../../../storage/records/index.js';
-import { expiriesOf, type KeyRecord, UnreadablePage } from '../../../../storage/values/index.js';
+import {
+  BEFORE_ALL_EXPIRIES,
+  expiriesOf,
+  type KeyRecord,
+  UnreadablePage,
+} from '../../../../storage/values/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
 import { type Document, type IndexDefinition, IndexingFailure } from '../../search/index.js';
-import { BEFORE_ALL_EXPIRIES } from '../document-rows.js';
 import {
   Cursor,
   FIRST_LOADS,

@@ -11,7 +11,7 @@ import { column, specsOf } from './specs.js';
 
 /** All costs are in rows that are read from disk. Tests lower these limits. */
 export const CHOICE = {
-  /** A search that costs less never uses the cache. */
+  /** A way that costs less is taken without a look at the other. */
   narrowCost: 300,
   /** A search that costs less adds nothing to the cache. */
   broadCost: 2000,
@@ -81,11 +81,14 @@ export class Choice {
     const patterns = nodesOf(this.selection.query.root).filter(
       (node) => node.kind === 'pattern' || (node.kind === 'tag' && node.patterns.length > 0),
     );
-    const scanCost = CHOICE.narrowCost + documents * (SCAN_COST + patterns.length * PATTERN_COST);
+    const scanCost = documents * (SCAN_COST + patterns.length * PATTERN_COST);
     const buildCost = Math.max(CHOICE.broadCost, documents * CHOICE.broadCostPerDocument);
     const known = cache.find(reading);
     const isNew = known === undefined || specs.some(({ name }) => !known.table.projections.has(name));
-    if ((yield* this.rowsCostLess(() => (isNew ? buildCost : scanCost))) === true) return undefined;
+    if (!isNew && scanCost + this.dueOf(known) * ROWS_PER_DOCUMENT < CHOICE.narrowCost)
+      return cache.open(reading, specs);
+    const leastCost = isNew ? buildCost : scanCost + CHOICE.narrowCost;
+    if ((yield* this.rowsCostLess(() => leastCost)) === true) return undefined;
     const index = cache.open(reading, specs);
     if (index === undefined) return undefined;
     index.catchUp();
