@@ -1,13 +1,22 @@
 import type { Clock, Random } from '../environment.js';
-import { compareBallots, isAbove, type Phase, Round, type Vote } from '../paxos/index.js';
+import {
+  Attempt,
+  type Ballot,
+  compareBallots,
+  type Defeat,
+  isAbove,
+  type Phase,
+  type Vote,
+} from '../paxos/index.js';
+import type { Topology } from '../ring/index.js';
 import { MAX_WAIT_MS, type PeerId } from '../rpc/index.js';
 import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
 import type { Proposal } from './voted-state.js';
 
 /** A change fails after this many attempts were disturbed by concurrent changes or by ring changes. */
-const MOST_ROUNDS = 30;
-/** Each lost round adds this much to the maximum wait before the next attempt, in ms. */
+const MOST_ATTEMPTS = 30;
+/** Each lost attempt adds this much to the maximum wait before the next attempt, in ms. */
 const BACKOFF_MS = 20;
 /**
  * The most proposers in a proposal's `includes` list. If a proposer drops off the list while it retries, its
@@ -58,6 +67,13 @@ export type FactOutcome<Result> =
   /** `unconfirmed` names the members that might still use an older value. */
   | { readonly failure: null; readonly result: Result; readonly unconfirmed: readonly string[] };
 
+interface FactAttempt {
+  readonly ballot: Ballot;
+  /** The topology at the attempt's start. Votes count only within its epoch. */
+  readonly topology: Topology;
+  readonly attempt: Attempt<PeerId, Proposal>;
+}
+
 /**
  * One change of a voted fact, using CASPaxos: it reads the value from a majority, edits it, and writes it to
  * a majority.
@@ -67,7 +83,7 @@ export class FactChange<Result> {
   private readonly results = new Map<number, Result>();
   /** Each voter's `FactVoter.isCaughtUp` at the time of its latest vote. */
   private readonly wasCaughtUp = new Map<PeerId, boolean>();
-  private rounds = 0;
+  private attempts = 0;
   private readonly sinceMs: number;
 
   constructor(
@@ -81,39 +97,43 @@ export class FactChange<Result> {
   }
 
   start(): void {
-    const { node, proposer } = this.world;
-    const { ring, peers, self, alone } = node.topology;
-    const reachable = [self, ...peers.filter((peer) => node.isUp(peer))];
+    const { node, clock, proposer } = this.world;
+    const { topology } = node;
+    const { ring, peers, self, alone } = topology;
+    const voters = () => [self, ...peers.filter((peer) => node.isUp(peer))];
+    const reachable = voters();
     if (!this.voter.isQuorum(ring.current, new Map(reachable.map((member) => [member, true]))))
       return this.fail(
         `${reachable.length} of ${peers.length + 1} nodes are reachable, and the change needs a majority`,
       );
-    const { promised, proposal } = this.voter.fact.value;
+    const { promised, proposal: stored } = this.voter.fact.value;
     const ballot = { round: promised.round + 1, proposer };
-    const round = new Round<PeerId>(ballot, 'after all replies', (yes) => this.isQuorum(yes));
-    if (alone) this.propose(round);
-    else this.poll(round, 'prepare', proposal, () => this.propose(round));
+    const attempt: Attempt<PeerId, Proposal> = new Attempt({
+      phaseEnds: 'after all replies',
+      voters,
+      isQuorum: (yes) => alone || this.isQuorum(running, yes),
+      sendPrepare: (member) => this.ask(running, 'prepare', member, stored),
+      proposal: () => this.proposal(ballot),
+      sendAccept: (member, proposal) => this.ask(running, 'accept', member, proposal),
+      chosen: () => this.chosen(running),
+      defeated: (defeat) => this.defeated(running, defeat),
+    });
+    const running: FactAttempt = { ballot, topology, attempt };
+    if (alone) attempt.propose(clock.elapsed());
+    else attempt.prepare(clock.elapsed());
   }
 
   /**
-   * Runs the accept phase. The replies to the prepare are already merged in, so this node's stored proposal
-   * is the highest one and serves as the base.
+   * Edits the highest proposal. That is this node's stored one, because the replies to the prepare are
+   * already merged in. Returns null if this node has promised a higher ballot meanwhile.
    */
-  private propose(round: Round<PeerId>): void {
-    const { ballot } = round;
-    const { topology } = this.world.node;
+  private proposal(ballot: Ballot): Proposal | null {
     const { promised, proposal: base } = this.voter.fact.value;
-    if (isAbove(promised, ballot)) return this.retry();
+    if (isAbove(promised, ballot)) return null;
     const { text, result } = this.earlierTry(base) ?? this.edit(base.text);
     this.results.set(ballot.round, result);
     const others = base.includes.filter(({ proposer }) => proposer !== ballot.proposer);
-    const proposal = { ballot, text, includes: [...others, ballot].slice(-MOST_PROPOSERS) };
-    this.poll(round, 'accept', proposal, () => {
-      const { peers, gone, members, self } = topology;
-      // A node that voted no has still stored this proposal, or has a later one.
-      const missing = [self, ...peers].filter((one) => !round.hasVoted(one, 'yes', 'no') && !gone.has(one));
-      this.done({ failure: null, result, unconfirmed: missing.map((member) => members[member].name) });
-    });
+    return { ballot, text, includes: [...others, ballot].slice(-MOST_PROPOSERS) };
   }
 
   /**
@@ -126,52 +146,58 @@ export class FactChange<Result> {
     return { text, result: this.results.get(own.round)! };
   }
 
-  /** Runs a phase on all live nodes. Calls `won` if a quorum voted yes and the ring has not changed. */
-  private poll(round: Round<PeerId>, phase: Phase, proposal: Proposal, won: () => void): void {
-    const { node, clock } = this.world;
-    const { peers, self, alone, epoch } = node.topology;
-    const asked = peers.filter((peer) => node.isUp(peer));
-    const state = { promised: round.ballot, proposal };
-    const count = (member: PeerId, vote: Vote, isCaughtUp = false): void => {
+  /** Asks a member, which may be this node, for its vote, and passes the vote to the attempt. */
+  private ask(running: FactAttempt, phase: Phase, member: PeerId, proposal: Proposal): void {
+    const { ballot, topology, attempt } = running;
+    const { self, alone, epoch } = topology;
+    const state = { promised: ballot, proposal };
+    const count = (vote: Vote, isCaughtUp = false): void => {
       this.wasCaughtUp.set(member, isCaughtUp);
-      const outcome = round.count(phase, member, vote);
-      if (outcome === undefined) return;
-      if (alone) won();
-      else if (!node.ready) this.fail(HAS_LEFT);
-      else if (node.topology.epoch !== epoch || outcome === 'lost') this.retry();
-      else if (outcome === 'won') won();
-      else this.lacksVotes(asked.filter((peer) => round.hasVoted(peer, 'none')));
+      attempt.count(phase, member, vote, this.world.clock.elapsed());
     };
-    round.begin(phase, [self, ...asked], clock.elapsed());
-    this.voter.fact.take(state, (failure) => {
-      if (failure !== null && alone) return this.done({ failure: `${failure}; a restart may undo it` });
-      count(self, failure === null ? 'yes' : 'none', this.voter.isCaughtUp);
-    });
-    for (const peer of asked)
-      this.voter.ask(peer, state, phase === 'accept', (answer) => {
-        if (answer === undefined) return count(peer, 'none');
-        const isYes = answer.epoch === epoch && compareBallots(answer.promised, round.ballot) === 0;
-        count(peer, isYes ? 'yes' : 'no', answer.isCaughtUp);
+    if (member === self)
+      return this.voter.fact.take(state, (failure) => {
+        if (failure !== null && alone) return this.done({ failure: `${failure}; a restart may undo it` });
+        count(failure === null ? 'yes' : 'none', this.voter.isCaughtUp);
       });
+    this.voter.ask(member, state, phase === 'accept', (answer) => {
+      if (answer === undefined) return count('none');
+      const isYes = answer.epoch === epoch && compareBallots(answer.promised, ballot) === 0;
+      count(isYes ? 'yes' : 'no', answer.isCaughtUp);
+    });
   }
 
-  private lacksVotes(silent: readonly PeerId[]): void {
-    if (waitsForBusy(this.world, silent, this.sinceMs, () => this.restart())) return;
-    if (this.retries-- > 0) return this.retry();
-    this.fail(
-      `too few of the ${this.world.node.topology.peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
-    );
-  }
-
-  private isQuorum(yes: readonly PeerId[]): boolean {
+  private isQuorum({ topology }: FactAttempt, yes: readonly PeerId[]): boolean {
+    const { node } = this.world;
+    if (!node.ready || node.topology.epoch !== topology.epoch) return false;
     return this.voter.isRingQuorum(new Map(yes.map((member) => [member, this.wasCaughtUp.get(member)!])));
   }
 
+  private chosen({ ballot, topology, attempt }: FactAttempt): void {
+    const { peers, gone, members, self } = topology;
+    // A node that voted no has still stored this proposal, or has a later one.
+    const missing = [self, ...peers].filter((one) => !attempt.hasVoted(one, 'yes', 'no') && !gone.has(one));
+    const unconfirmed = missing.map((member) => members[member].name);
+    this.done({ failure: null, result: this.results.get(ballot.round)!, unconfirmed });
+  }
+
+  private defeated({ topology, attempt }: FactAttempt, defeat: Defeat): void {
+    const { node } = this.world;
+    if (!node.ready) return this.fail(HAS_LEFT);
+    if (defeat === 'lost' || node.topology.epoch !== topology.epoch) return this.retry();
+    const silent = topology.peers.filter((peer) => attempt.hasVoted(peer, 'none'));
+    if (waitsForBusy(this.world, silent, this.sinceMs, () => this.restart())) return;
+    if (this.retries-- > 0) return this.retry();
+    this.fail(
+      `too few of the ${topology.peers.length + 1} nodes could confirm the change: check for nodes that are down or are still refilling a new disk`,
+    );
+  }
+
   private retry(): void {
-    if (++this.rounds === MOST_ROUNDS)
+    if (++this.attempts === MOST_ATTEMPTS)
       return this.fail('the change kept conflicting with concurrent changes: try again');
     const { clock, random } = this.world;
-    clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () => this.restart());
+    clock.setTimer(random.next() * this.attempts * BACKOFF_MS, () => this.restart());
   }
 
   private restart(): void {

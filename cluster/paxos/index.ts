@@ -1,5 +1,6 @@
-// The rules of Paxos that are the same for keys, the ring and the users.
+// The rules of Paxos that are the same for keys, the ring and the voted facts.
 
+export { Attempt, type Defeat, type Phase, type Vote } from './attempt.js';
 export {
   type Ballot,
   compareBallots,
@@ -12,7 +13,6 @@ export {
 } from './ballot.js';
 export { READ_LEASE_MS } from './read-lease.js';
 export { Backoff, Resending } from './retry.js';
-export { type Phase, Round, type Vote } from './round.js';
 export {
   higherBallot,
   higherProposal,

@@ -1,4 +1,4 @@
-import { Backoff, type Ballot, type Phase, Round } from '../paxos/index.js';
+import { Attempt, Backoff, type Ballot, type Phase } from '../paxos/index.js';
 import { majority, parseRing, type RingState, ringText, sameRing } from '../ring/index.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
@@ -63,12 +63,11 @@ interface Wanted {
   proposed: RingState | null;
 }
 
-interface ProposalRound {
+interface RunningAttempt {
+  /** The request id in the attempt's messages. */
   readonly id: number;
-  readonly round: Round<string, AcceptedRing>;
   readonly startedMs: number;
-  /** The ring to propose. It is replaced if the round adopts another. */
-  ring: RingState;
+  readonly attempt: Attempt<string, AcceptedRing>;
 }
 
 /**
@@ -78,7 +77,7 @@ interface ProposalRound {
  */
 export class RingProposals {
   private readonly waiting: Wanted[] = [];
-  private attempt: ProposalRound | undefined;
+  private running: RunningAttempt | undefined;
   private backoff = new Backoff();
   private highest = 0;
 
@@ -98,24 +97,22 @@ export class RingProposals {
   tick(now: number, cutoff = now): void {
     for (const late of this.waiting.filter(({ deadline }) => deadline <= cutoff))
       this.end(late, late.proposed === null ? this.whyNot() : IN_DOUBT);
-    const { attempt } = this;
-    if (attempt === undefined) return this.begin(now);
-    if (attempt.round.isChosen) return this.world.decided(attempt.ring);
-    const age = now - attempt.startedMs;
-    if (age > VOTE_LIFE_MS || (age > DUEL_MS && attempt.round.isContested)) return this.lost(now);
-    this.send(attempt, attempt.round.due(now));
+    if (this.running === undefined) return this.begin(now);
+    const { attempt, startedMs } = this.running;
+    if (attempt.chosen !== null) return this.world.decided(attempt.chosen.ring);
+    const age = now - startedMs;
+    if (age > VOTE_LIFE_MS || (age > DUEL_MS && attempt.isContested)) return this.lost(now);
+    attempt.resendIfDue(now);
   }
 
   /** Resends the current prepare or accept to a voter that has become reachable or has caught up. */
   resend(name: string): void {
-    const { attempt } = this;
-    if (attempt?.round.voters.includes(name) && !attempt.round.hasVoted(name, 'yes'))
-      this.send(attempt, [name]);
+    this.running?.attempt.resendTo(name);
   }
 
   /** Ends the changes whose proposed ring is the new one, and starts the next waiting change. */
   ringChanged(ring: RingState, now: number): void {
-    this.attempt = undefined;
+    this.running = undefined;
     this.backoff = new Backoff();
     for (const wanted of [...this.waiting]) {
       const { proposed } = wanted;
@@ -131,19 +128,15 @@ export class RingProposals {
   /** Counts a voter's reply to the prepare or the accept of the attempt with that id. */
   voted(phase: Phase, name: string, id: number, { vote, promised, accepted }: RingVote, now: number): void {
     this.highest = Math.max(this.highest, promised.round);
-    const { attempt } = this;
-    if (attempt?.id !== id || now - attempt.startedMs > VOTE_LIFE_MS) return;
-    const outcome = attempt.round.count(phase, name, vote, accepted);
-    if (outcome === undefined) return;
-    if (outcome !== 'won') this.lost(now);
-    else if (phase === 'prepare') this.propose(attempt, now);
-    else this.world.decided(attempt.ring);
+    const { running } = this;
+    if (running?.id !== id || now - running.startedMs > VOTE_LIFE_MS) return;
+    running.attempt.count(phase, name, vote, now, accepted);
   }
 
   private begin(now: number): void {
     const { world } = this;
     const isTime = now >= this.backoff.untilMs;
-    while (isTime && this.attempt === undefined && this.waiting.length > 0 && world.isKnown()) {
+    while (isTime && this.running === undefined && this.waiting.length > 0 && world.isKnown()) {
       const [wanted] = this.waiting;
       const ring = world.ring();
       const next = readable(wanted.change(ring));
@@ -155,28 +148,26 @@ export class RingProposals {
 
   private prepare(ring: RingState, next: RingState, now: number): void {
     if (next.epoch !== ring.epoch + 1) throw new Error(`ring ${next.epoch} is not the next of ${ring.epoch}`);
+    const { world } = this;
     const voters = ring.current.map(({ name }) => name);
-    const isMajority = (yes: readonly string[]) => yes.length >= majority(voters.length);
-    const ballot = { round: ++this.highest, proposer: this.world.proposer };
-    const round = new Round<string, AcceptedRing>(ballot, 'once certain', isMajority);
-    this.attempt = { id: this.world.nextId(), round, startedMs: now, ring: next };
-    round.begin('prepare', voters, now);
-    this.send(this.attempt, voters);
-  }
-
-  private propose(attempt: ProposalRound, now: number): void {
-    const { round } = attempt;
-    if (round.adopted !== null) attempt.ring = round.adopted.ring;
-    else if (this.isWaiting) this.waiting[0].proposed = attempt.ring;
-    round.begin('accept', round.voters, now);
-    this.send(attempt, round.voters);
-  }
-
-  private send({ id, ring, round: { phase, ballot } }: ProposalRound, names: readonly string[]): void {
-    for (const name of names) {
-      if (phase === 'prepare') this.world.prepare(name, id, ring.epoch, ballot);
-      else this.world.accept(name, id, ballot, ring);
-    }
+    const ballot = { round: ++this.highest, proposer: world.proposer };
+    const id = world.nextId();
+    const attempt = new Attempt<string, AcceptedRing>({
+      phaseEnds: 'once certain',
+      voters: () => voters,
+      isQuorum: (yes) => yes.length >= majority(voters.length),
+      sendPrepare: (name) => world.prepare(name, id, next.epoch, ballot),
+      proposal: (adopted) => {
+        if (adopted !== null) return { ballot, ring: adopted.ring };
+        if (this.isWaiting) this.waiting[0].proposed = next;
+        return { ballot, ring: next };
+      },
+      sendAccept: (name, proposal) => world.accept(name, id, ballot, proposal.ring),
+      chosen: (proposal) => world.decided(proposal.ring),
+      defeated: (_, atMs) => this.lost(atMs),
+    });
+    this.running = { id, startedMs: now, attempt };
+    attempt.prepare(now);
   }
 
   private whyNot(): string {
@@ -184,7 +175,7 @@ export class RingProposals {
   }
 
   private lost(now: number): void {
-    this.attempt = undefined;
+    this.running = undefined;
     this.backoff.lost(now, this.world.chance());
   }
 
@@ -193,7 +184,7 @@ export class RingProposals {
     this.waiting.splice(at, 1);
     // Drop the ended change's attempt unless it is already decided. The next proposer finds any ring that
     // voters accepted.
-    if (at === 0 && !this.attempt?.round.isChosen) this.attempt = undefined;
+    if (at === 0 && !this.running?.attempt.chosen) this.running = undefined;
     wanted.done(failure);
   }
 }

@@ -1,7 +1,7 @@
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { Members } from '../../../cluster/membership/members.js';
+import { Attempt } from '../../../cluster/paxos/attempt.js';
 import { NO_BALLOT } from '../../../cluster/paxos/ballot.js';
-import { Round } from '../../../cluster/paxos/round.js';
 import { RingAcceptor } from '../../../cluster/rebalance/ring-acceptor.js';
 import { RingDriver } from '../../../cluster/rebalance/ring-driver.js';
 import { Sealing } from '../../../cluster/rebalance/sealing.js';
@@ -157,11 +157,11 @@ export const ringMutants: readonly Mutant[] = [
     [...CHANGES, ...IN_STEPS, 'partition'],
     () =>
       replace<Counted, [], string | undefined>(
-        Round.prototype,
+        Attempt.prototype,
         'judge',
         (original) =>
           function () {
-            const isOfRing = this.phaseEnds === 'once certain';
+            const isOfRing = this.proposer.phaseEnds === 'once certain';
             return isOfRing && this.replies.yes.size > 0 ? 'won' : original.call(this);
           },
       ),
@@ -230,9 +230,9 @@ interface Sides {
   readonly other: Placement | null;
 }
 
-/** The private fields of `Round` that decide a phase. */
+/** The private fields of `Attempt` that decide a phase. */
 interface Counted {
-  readonly phaseEnds: string;
+  readonly proposer: { readonly phaseEnds: string };
   readonly replies: { readonly yes: ReadonlySet<unknown> };
 }
 

@@ -2,9 +2,15 @@ import { FactChange } from '../../../cluster/facts/fact-change.js';
 import { FactVoter } from '../../../cluster/facts/fact-voter.js';
 import { Spreader } from '../../../cluster/facts/spreader.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
-import type { Phase } from '../../../cluster/paxos/round.js';
+import { Attempt } from '../../../cluster/paxos/attempt.js';
 import { forgottenRevocation, holdersLeave, playUsers, returningNode } from '../commands/user-scenes.js';
-import { inScene, type Mutant, replace } from './mutant.js';
+import { around, inScene, type Mutant, replace } from './mutant.js';
+
+/** The members of `Attempt` that a mutant needs to skip the prepare phase. */
+interface Starting {
+  readonly proposer: { readonly phaseEnds: string };
+  propose(now: number): void;
+}
 
 const played =
   (...faults: string[]) =>
@@ -14,15 +20,10 @@ const played =
 /** Deliberate bugs in the replication of the cluster's ACL users. */
 export const userMutants: readonly Mutant[] = [
   inScene('users changed without reading', "a change of users builds on its node's own copy", played(), () =>
-    replace<FactChange<unknown>, [unknown, Phase, unknown, () => void], void>(
-      FactChange.prototype,
-      'poll',
-      (poll) =>
-        function (round, phase, proposal, won) {
-          if (phase === 'accept') poll.call(this, round, phase, proposal, won);
-          else won();
-        },
-    ),
+    around<Starting, [number]>(Attempt.prototype, 'prepare', (attempt, prepare, now) => {
+      const isOfFact = attempt.proposer.phaseEnds === 'after all replies';
+      return isOfFact ? attempt.propose(now) : prepare(now);
+    }),
   ),
   inScene(
     'users changed twice',
