@@ -1,5 +1,5 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import { FORWARDED_REPLY, LONG_REPLY } from '../../../server/execution/exec/command-call.js';
+import { FORWARDED_REPLY, LONG_REPLY } from '../../../server/execution/exec/long-reply.js';
 import { TEXT_SLICE } from '../../../server/services/table/index.js';
 import { PIECES } from '../../../storage/records/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';

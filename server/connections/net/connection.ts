@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { UnreadOutput } from './unread-output.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
@@ -54,6 +55,7 @@ export class Connection {
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
   private readonly outbox: Outbox;
+  private readonly unreadOutput = new UnreadOutput();
   readonly client: ClientState;
   /** Resumes a long reply that is waiting for the client to read, or is null if none is waiting. */
   private goOn: (() => void) | null = null;
@@ -315,7 +317,7 @@ export class Connection {
     if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
     const own = client.subscribed ? limits.pubsub : limits.normal;
     const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
-    if (this.outbox.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
+    if (this.unreadOutput.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
   }
 }
 

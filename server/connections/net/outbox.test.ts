@@ -44,26 +44,3 @@ it('what is written later stays behind it, and all leaves before the end', () =>
   box.flush();
   expect([got(), box.bytes]).toEqual(['abcdefghijkl+', 0]);
 });
-
-it('lets one reply be longer than the limit, and ends who does not read it while more comes', () => {
-  const output = outbox().box;
-  const limit = { hard: 100, soft: 0, seconds: 0 };
-  expect(output.exceeds(limit, 0, 500, 0)).toBe(false);
-  expect(output.exceeds(limit, 500, 10, 0)).toBe(false);
-  expect(output.exceeds(limit, 601, 10, 0)).toBe(true);
-});
-
-it('ends who has more than the soft limit unread for longer than its seconds', () => {
-  const output = outbox().box;
-  const limit = { hard: 0, soft: 100, seconds: 2 };
-  const asked = [
-    [150, 1000],
-    [150, 2900],
-    [50, 2950],
-    [150, 3000],
-    [150, 5001],
-  ];
-  expect(asked.map(([unread, now]) => output.exceeds(limit, unread, 1, now))).toEqual([
-    ...[false, false, false, false, true],
-  ]);
-});

@@ -1,14 +1,13 @@
 import type { Socket } from 'node:net';
 import { lengthOfParts } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
-import type { OutputLimit } from '../../settings/config/index.js';
 
 /** A long reply is written in pieces of this size, because Node.js copies each write as a whole. */
 const PIECE_BYTES = 1024 * 1024;
 
 /**
  * Writes a long reply to the socket in pieces, so that other clients are served in between and the reply is
- * not in memory twice. Also applies `client-output-buffer-limit`.
+ * not in memory twice.
  */
 export class Outbox {
   /** The number of bytes not yet handed to the socket. */
@@ -16,12 +15,6 @@ export class Outbox {
   private readonly chunks: string[] = [];
   /** True while a write callback is pending, which will hand over the next piece. */
   private isExpecting = false;
-  /** The size of the last write that was made while the unread output was within the hard limit. */
-  private lastInTime = 0;
-  /**
-   * The time in ms since which the unread output has exceeded the soft limit, or undefined if it does not.
-   */
-  private softSince: number | undefined;
 
   constructor(
     private readonly socket: Socket,
@@ -49,19 +42,6 @@ export class Outbox {
    */
   flush(): void {
     while (this.chunks.length > 0) this.handOver();
-  }
-
-  /**
-   * Whether the client has exceeded its output limit, after `written` bytes were added to its `unread` bytes.
-   */
-  exceeds({ hard, soft, seconds }: OutputLimit, unread: number, written: number, nowMs: number): boolean {
-    if (soft === 0 || unread <= soft) this.softSince = undefined;
-    else this.softSince ??= nowMs;
-    if (this.softSince !== undefined && nowMs - this.softSince > seconds * 1000) return true;
-    // Do not count the last write that began within the limit, so that a single reply may be longer than the
-    // limit.
-    if (unread <= hard) this.lastInTime = written;
-    return hard > 0 && unread > hard + this.lastInTime;
   }
 
   private handOver(): void {

@@ -474,16 +474,19 @@ export class Session implements CallOwner, Applicant {
 
   private emit({ reply, row, client, server }: CommandCall): void {
     explainOutage(reply, client, server);
-    if (client.replyMode !== 'on' && !row.subscribes) reply.take();
-    else if (reply.errorLine?.startsWith('-NOQUORUM ')) {
-      this.refusals ??= new RefusalPace(server, (bytes) => this.add(bytes));
-      this.refusals.refuse(reply.take());
-    } else {
-      this.refusals?.release();
-      this.out.raw(reply.take());
-    }
+    if (client.replyMode === 'on' || row.subscribes) this.send(reply);
+    else reply.take();
     if (client.replyMode === 'skip') client.replyMode = 'on';
     else if (client.replyMode === 'skip-next') client.replyMode = 'skip';
+  }
+
+  private send(reply: ReplyWriter): void {
+    if (reply.errorLine?.startsWith('-NOQUORUM ')) {
+      this.refusals ??= new RefusalPace(this.host.server, (bytes) => this.add(bytes));
+      return this.refusals.refuse(reply.take());
+    }
+    this.refusals?.release();
+    this.out.raw(reply.take());
   }
 }
 

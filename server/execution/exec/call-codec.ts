@@ -43,7 +43,7 @@ export interface RemoteSettings {
  * transaction.
  * - `trial`: run it as a test, and write nothing.
  * - `tried`: all parts have passed their trial or needed none, so size limits must not refuse it.
- * - `joint`: read or write its keys at one moment (see `isJoint` in `router.ts`).
+ * - `joint`: read or write its keys at one moment (see `isJoint` in `promotion.ts`).
  * - `large`: its sender has reserved the memory of a large request (see `ExecRun.makeRoom`).
  */
 export type Stage = 'trial' | 'tried' | 'joint' | 'large';

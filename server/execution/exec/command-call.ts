@@ -1,53 +1,33 @@
-import {
-  hasLargeValue,
-  NotAtHand,
-  type Operation,
-  type WriteOrder,
-} from '../../../cluster/replication/index.js';
+import { type Operation, type WriteOrder } from '../../../cluster/replication/index.js';
+import { maySlice, type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
+import { runHandler } from './run-handler.js';
 import { SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
-import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
-import { STAGED_VALUE_LOST } from '../../commands/index.js';
-import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import {
   hasPeers,
   type LateReply,
   MARKS_DB,
-  runCommand,
   type ServerCall,
   withInternal,
 } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import {
-  bytesIn,
   type CommandRow,
   type Elements,
   isSerial,
   type Levels,
-  type Meter,
   namedElements,
-  TEXT_SLICE,
-  textIn,
 } from '../../services/table/index.js';
 import { KeyTrace, type TraceMode, type TrackedRequest, withUses } from '../../services/tracking/index.js';
-import { requestBytes } from '../../settings/config/index.js';
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { KeyAccess } from './key-access.js';
-import { hasChunks, STAGE_FIRST } from './long-value.js';
 import type { Routable } from './routable.js';
 import { modeToForward, runTracked, takeUses } from './tracked-calls.js';
-import { NEEDS_MEMORY, withPagesExplained } from './working-set.js';
+import { NEEDS_MEMORY } from './working-set.js';
 
-/** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
-export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
-/** A reply that is built in one piece is in memory twice, because sending copies it. */
-const REPLY_COPIES = 2;
-/** A replica declines no forwarded reply within this share of one request's memory limit. Tests lower it. */
-export const FORWARDED_REPLY = { share: 1 / 32 };
-/** A value is copied for a read only if the reply has at least this share of it. */
-const WORTH_COPYING = 1 / 8;
 const NOTHING: readonly string[] = [];
 
 /**
@@ -78,8 +58,9 @@ export function replyingTo(done: ReplyDone): CallOwner {
 }
 
 /**
- * One command: its arguments, the run of its handler, and its reply. Calls are reused. A command inside a
- * transaction or script needs only `load` and `execute`; one that is routed by itself begins with `init`.
+ * One command from its arguments to its end. `run-handler.ts` runs its handler, and `long-reply.ts` builds a
+ * long reply. Calls are reused. A command inside a transaction or script needs only `load` and `execute`; one
+ * that is routed by itself begins with `init`.
  */
 export class CommandCall extends KeyAccess implements ServerCall {
   readonly reply = new ReplyWriter();
@@ -140,15 +121,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   startedAt = 0;
   /** True if the session can send a long reply in slices. */
   mayReplyInSlices = false;
-  /**
-   * For a reply that is sent in slices: the iterator that writes the rest of it, the records that it reads,
-   * and its approximate length. The session runs the iterator.
-   */
-  restOfReply: {
-    readonly slices: Iterator<void>;
-    readonly records: readonly (KeyRecord | null)[];
-    readonly bytes: number;
-  } | null = null;
+  restOfReply: RestOfReply | null = null;
   /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
   storeLong: ((call: CommandCall) => void) | null = null;
   /** Sends a quorum read to the leader if it finds an expiry (`expired-read.ts`). Null for other calls. */
@@ -270,62 +243,19 @@ export class CommandCall extends KeyAccess implements ServerCall {
   }
 
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
-    const bytes = bytesIn(elements, count);
-    const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
-    if (isLong && this.incoming !== undefined) this.declineIfLong(bytes, bytesIn(elements, elements.size));
-    if (isLong && this.keys.count === 1 && this.replyLater(bytes, slices)) return;
-    if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
-    this.replyWhole(slices, elements.meter, false);
+    replyInSlices(this, elements, count, slices);
   }
 
   replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
-    if (!isShort && this.incoming !== undefined)
-      this.declineIfLong(bytes, largeOf(this.record(0))?.chunks?.length ?? bytes);
-    if (bytes > TEXT_SLICE.bytes && this.keys.count === 1 && this.replyLater(isShort ? 0 : bytes, slices))
-      return;
-    const meter = bytes > LONG_REPLY.bytes ? this.meterOf(this.argv[1]) : undefined;
-    this.replyWhole(slices, meter, true);
-  }
-
-  /**
-   * On a replica, throws a `Refusal` if the reply to a forwarded plain read is so long that the client's node
-   * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
-   */
-  private declineIfLong(bytes: number, valueBytes: number): void {
-    const { server, isWrite, keys, serial } = this;
-    if (serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
-    // An older node would pass the refusal on to its client.
-    if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
-    throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
-  }
-
-  private replyWhole(slices: Iterator<void>, meter: Meter | undefined, isText: boolean): void {
-    const { reply } = this;
-    for (let isDone = false; !isDone; ) {
-      const { length } = reply;
-      isDone = slices.next().done === true;
-      meter?.take(REPLY_COPIES * (reply.length - length));
-      if (isText) this.countInRegister(reply.length - length);
-    }
+    replyFromText(this, bytes, slices, isShort);
   }
 
   replyLater(bytes: number, slices: Iterator<void>): boolean {
-    if (!this.maySlice) return false;
-    const all = Array.from({ length: this.keys.count }, (_, i) => this.record(i));
-    this.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
-    return true;
-  }
-
-  /**
-   * Whether the reply may be sent in slices. A linearizable command needs its whole reply at once, because
-   * the register may run it again and stores its reply.
-   */
-  private get maySlice(): boolean {
-    return this.mayReplyInSlices && !this.isWrite && !this.serial;
+    return replyLater(this, bytes, slices);
   }
 
   mayBuildLongReply(hasLarge: boolean): boolean {
-    return this.row.mayReplyAtLength(this.argv, hasLarge && !(this.maySlice && this.keys.count === 1));
+    return this.row.mayReplyAtLength(this.argv, hasLarge && !(maySlice(this) && this.keys.count === 1));
   }
 
   get isAheadOfClient(): boolean {
@@ -454,10 +384,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
       else this.reply.error(failure.ofRead().line);
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
-    // A blocking command's attempts are its writes.
-    const isItself = !this.isFannedOut && (this.keys.count > 0 || this.row.fetchesKeys || !this.row.hasKeys);
-    if (this.isWrite && failure === null && this.inStats && isItself && !this.isInner)
-      this.server.syncedCopies.wrote(this.client, this.row.hasKeys ? this : null, this.startedAt);
+    if (this.isWrite && failure === null) this.noteWrite();
     if (this.tracked !== undefined) {
       if (failure === null) for (const use of this.uses ?? []) this.tracked.uses.push(use);
       if (!this.owner.endsTracked) this.server.tracking.endPart(this.tracked);
@@ -471,9 +398,18 @@ export class CommandCall extends KeyAccess implements ServerCall {
     if (notices !== null) for (const tell of notices) tell();
   }
 
+  /** Reports the write to `syncedCopies`, which tracks how many copies the client's writes have. */
+  private noteWrite(): void {
+    const { row } = this;
+    if (!this.inStats || this.isInner || this.isFannedOut) return;
+    // A blocking command's attempts are its writes.
+    if (row.hasKeys && !row.fetchesKeys && this.keys.count === 0) return;
+    this.server.syncedCopies.wrote(this.client, row.hasKeys ? this : null, this.startedAt);
+  }
+
   /** Runs a command that has no keys. The call finishes at once, unless its handler has called `later`. */
   runWithoutKeys(): void {
-    this.runHandler();
+    this.handle();
     if (!this.isLate) this.finish(null);
   }
 
@@ -493,85 +429,19 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   execute(operation: Operation | null): void {
     this.operation = operation;
-    if (this.whole.trace === undefined && this.client.tracking === null) this.runHandler();
+    if (this.whole.trace === undefined && this.client.tracking === null) this.handle();
     else this.runForTracking();
   }
 
   /** A method of its own, so that `execute` allocates no closure. */
   private runForTracking(): void {
-    runTracked(this, () => this.runHandler());
-  }
-
-  private runHandler(): void {
-    if (this.whole === this) this.ownWorkingSet = undefined;
-    try {
-      if (!this.needsDraft) return this.handle();
-      const lacking = this.operation!.runAsDraft(() => this.handle());
-      if (lacking instanceof NotAtHand) throw lacking;
-    } catch (thrown) {
-      if (thrown instanceof NotAtHand) throw thrown;
-      // The error can become a reply only if the command has left no partial write. Handlers read before they
-      // write, so that is the usual case.
-      if (this.operationIndexes === null && this.operation?.wrote) throw thrown;
-      this.reply.take();
-      // A run that a `LongStore` has started ends with an empty reply instead.
-      if (thrown === STAGE_FIRST && this.hold === undefined) this.takeOver = this.storeLong;
-      if (thrown === STAGE_FIRST) return;
-      const error = withPagesExplained(thrown);
-      const told = error instanceof CommandError ? error : this.failed(error as Error);
-      if (told instanceof Refusal && this.operation?.isDraft) throw told;
-      this.reply.error(told.message);
-    }
+    runTracked(this, () => this.handle());
   }
 
   private handle(): void {
-    const { keyEvents, memory } = this.server;
-    if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
-    if (this.isStaged) this.handleStaged();
-    else if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
-    else runCommand(this);
-  }
-
-  /**
-   * Runs a part of a long `SET`. In the final part, the value argument is the name of the internal key that
-   * holds the value. That name ends with the value's expected length.
-   */
-  private handleStaged(): void {
-    const { valueAt } = this.row.spec;
-    if (valueAt === undefined) return runCommand(this);
-    const name = this.argv[valueAt];
-    const value = this.read(name, MARKS_DB);
-    if (!name.endsWith(` ${textIn(value).length}`)) return this.reply.error(STAGED_VALUE_LOST);
-    this.stagedValue = value;
-    if (this.server.keyEvents.isOn) this.server.keyEvents.run(this);
-    else runCommand(this);
-    this.remove(name, MARKS_DB);
-  }
-
-  /**
-   * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
-   * can fail after its first change, on an unreadable page or for lack of memory.
-   */
-  private get needsDraft(): boolean {
-    if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;
-    for (let i = 0; i < this.keys.count; i++) if (hasLargeValue(this.record(i))) return true;
-    return false;
-  }
-
-  private noteUses(): void {
-    const { keys, server, now } = this;
-    if (this.noTouch && this.row.spec.name !== 'touch') return;
-    for (let i = 0; i < keys.count; i++)
-      server.memory.uses.touch(keys.at(i), this.record(i), this.isWrite, now);
-  }
-
-  /**
-   * Logs an unexpected exception of a handler, and turns it into an error reply. The usual cause is a string
-   * longer than JavaScript allows.
-   */
-  private failed(error: Error): CommandError {
-    this.server.failed(this.row.spec.name, error);
-    const reason = `ERR ${this.row.spec.name} failed: ${error.message}`;
-    return this.operation?.isDraft ? new Refusal(reason) : new CommandError(reason);
+    if (this.whole === this) this.ownWorkingSet = undefined;
+    const end = runHandler(this);
+    // A run that a `LongStore` has started ends with an empty reply instead.
+    if (end === 'stage first' && this.hold === undefined) this.takeOver = this.storeLong;
   }
 }

@@ -1,4 +1,5 @@
 import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
+import { prepareCommand } from './prepare.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
@@ -6,7 +7,9 @@ import { ExecHost } from './exec-host.js';
 import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
-import { becomesStep, ForwardedRead, goesToFallbacks, measure, route, suitsOneSlot } from './router.js';
+import { becomesStep, goesToFallbacks, suitsOneSlot } from './promotion.js';
+import { ForwardedRead, route } from './router.js';
+import { measure } from './measure.js';
 import { track } from './tracked-calls.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
@@ -64,6 +67,7 @@ export class Executor extends ExecHost {
 
   /** Starts a call with keys that has already passed `objection`, or a part of such a call. */
   startAdmitted(call: CommandCall): void {
+    prepareCommand(this, call);
     const way = wayOfCommand(this, call);
     if (call.keys.count > 0 && this.announce(call)) return;
     switch (way) {

@@ -7,5 +7,5 @@ export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
 export { ArgumentMeter, argumentBytes } from './request-memory.js';
-export { promoteInSlot } from './router.js';
+export { promoteInSlot } from './promotion.js';
 export { Transaction } from './transactions/transaction.js';

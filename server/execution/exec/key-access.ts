@@ -67,7 +67,8 @@ import {
 } from '../../services/table/index.js';
 import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import { expectKinds, hasChunks, LongValue, STAGE_FIRST, type Staging, type Supply } from './long-value.js';
+import { expectKinds, hasChunks, LongValue } from './long-value.js';
+import { STAGE_FIRST, type Staging, type Supply } from './staging.js';
 import { Routable } from './routable.js';
 import { WorkingSet } from './working-set.js';
 
@@ -117,7 +118,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   /** Maps database numbers to stored databases, as of the start of the command. */
   physical: readonly number[] = [];
   /** The coordinator's operation, through which the running command reads and writes records. */
-  protected operation: Operation | null = null;
+  operation: Operation | null = null;
   /** The record of the command's only key, for a read that runs without an operation. */
   protected found: KeyRecord | null = null;
   whole: Whole = this;
@@ -126,11 +127,11 @@ export abstract class KeyAccess extends Routable implements Whole {
    * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
    * null.
    */
-  protected operationIndexes: number[] | null = null;
+  operationIndexes: number[] | null = null;
   /** Writes a long new collection to disk. It is set once a `LongStore` has locked the keys. */
   staging: Staging | undefined;
   /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
-  protected stagedValue: Value | undefined;
+  stagedValue: Value | undefined;
 
   constructor(
     readonly server: ServerContext,
@@ -259,7 +260,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   /** Counts bytes of a long string that a lone command handles whole in a register, which copies them. */
-  protected countInRegister(bytes: number): void {
+  countInRegister(bytes: number): void {
     if (this.whole === this && this.serial) this.workingSet.replied(bytes);
   }
 

@@ -73,7 +73,7 @@ export abstract class Routable implements Request {
     this.serial = true;
   }
 
-  /** Promotes the request only to access its keys at one moment (see `isJoint` in `router.ts`). */
+  /** Promotes the request only to access its keys at one moment (see `isJoint` in `promotion.ts`). */
   makeJoint(topology: Topology | null): void {
     this.promote();
     this.isJoint = true;

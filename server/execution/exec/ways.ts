@@ -1,24 +1,17 @@
-// Chooses how a request runs. These functions add its keys and settle its level, but start nothing:
-// `Executor.startAdmitted` and `transactions/start-run.ts` carry the choice out.
+// Chooses how a request runs. These functions change no request: `prepare.ts` adds its keys and settles its
+// level, and `Executor.startAdmitted` and `transactions/start-run.ts` carry the choice out.
 
-import { DEFAULT, ONE, SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { haveDatabases } from './key-access.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
-import {
-  becomesStep,
-  goesToFallbacks,
-  isJoint,
-  needsMeasuring,
-  promoteIfJoint,
-  promoteInSlot,
-} from './router.js';
+import { isJoint } from './promotion.js';
+import { needsMeasuring } from './measure.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**
@@ -44,22 +37,13 @@ const FLUSH_WITH_KEYS =
  */
 type CommandWay = 'whole' | 'measured' | 'at a replica' | 'in pieces' | 'as a run' | 'without keys';
 
+/** Chooses the way of a command that has passed `prepareCommand`. */
 export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   const { row, keys } = call;
   const { topology } = host.node;
   if (isLongSet(call)) return 'in pieces';
-  if (host.isStep(call)) call.promote();
-  else promoteInSlot(host, call);
   if (row.reaches) return 'as a run';
-  if (row.oneKey) call.takeOwnKeys();
-  else {
-    if (isLong(call) && !isLongJoint(host, call)) return 'in pieces';
-    const refs = row.keysOf(call.argv, call.db);
-    if (!haveDatabases(refs, call.physical)) return 'without keys';
-    call.takeKeys(refs);
-  }
-  if (call.client.readonlyMode) readHere(host, call);
-  promoteIfJoint(host.node, call);
+  if (keys.count === 0) return hasTooManyKeys(host, call) ? 'in pieces' : 'without keys';
   if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
   if (mustForwardRead(host, call)) return 'at a replica';
   if (!needsMeasuring(host, call)) return 'whole';
@@ -69,7 +53,7 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
 
 /**
  * Chooses the way of an EXEC by its length, before its keys are collected. One that is `whole` goes on to
- * `wayOfRun`.
+ * `obstacleToRun`.
  */
 export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pieces' | 'by slot' {
   const { queued, call } = input;
@@ -83,42 +67,43 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   return queued.length > LONG_EXEC || hasEarlyFlush ? 'in pieces' : 'whole';
 }
 
-/** A run starts on this node, on the node that `route` picks, or as one transaction for each slot. */
-type RunWay = 'here' | 'routed' | 'by slot';
-
 /**
- * Chooses the way of a client's transaction or script. If it has turned out to need more keys, `before` is
- * its previous run. `isPart` says that it is the first run of one slot's part of a transaction.
+ * Whether the run is a transaction with keys for which no node has been chosen yet. If a run has turned out
+ * to need more keys, `before` is its previous run.
  */
-export function wayOfRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay | Failure {
-  const { executor, keys, input } = run;
-  const call = input.call!;
-  const isExec = !call.row.reaches;
-  // A run without keys starts here. With its first key it is routed as if it had declared that key.
-  if (keys.count === 0) return !isExec && executor.node.topology.alone ? 'routed' : 'here';
-  const isPlaced = before !== undefined && !run.isKeyless;
-  if (isExec && !isPlaced) {
-    const objection = executor.objection(call);
-    if (objection !== null) return Failure.parse(objection);
-    const { alone, unsharded } = executor.node.topology;
-    if (alone) return 'routed';
-    if (!run.isKeyless && input.queued.some(isFlush)) return Failure.of(FLUSH_WITH_KEYS);
-    if (!run.isKeyless && !unsharded && !keys.inOneSlot)
-      return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
-    const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
-    const isSloppy =
-      goesToFallbacks(executor.node.topology, keys.slot) && input.queued.every(readsOrOverwrites);
-    if (unsharded || (run.isWrite && !run.isTrial && !isSloppy))
-      run.serial ||= becomesStep(executor.node, { ...input.settings, isWrite }, true);
-  }
-  // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
-  if (!isPart && !run.isTrial) promoteIfJoint(executor.node, run);
-  // A transaction stays on the node that it has reached, unless it needs a register from here on.
-  return isExec && isPlaced && !run.isJoint && (!run.serial || before.serial) ? 'here' : 'routed';
+export function isUnplacedExec(run: ExecRun, before?: ExecRun): boolean {
+  return run.keys.count > 0 && isExec(run) && (before === undefined || run.isKeyless);
 }
 
-function readsOrOverwrites({ row, argv }: QueuedCommand): boolean {
-  return !row.isWrite || row.spec.overwrites?.(argv) === true;
+/** Returns null if the run can start whole. Otherwise it fails, or becomes one transaction for each slot. */
+export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slot' | null {
+  if (!isUnplacedExec(run, before)) return null;
+  const { executor, keys, input } = run;
+  const call = input.call!;
+  const objection = executor.objection(call);
+  if (objection !== null) return Failure.parse(objection);
+  const { alone, unsharded } = executor.node.topology;
+  if (alone || run.isKeyless) return null;
+  if (input.queued.some(isFlush)) return Failure.of(FLUSH_WITH_KEYS);
+  if (unsharded || keys.inOneSlot) return null;
+  return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
+}
+
+/** A run starts on this node, or on the node that `route` picks. */
+export type RunWay = 'here' | 'routed';
+
+/** Chooses the way of a client's transaction or script that has passed `prepareRun`. */
+export function wayOfRun(run: ExecRun, before?: ExecRun): RunWay {
+  // A run without keys starts here. With its first key it is routed as if it had declared that key.
+  if (run.keys.count === 0) return !isExec(run) && run.executor.node.topology.alone ? 'routed' : 'here';
+  if (!isExec(run) || isUnplacedExec(run, before)) return 'routed';
+  // A transaction stays on the node that it has reached, unless it needs a register from here on.
+  return run.isJoint || (run.serial && !before!.serial) ? 'routed' : 'here';
+}
+
+/** False for a script or SORT outside a transaction. */
+function isExec({ input }: ExecRun): boolean {
+  return !input.call!.row.reaches;
 }
 
 /** Whether the transaction may be split into one transaction per slot. */
@@ -132,6 +117,11 @@ function isFlush({ row }: QueuedCommand): boolean {
   return row.isFlush;
 }
 
+/** Whether the command has so many keys that only its pieces collect them. */
+export function hasTooManyKeys(host: ExecHost, call: CommandCall): boolean {
+  return isLong(call) && !isLongJoint(host, call);
+}
+
 /**
  * Whether a command with very many keys can be joint: go through one slot's register, so that all keys are
  * accessed at one moment. The command's arguments must be only keys, each with the same number of values.
@@ -142,17 +132,6 @@ function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
   const slot = slotOf(argv[1]);
   if (!isJoint(node, call, slot, (argv.length - 1) / width)) return false;
   return argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot);
-}
-
-/**
- * After READONLY, a replica answers reads from its own copy, as in Redis. A level that the client has
- * chosen takes precedence.
- */
-function readHere({ node }: ExecHost, call: CommandCall): void {
-  if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
-  const { topology } = node;
-  for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
-  call.readLevel = ONE;
 }
 
 /**

@@ -7,7 +7,8 @@ import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../..
 import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
 import { type CommandCall, type ReplyDone, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { becomesStep, Forwarded, inOneGroup, promoteIfJoint, route } from '../router.js';
+import { becomesStep, promoteIfJoint } from '../promotion.js';
+import { Forwarded, inOneGroup, route } from '../router.js';
 import { track } from '../tracked-calls.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 

@@ -3,7 +3,8 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
-import { becomesStep, Forwarded, promoteInSlot } from '../router.js';
+import { becomesStep, promoteInSlot } from '../promotion.js';
+import { Forwarded } from '../router.js';
 import { WorkingSet } from '../working-set.js';
 import { isLongSet } from './long-set.js';
 import { AT_ONCE, CommandPieces, splitKeys } from './pieces.js';
@@ -30,7 +31,7 @@ export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): bool
 
 /**
  * Whether the command must be the only one in progress on its connection. That includes a command with so
- * many keys that it is measured first (`router.ts`): later commands would overtake it meanwhile.
+ * many keys that it is measured first (`measure.ts`): later commands would overtake it meanwhile.
  */
 export function runsAlone(call: CommandCall): boolean {
   const { row, argv, db, server } = call;

@@ -12,7 +12,7 @@ import {
   visible,
 } from '../../../../storage/values/index.js';
 import type { Staged } from '../../../services/table/index.js';
-import { STAGE_FIRST, type StagingOrder } from '../long-value.js';
+import { STAGE_FIRST, type StagingOrder } from '../staging.js';
 import { withPagesExplained } from '../working-set.js';
 import { CommandPieces } from './pieces.js';
 

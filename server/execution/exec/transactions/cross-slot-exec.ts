@@ -98,9 +98,8 @@ export class CrossSlotExec extends Pieces {
     // not fail the transaction.
     let retries = queued.length > width ? 1 : 0;
     const end: ExecDone = (outcome) => {
-      const lacksQuorum = outcome instanceof Failure && outcome.lacksQuorum;
-      const mayRepeat = lacksQuorum && (outcome.isNotApplied || !commands.some(({ row }) => row.isWrite));
-      if (mayRepeat && retries-- > 0) return host.together(commands, end);
+      if (outcome instanceof Failure && mayRepeat(commands, outcome) && retries-- > 0)
+        return host.together(commands, end);
       for (let i = 0; i < places.length; i++) replies[places[i]] = replyAt(outcome!, i);
       const failure = Failure.inReply(replies[places[0]]);
       if (failure?.isRefusal && queued.some(({ row }) => row.isWrite)) this.failure ??= failure;
@@ -114,9 +113,12 @@ export class CrossSlotExec extends Pieces {
   }
 
   protected answer(): void {
-    const { failure, done } = this;
-    if (!failure?.isRefusal) return done(failure ?? this.replies);
-    // Add to the refusal which commands were applied.
+    const { failure } = this;
+    this.done(failure?.isRefusal ? this.withAppliedCommands(failure) : (failure ?? this.replies));
+  }
+
+  /** Adds to the refusal which commands were applied. */
+  private withAppliedCommands(refusal: Failure): Failure {
     const applied: number[] = [];
     const doubtful: number[] = [];
     this.replies.forEach((reply, place) => {
@@ -127,10 +129,10 @@ export class CrossSlotExec extends Pieces {
       else if (!isError(reply) || (row.isScript && !/not applied|nothing (of it )?was/.test(String(reply))))
         applied.push(place + 1);
     });
-    if (applied.length + doubtful.length === 0) return done(failure);
+    if (applied.length + doubtful.length === 0) return refusal;
     const lists = [`applied commands: ${rangesOf(applied)}`];
     if (doubtful.length > 0) lists.push(`commands that may have been applied: ${rangesOf(doubtful)}`);
-    done(Failure.of(`${reasonOf(failure.line)}; the transaction was applied in part (${lists.join('; ')})`));
+    return Failure.of(`${reasonOf(refusal.line)}; the transaction was applied in part (${lists.join('; ')})`);
   }
 }
 
@@ -170,6 +172,11 @@ function inSingleSlots(command: QueuedCommand): Queue {
   if (slotsOf(command).length === 1) return [command];
   if (!row.isWrite || row.spec.fanout === undefined) return [];
   return splitKeys(argv, row.spec.keys.step).map((argv) => ({ ...command, argv }));
+}
+
+/** Whether a failed part is safe to retry: it missed its quorum, and either was not applied or only reads. */
+function mayRepeat(commands: Queue, failure: Failure): boolean {
+  return failure.lacksQuorum && (failure.isNotApplied || !commands.some(({ row }) => row.isWrite));
 }
 
 /** The distinct slots of the command's keys. */

@@ -19,7 +19,7 @@ import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { argumentBytes } from '../request-memory.js';
-import { isJoint } from '../router.js';
+import { isJoint } from '../promotion.js';
 import { callerToForward, keysOf } from '../scripts/script-caller.js';
 import { modeToForward } from '../tracked-calls.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
@@ -207,8 +207,8 @@ export class ExecRun extends AtomicRun {
   }
 
   /**
-   * Whether a read that uses the register only to see its keys at one moment (see `isJoint` in `router.ts`)
-   * needs a key of another slot. It then falls back to a plain read.
+   * Whether a read that uses the register only to see its keys at one moment (see `isJoint` in
+   * `promotion.ts`) needs a key of another slot. It then falls back to a plain read.
    */
   private get leavesSlot(): boolean {
     return this.isJoint && this.wanted.some(({ key }) => slotOf(key) !== this.keys.slot);

@@ -1,6 +1,7 @@
 // Starts a client's transaction or script in the way that `ways.ts` chooses.
 
 import { slotOf } from '../../../../cluster/ring/index.js';
+import { prepareRun } from '../prepare.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
@@ -11,7 +12,7 @@ import type { ExecHost } from '../exec-host.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { track } from '../tracked-calls.js';
-import { wayOfExec, wayOfRun } from '../ways.js';
+import { obstacleToRun, type RunWay, wayOfExec, wayOfRun } from '../ways.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
@@ -73,7 +74,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
     done(outcome, reports);
   };
   const run = new ExecRun(executor, input, call.now, end);
-  const way = wayOfRun(run, undefined, isPart);
+  const way = planRun(run, undefined, isPart);
   if (way instanceof Failure) return done(way);
   if (way === 'by slot') {
     const parts = new Parts(input.queued);
@@ -85,7 +86,15 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   startRun(run, undefined, way);
 }
 
-function startRun(run: ExecRun, before?: ExecRun, way = wayOfRun(run, before)): void {
+/** Prepares the run and returns its way, unless it cannot start whole. */
+function planRun(run: ExecRun, before?: ExecRun, isPart = false): RunWay | 'by slot' | Failure {
+  const obstacle = obstacleToRun(run, before);
+  if (obstacle !== null) return obstacle;
+  prepareRun(run, before, isPart);
+  return wayOfRun(run, before);
+}
+
+function startRun(run: ExecRun, before?: ExecRun, way = planRun(run, before)): void {
   if (run.isWrite) run.executor.server.hotReads.written(run.keys);
   run.restart = startRun;
   if (way instanceof Failure) run.finish(way);

@@ -1,0 +1,107 @@
+// Builds a long reply at once, leaves it to the session to send in slices, or declines it on a replica.
+
+import { hasLargeValue } from '../../../cluster/replication/index.js';
+import { largeOf } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+import { Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { bytesIn, type Elements, type Meter, TEXT_SLICE } from '../../services/table/index.js';
+import { requestBytes } from '../../settings/config/index.js';
+import { KeyAccess } from './key-access.js';
+import { hasChunks } from './long-value.js';
+import { NEEDS_MEMORY } from './working-set.js';
+
+/** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
+export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
+/** A reply that is built in one piece is in memory twice, because sending copies it. */
+const REPLY_COPIES = 2;
+/** A replica declines no forwarded reply within this share of one request's memory limit. Tests lower it. */
+export const FORWARDED_REPLY = { share: 1 / 32 };
+/** A value is copied for a read only if the reply has at least this share of it. */
+const WORTH_COPYING = 1 / 8;
+
+/**
+ * For a reply that is sent in slices: the iterator that writes the rest of it, the records that it reads, and
+ * its approximate length. The session runs the iterator.
+ */
+export interface RestOfReply {
+  readonly slices: Iterator<void>;
+  readonly records: readonly (KeyRecord | null)[];
+  readonly bytes: number;
+}
+
+interface ReplyingCall extends KeyAccess {
+  readonly argv: readonly string[];
+  readonly reply: ReplyWriter;
+  readonly mayReplyInSlices: boolean;
+  restOfReply: RestOfReply | null;
+}
+
+export function replyInSlices(
+  call: ReplyingCall,
+  elements: Elements,
+  count: number,
+  slices: Iterator<void>,
+): void {
+  const bytes = bytesIn(elements, count);
+  const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
+  if (isLong && call.incoming !== undefined) declineIfLong(call, bytes, bytesIn(elements, elements.size));
+  if (isLong && call.keys.count === 1 && replyLater(call, bytes, slices)) return;
+  if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
+  replyWhole(call, slices, elements.meter, false);
+}
+
+export function replyFromText(
+  call: ReplyingCall,
+  bytes: number,
+  slices: Iterator<void>,
+  isShort: boolean,
+): void {
+  if (!isShort && call.incoming !== undefined)
+    declineIfLong(call, bytes, largeOf(call.record(0))?.chunks?.length ?? bytes);
+  if (bytes > TEXT_SLICE.bytes && call.keys.count === 1 && replyLater(call, isShort ? 0 : bytes, slices))
+    return;
+  const meter = bytes > LONG_REPLY.bytes ? call.meterOf(call.argv[1]) : undefined;
+  replyWhole(call, slices, meter, true);
+}
+
+/**
+ * On a replica, throws a `Refusal` if the reply to a forwarded plain read is so long that the client's node
+ * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
+ */
+function declineIfLong(call: ReplyingCall, bytes: number, valueBytes: number): void {
+  const { server, isWrite, keys, serial } = call;
+  if (serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
+  // An older node would pass the refusal on to its client.
+  if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
+  throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
+}
+
+function replyWhole(
+  call: ReplyingCall,
+  slices: Iterator<void>,
+  meter: Meter | undefined,
+  isText: boolean,
+): void {
+  const { reply } = call;
+  for (let isDone = false; !isDone; ) {
+    const { length } = reply;
+    isDone = slices.next().done === true;
+    meter?.take(REPLY_COPIES * (reply.length - length));
+    if (isText) call.countInRegister(reply.length - length);
+  }
+}
+
+export function replyLater(call: ReplyingCall, bytes: number, slices: Iterator<void>): boolean {
+  if (!maySlice(call)) return false;
+  const all = Array.from({ length: call.keys.count }, (_, i) => call.record(i));
+  call.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
+  return true;
+}
+
+/**
+ * Whether the reply may be sent in slices. A linearizable command needs its whole reply at once, because
+ * the register may run it again and stores its reply.
+ */
+export function maySlice(call: ReplyingCall): boolean {
+  return call.mayReplyInSlices && !call.isWrite && !call.serial;
+}

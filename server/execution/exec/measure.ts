@@ -1,0 +1,67 @@
+// Finds out whether a request with many keys fits into memory, before the request starts.
+
+import { Failure } from '../../../cluster/rpc/index.js';
+import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
+import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
+import { type Queue } from './call-codec.js';
+import type { ExecHost } from './exec-host.js';
+import { argumentBytes } from './request-memory.js';
+import { type Routable } from './routable.js';
+import { loadedBytes, stepBytes, WorkingSet } from './working-set.js';
+
+/** The most records that are loaded at once to measure a step. */
+const KEYS_AT_ONCE = 512;
+/** The memory for the header of an argument's string. */
+const STRING_BYTES = 16;
+
+/** Gets null if the request fits. `textBytes` is the size of its arguments and stored values. */
+type Measured = (failure: Failure | null, textBytes: number) => void;
+
+/**
+ * Whether the request has to be measured before it starts. `isFollowed` means that later requests of its
+ * connection would overtake it during the measuring.
+ */
+export function needsMeasuring({ server }: ExecHost, request: Routable, isFollowed = false): boolean {
+  const { keys, serial, hold, isFollower } = request;
+  if (serial && keys.count > SMALL_STEP_KEYS) return true;
+  if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
+  return keys.count > unmeasuredKeys(server.settings.values);
+}
+
+/**
+ * Measures the stored values of a request with so many keys that they might not fit into memory together.
+ *
+ * Every replica holds all records of a step at once, and the request does not show how long they are. So the
+ * client's node first measures its own copies, a few at a time. A request that is refused here has not been
+ * sent to any other node.
+ */
+export function measure(host: ExecHost, request: Routable, commands: Queue, done: Measured): void {
+  const { server, node, work } = host;
+  const { store, ledger } = host.coordinator;
+  const { keys, serial } = request;
+  const sent = commands.reduce((sum, { argv }) => sum + argumentBytes(argv, STRING_BYTES), 0);
+  const atOnce = Math.min(KEYS_AT_ONCE, unmeasuredKeys(server.settings.values));
+  const meter = new WorkingSet(server);
+  const goOn = (from: number, stored: number): void => {
+    const needed = stepBytes(keys.count, sent + stored);
+    const refusal =
+      (serial ? meter.keysRefusal(true, keys.count, needed) : null) ?? meter.valuesRefusal(stored);
+    const end = (): void => {
+      request.now = server.nowMs();
+      done(refusal && Failure.parse(refusal.message), sent + stored);
+    };
+    if (refusal !== null || from >= keys.count)
+      return stored * COPIES.value > ledger.bytesWithoutTurn ? ledger.whenTurn(end) : end();
+    const entries: RecordEntry[] = [];
+    for (let i = from; i < Math.min(keys.count, from + atOnce); i++) {
+      const { db, slot, key } = keys.at(i);
+      if (node.topology.isReplica[slot] === 1) entries.push(store.pin(db, slot, key));
+    }
+    loadAll(store, entries, () => {
+      const bytes = entries.reduce((sum, { record }) => sum + loadedBytes(record), stored);
+      for (const entry of entries) store.unpin(entry);
+      work.soon(() => goOn(from + atOnce, bytes));
+    });
+  };
+  goOn(0, 0);
+}

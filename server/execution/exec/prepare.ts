@@ -1,0 +1,68 @@
+// Completes a request before `ways.ts` chooses its way: adds its keys, settles its consistency level, and
+// marks it as `serial` if it goes through a register.
+
+import { DEFAULT, ONE } from '../../../cluster/ring/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import type { CommandCall } from './command-call.js';
+import type { ExecHost } from './exec-host.js';
+import { haveDatabases } from './key-access.js';
+import { isLongSet } from './pieces/long-set.js';
+import { becomesStep, goesToFallbacks, promoteIfJoint, promoteInSlot } from './promotion.js';
+import type { ExecRun } from './transactions/exec-run.js';
+import { hasTooManyKeys, isUnplacedExec } from './ways.js';
+
+/** The call gets no keys if it names a missing database, or if its pieces or its run will collect them. */
+export function prepareCommand(host: ExecHost, call: CommandCall): void {
+  const { row } = call;
+  if (isLongSet(call)) return;
+  if (host.isStep(call)) call.promote();
+  else promoteInSlot(host, call);
+  if (row.reaches) return;
+  if (row.oneKey) call.takeOwnKeys();
+  else {
+    if (hasTooManyKeys(host, call)) return;
+    const refs = row.keysOf(call.argv, call.db);
+    if (!haveDatabases(refs, call.physical)) return;
+    call.takeKeys(refs);
+  }
+  if (call.client.readonlyMode) readHere(host, call);
+  promoteIfJoint(host.node, call);
+}
+
+/**
+ * After READONLY, a replica answers reads from its own copy, as in Redis. A level that the client has
+ * chosen takes precedence.
+ */
+function readHere({ node }: ExecHost, call: CommandCall): void {
+  if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
+  const { topology } = node;
+  for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
+  call.readLevel = ONE;
+}
+
+/**
+ * Prepares a client's transaction or script. If it has turned out to need more keys, `before` is its previous
+ * run. `isPart` says that it is the first run of one slot's part of a transaction.
+ */
+export function prepareRun(run: ExecRun, before: ExecRun | undefined, isPart: boolean): void {
+  const { node } = run.executor;
+  if (isUnplacedExec(run, before)) {
+    if (node.topology.alone) return;
+    run.serial ||= execBecomesStep(run);
+  }
+  // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
+  if (!isPart && !run.isTrial) promoteIfJoint(node, run);
+}
+
+function execBecomesStep(run: ExecRun): boolean {
+  const { node } = run.executor;
+  const { queued, settings } = run.input;
+  const isWrite = run.isKeyless ? run.isWrite : run.repeatable === 'no';
+  const isSloppy = goesToFallbacks(node.topology, run.keys.slot) && queued.every(readsOrOverwrites);
+  const mayBe = node.topology.unsharded || (run.isWrite && !run.isTrial && !isSloppy);
+  return mayBe && becomesStep(node, { ...settings, isWrite }, true);
+}
+
+function readsOrOverwrites({ row, argv }: QueuedCommand): boolean {
+  return !row.isWrite || row.spec.overwrites?.(argv) === true;
+}

@@ -1,0 +1,82 @@
+// The rules that send a request through a register although its consistency level does not require that.
+
+import type { Node } from '../../../cluster/node/index.js';
+import { slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import type { CommandCall } from './command-call.js';
+import type { ExecHost } from './exec-host.js';
+import { type Routable, readsSlotsWhole } from './routable.js';
+
+type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
+
+/**
+ * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
+ * slot's register, so that its keys are read or written at one moment. Otherwise replicas apply a write
+ * record by record, and a quorum read asks for each key separately.
+ *
+ * A joint request falls back to a plain one if:
+ * - no majority votes, unless it is a read and the cluster `readsSlotsWhole`;
+ * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
+ *   plain writes);
+ * - it has more than 20,000 keys, or would propose more than 4 MB;
+ * - it is a read-only script that reaches into another slot.
+ *
+ * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
+ */
+export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
+  const { topology } = node;
+  if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
+  if (topology.allowsCrossSlot || topology.sizeOf(slot) === 1) return false;
+  const above = node.coordinator.aboveMajority(request, slot);
+  if (!request.isWrite && readsSlotsWhole(topology)) return above >= 0;
+  return above === 0 && topology.liveReplicas(slot) >= topology.majorityOf(slot);
+}
+
+/** Makes the request joint, if it has several keys of one slot and `isJoint` allows it. */
+export function promoteIfJoint(node: Node, request: Routable): void {
+  const { keys } = request;
+  if (keys.count > 1 && keys.inOneSlot && isJoint(node, request, keys.slot, keys.count))
+    request.makeJoint(node.topology);
+}
+
+/**
+ * Whether a cluster with shards sends a request through a register although the request need not be
+ * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
+ * level only if `isTogether`: the read must be consistent with other keys or commands. See
+ * `promoteInSlot` for a cluster that has sharded itself without shards.
+ */
+export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
+  const { hasSteps, hasSerialWrites } = topology;
+  const mayBe = request.isWrite ? hasSteps || hasSerialWrites : hasSteps && isTogether;
+  return mayBe && coordinator.aboveMajority(request) >= 0;
+}
+
+/**
+ * In a cluster that has sharded itself, sends a write with keys of one slot through that slot's register.
+ * This works before the call's keys are added.
+ */
+export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
+  if (!call.isWrite || call.serial || !node.ready || !node.topology.hasSerialWrites) return;
+  if (call.row.fetchesKeys && becomesStep(node, call) && suitsOneSlot(node.topology, call)) call.promote();
+}
+
+/** Whether a sharded cluster can run the call as one step. This works before the call's keys are added. */
+export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
+  const { row, argv, db, serial } = call;
+  // A script or SORT that only reads may go on to keys of other slots.
+  if (row.reaches && !serial && (!row.isWrite || row.spec.readsAs?.(argv))) return false;
+  const mayFallBack =
+    topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.isStaged);
+  if (row.oneKey && !mayFallBack) return true;
+  const refs = row.keysOf(argv, db);
+  if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return false;
+  const slot = slotOf(refs[0].key);
+  return !(mayFallBack && goesToFallbacks(topology, slot)) && refs.every(({ key }) => slotOf(key) === slot);
+}
+
+/**
+ * Whether overwrites of the slot do without its register, because it lacks a majority and `sloppy` is set.
+ */
+export function goesToFallbacks(topology: Topology, slot: number): boolean {
+  return topology.hasSloppyMajorities && topology.liveReplicas(slot) < topology.majorityOf(slot);
+}

@@ -1,0 +1,89 @@
+// Runs a command's handler on records that are at hand, and turns its exceptions into error replies.
+
+import { hasLargeValue, NotAtHand } from '../../../cluster/replication/index.js';
+import { STAGED_VALUE_LOST } from '../../commands/index.js';
+import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { MARKS_DB, runCommand, type ServerCall } from '../../services/call/index.js';
+import { textIn } from '../../services/table/index.js';
+import { KeyAccess } from './key-access.js';
+import { STAGE_FIRST } from './staging.js';
+import { withPagesExplained } from './working-set.js';
+
+type RunningCall = KeyAccess &
+  ServerCall & { readonly reply: ReplyWriter; readonly isStaged: boolean; readonly noTouch: boolean };
+
+/** Returns `stage first` if the handler has stopped without effect or reply (see `STAGE_FIRST`). */
+export function runHandler(call: RunningCall): 'ran' | 'stage first' {
+  try {
+    if (needsDraft(call)) handleAsDraft(call);
+    else handle(call);
+  } catch (thrown) {
+    if (thrown instanceof NotAtHand) throw thrown;
+    // The error can become a reply only if the command has left no partial write. Handlers read before they
+    // write, so that is the usual case.
+    if (call.operationIndexes === null && call.operation?.wrote) throw thrown;
+    call.reply.take();
+    if (thrown === STAGE_FIRST) return 'stage first';
+    const error = withPagesExplained(thrown);
+    const told = error instanceof CommandError ? error : failed(call, error as Error);
+    if (told instanceof Refusal && call.operation?.isDraft) throw told;
+    call.reply.error(told.message);
+  }
+  return 'ran';
+}
+
+function handleAsDraft(call: RunningCall): void {
+  const lacking = call.operation!.runAsDraft(() => handle(call));
+  if (lacking instanceof NotAtHand) throw lacking;
+}
+
+function handle(call: RunningCall): void {
+  const { keyEvents, memory } = call.server;
+  if (memory.uses.isOn && call.row.usesKeys) noteUses(call);
+  if (call.isStaged) handleStaged(call);
+  else if (keyEvents.isOn && call.keys.count > 0) keyEvents.run(call);
+  else runCommand(call);
+}
+
+/**
+ * Runs a part of a long `SET`. In the final part, the value argument is the name of the internal key that
+ * holds the value. That name ends with the value's expected length.
+ */
+function handleStaged(call: RunningCall): void {
+  const { valueAt } = call.row.spec;
+  if (valueAt === undefined) return runCommand(call);
+  const name = call.argv[valueAt];
+  const value = call.read(name, MARKS_DB);
+  if (!name.endsWith(` ${textIn(value).length}`)) return call.reply.error(STAGED_VALUE_LOST);
+  call.stagedValue = value;
+  if (call.server.keyEvents.isOn) call.server.keyEvents.run(call);
+  else runCommand(call);
+  call.remove(name, MARKS_DB);
+}
+
+/**
+ * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
+ * can fail after its first change, on an unreadable page or for lack of memory.
+ */
+function needsDraft(call: RunningCall): boolean {
+  if (!call.isWrite || call.operation === null || call.operation.isDraft) return false;
+  for (let i = 0; i < call.keys.count; i++) if (hasLargeValue(call.record(i))) return true;
+  return false;
+}
+
+function noteUses(call: RunningCall): void {
+  const { keys, server, now } = call;
+  if (call.noTouch && call.row.spec.name !== 'touch') return;
+  for (let i = 0; i < keys.count; i++)
+    server.memory.uses.touch(keys.at(i), call.record(i), call.isWrite, now);
+}
+
+/**
+ * Logs an unexpected exception of a handler, and turns it into an error reply. The usual cause is a string
+ * longer than JavaScript allows.
+ */
+function failed(call: RunningCall, error: Error): CommandError {
+  call.server.failed(call.row.spec.name, error);
+  const reason = `ERR ${call.row.spec.name} failed: ${error.message}`;
+  return call.operation?.isDraft ? new Refusal(reason) : new CommandError(reason);
+}
