@@ -88,7 +88,7 @@ export interface Prepare<Key = KeyHeld> {
   readonly keys: readonly Key[];
   /**
    * If set, requests a brief reply, which has only the dots of collections and holds proposals as changes.
-   * The value is the first ballot round of the requester's lease. The reply omits the requester's own
+   * The value is the first ballot round of the requester's tenure. The reply omits the requester's own
    * proposals from that round on.
    */
   readonly since?: number;

@@ -105,7 +105,7 @@ export class RegistersBench {
       isLeased: () => false,
       replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
       ping: (_, done) => done(true),
-      leaseVersion: () => this.topology.membershipVersion,
+      tenureVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,
       saved: { promises: new Map(), proposals: [], damaged: new Set(), whole: true, blank: false },
       plan: () => {},

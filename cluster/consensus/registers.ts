@@ -85,7 +85,7 @@ export class Registers implements SerialOperations {
   private readonly world: LeaderHost;
   private readonly voter: Voter;
   private readonly wire: RegisterWire;
-  private nextLease = 1;
+  private nextTenure = 1;
   private running: Batch | undefined;
   private formedMs: number | undefined;
 
@@ -228,8 +228,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Ends the lease of each slot whose replicas have changed, because the new majority has promised nothing.
-   * If this node skipped a ring epoch, all leases end: a replica may have left and returned meanwhile, and
+   * Ends the tenure of each slot whose replicas have changed, because the new majority has promised nothing.
+   * If this node skipped a ring epoch, all tenures end: a replica may have left and returned meanwhile, and
    * forgotten votes that a round still counts.
    */
   ringChanged(topology: Topology, before: Topology): void {
@@ -436,7 +436,7 @@ export class Registers implements SerialOperations {
         return id;
       },
       over: (id) => this.askers.delete(id),
-      takeLease: () => this.nextLease++,
+      takeTenure: () => this.nextTenure++,
       plan: (leader) => this.plan(leader),
       isPaused: (leader) =>
         this.waitsForLongProposal(leader.slot) || options.pause.delays(leader, () => this.plan(leader)),

@@ -229,9 +229,9 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
   if (failure === null && replay !== undefined)
     return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);
   if (failure !== null || decided || !task.sawUnlogged) return operation.end(failure);
-  // A failed group commit has dropped one of the records that the task read, which also reset its `lease` to
+  // A failed group commit has dropped one of the records that the task read, which also reset its `tenure` to
   // 0.
-  if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(Failure.of(UNWRITTEN));
+  if (entries.some((entry) => stateOf(entry).tenure === 0)) return operation.end(Failure.of(UNWRITTEN));
   whenLogged(store, entries, (error) =>
     operation.end(error === null ? null : Failure.of(`MISCONF Errors writing to disk: ${error.message}`)),
   );

@@ -27,7 +27,7 @@ export class Absences {
    * registers can ignore those, because their ballots already stop an outdated leader. They must, because
    * verifying the keys of a large request is itself a long task, and would restart forever.
    */
-  leaseVersion(slot: number): number {
+  tenureVersion(slot: number): number {
     return this.topology().versionOf(slot) - this.longTasks;
   }
 

@@ -361,7 +361,7 @@ export class Assembly {
       isLeased: (request) => this.leasedReads.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
-      leaseVersion: (group) => this.node.absences.leaseVersion(group),
+      tenureVersion: (group) => this.node.absences.tenureVersion(group),
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
       doubt: (slot) => this.voteRecovery.doubt(slot),

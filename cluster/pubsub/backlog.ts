@@ -31,7 +31,7 @@ export function bytesOf({ channel, message }: Publication): number {
 }
 
 /** The messages that one peer has yet to confirm, numbered from 1, and the channels of dropped ones. */
-export class Backlog {
+export class UnconfirmedMessages {
   /** The messages up to this number are confirmed or dropped. */
   gone = 0;
   /** The dropped messages for which the peer may have had a subscriber. */
@@ -83,7 +83,7 @@ export class Backlog {
   }
 
   /** Fills this new backlog with the messages and losses of another. */
-  copyFrom(other: Backlog): void {
+  copyFrom(other: UnconfirmedMessages): void {
     this.gone = other.gone;
     for (const { number, at } of other.lost.from(1)) this.lost.addAny(number, at);
     while (this.last < other.last) this.add(other.get(this.last + 1));

@@ -16,7 +16,7 @@ export const ANY_CHANNEL = 255;
 export interface Dropped {
   readonly kind: ChannelKind | typeof ANY_CHANNEL;
   readonly channel: string;
-  /** The message's number in its `Outbox`. A skipped message has the number of the one before it. */
+  /** The message's number in its `PeerOutbox`. A skipped message has the number of the one before it. */
   number: number;
   /** When the message was published, on the scale of this node's `Clock.elapsed`. */
   at: number;

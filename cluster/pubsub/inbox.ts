@@ -5,8 +5,8 @@ import { Kind } from './listeners.js';
 import type { UnheardSubscriptions } from './unheard-subscriptions.js';
 
 /**
- * Receives the messages of one peer's `Outbox`, each once and in order. It passes over a number only after it
- * has disconnected the subscribers that the message was for.
+ * Receives the messages of one peer's `PeerOutbox`, each once and in order. It passes over a number only
+ * after it has disconnected the subscribers that the message was for.
  */
 export class Inbox {
   private stream = -1;

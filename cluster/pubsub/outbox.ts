@@ -1,5 +1,5 @@
 import { type FrameReader, type FrameWriter, Message, type PeerId, type Transport } from '../rpc/index.js';
-import { type Backlog, bytesOf, type Publication } from './backlog.js';
+import { bytesOf, type Publication, type UnconfirmedMessages } from './backlog.js';
 import { writeDropped } from './dropped-channels.js';
 
 /**
@@ -13,7 +13,7 @@ const ASK_AFTER_MS = 1000;
 const FOR_NOBODY = 254;
 
 /** Sends published messages to one peer's `Inbox` in their order, and again if they did not arrive. */
-export class Outbox {
+export class PeerOutbox {
   private isLinked = false;
   /** The numbers of the last message that was sent on this connection, and of the last confirmed one. */
   private sent = 0;
@@ -28,7 +28,7 @@ export class Outbox {
     private readonly peer: PeerId,
     /** Distinguishes this outbox's numbers from those of earlier outboxes and processes. */
     private readonly stream: number,
-    readonly backlog: Backlog,
+    readonly backlog: UnconfirmedMessages,
     private readonly transport: Transport,
   ) {}
 

@@ -3,10 +3,10 @@ import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { Announcer, type AnnouncerOptions } from './announcer.js';
 import type { Audience, Subscription } from './audience.js';
-import { Backlog, type Publication, publicationOf } from './backlog.js';
+import { type Publication, publicationOf, UnconfirmedMessages } from './backlog.js';
 import { Inbox } from './inbox.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
-import { Outbox } from './outbox.js';
+import { PeerOutbox } from './outbox.js';
 import { PeerListeners } from './peer-listeners.js';
 import { UnheardSubscriptions } from './unheard-subscriptions.js';
 
@@ -24,7 +24,7 @@ export interface PubSubOptions extends AnnouncerOptions {
 interface Peer {
   readonly id: PeerId;
   readonly listeners: PeerListeners;
-  readonly outbox: Outbox;
+  readonly outbox: PeerOutbox;
   readonly inbox: Inbox;
   readonly unheard: UnheardSubscriptions;
 }
@@ -49,7 +49,7 @@ export class PubSub implements NodePart {
   private readonly peers = new Map<PeerId, Peer>();
   private readonly announcer: Announcer;
   /** The messages for all members, until the cluster has formed and they are known. */
-  private early: Backlog | undefined = new Backlog(() => true);
+  private early: UnconfirmedMessages | undefined = new UnconfirmedMessages(() => true);
   private outboxCount = 0;
   private lastPublishedAt: number | undefined;
   /** The last change of the subscriptions on which a client relies. */
@@ -219,7 +219,7 @@ export class PubSub implements NodePart {
   private newPeer(id: PeerId): Peer {
     const { transport, audience, options, early, lastPublishedAt } = this;
     const listeners = new PeerListeners(id, transport);
-    const backlog = new Backlog(
+    const backlog = new UnconfirmedMessages(
       ({ kind, channel }) => listeners.lastKnown?.reached(kind, channel, options.matches) !== 0,
     );
     if (early !== undefined && options.resends()) backlog.copyFrom(early);
@@ -227,7 +227,7 @@ export class PubSub implements NodePart {
     else if (lastPublishedAt !== undefined) backlog.skipped.addAny(0, lastPublishedAt);
     const unheard = new UnheardSubscriptions(id, audience, transport);
     unheard.promised(this.promised, Number.NEGATIVE_INFINITY);
-    const outbox = new Outbox(id, options.boot + this.outboxCount++, backlog, transport);
+    const outbox = new PeerOutbox(id, options.boot + this.outboxCount++, backlog, transport);
     return { id, listeners, outbox, inbox: new Inbox(id, audience, transport, unheard), unheard };
   }
 }

@@ -23,7 +23,7 @@ const ASK_AGAIN_MS = 1000;
 const LOOK_EVERY_MS = 500;
 
 /** The progress of pulling votes and rows from one old replica. */
-class Source {
+class ReplicaPull {
   /**
    * True while the request for the replica's promises and proposals is running, or after it has succeeded.
    * After a failure, the retry waits until `askAtMs`.
@@ -58,7 +58,7 @@ export class Sealing implements MigrationTask {
   readonly total: number;
   private readonly slots: readonly number[];
   private readonly wanted: ReadonlySet<number>;
-  private readonly sources = new Map<number, Source>();
+  private readonly sources = new Map<number, ReplicaPull>();
   private readonly backoff = new PeerBackoff();
   private busy = false;
   private syncing = false;
@@ -98,7 +98,7 @@ export class Sealing implements MigrationTask {
     const { topology, identityOf } = this.world;
     for (const [peer, { identity }] of this.sources) {
       if (identity === identityOf(peer)) continue;
-      const source = new Source(identityOf(peer));
+      const source = new ReplicaPull(identityOf(peer));
       for (const slot of this.slots) if (topology().sources(slot).includes(peer)) source.todo.add(slot);
       this.sources.set(peer, source);
     }
@@ -196,10 +196,10 @@ export class Sealing implements MigrationTask {
     return known >= sourcesNeeded(replicas.length, able, this.world.writeQuorum());
   }
 
-  private sourceOf(peer: number): Source {
+  private sourceOf(peer: number): ReplicaPull {
     let source = this.sources.get(peer);
     if (source === undefined) {
-      source = new Source(this.world.identityOf(peer));
+      source = new ReplicaPull(this.world.identityOf(peer));
       this.sources.set(peer, source);
     }
     return source;

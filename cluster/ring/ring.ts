@@ -41,7 +41,7 @@ export const LISTED = 64;
  */
 export function buildRing(members: readonly RingMember[], vnodes: number, listed = LISTED): Ring {
   const { tokens, owners } = sortTokens(members, vnodes);
-  const walk = new Walk(members, Math.min(listed, members.length));
+  const walk = new RingWalk(members, Math.min(listed, members.length));
   // Go around the ring twice. After this first pass, the walk knows at each token which members follow it.
   for (let i = owners.length - 1; i >= 0; i--) walk.meet(owners[i]);
   const preference: Uint16Array[] = Array(SLOTS);
@@ -59,7 +59,7 @@ export function buildRing(members: readonly RingMember[], vnodes: number, listed
  * Computes all preference lists in one anticlockwise walk. The member that was met last is the first in
  * clockwise order, and so is its rack. So a list costs only its own length, however far away its members are.
  */
-class Walk {
+class RingWalk {
   private readonly members: FrontList;
   private readonly racks: FrontList;
   private readonly rackOf: Uint16Array;

@@ -63,14 +63,14 @@ export function deal(
   const rows = recut(before.table, count).map((row) =>
     [...new Set(row.map((index) => heirs[index]))].filter((heir) => heir !== -1),
   );
-  new Copies(rows, members, Math.min(replicas, members.length)).spread();
+  new ReplicaPlacer(rows, members, Math.min(replicas, members.length)).spread();
   spreadLeads(rows, members);
   spreadSuccessors(rows);
   return rows;
 }
 
 /** Changes which members the rows of a table have. */
-class Copies {
+class ReplicaPlacer {
   /** How many more copies than its fair share each member has. */
   private readonly surplus: number[];
   private readonly racks: readonly string[];

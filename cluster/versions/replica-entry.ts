@@ -16,8 +16,8 @@ export class ReplicaEntry extends RecordEntry {
    * replicas, or 0 if it must do so again.
    */
   verifiedEpoch = 0;
-  /** The number of the leader's lease under which this key was last read from a majority, or 0. */
-  lease = 0;
+  /** The number of the leader's tenure under which this key was last read from a majority, or 0. */
+  tenure = 0;
   /** The `Shipment` that will send the record to the other replicas with the next group commit, if any. */
   replicate: object | null = null;
   /**
@@ -44,8 +44,8 @@ export class ReplicaEntry extends RecordEntry {
   }
 
   /**
-   * Whether, under the leader's current `lease`, every replica worth waiting for has had the chance to report
-   * its record of the key, or this leader has proposed a record for it (see `KnownKeys`).
+   * Whether, under the leader's current `tenure`, every replica worth waiting for has had the chance to
+   * report its record of the key, or this leader has proposed a record for it (see `KnownKeys`).
    */
   get heard(): boolean {
     return (this.flags & HEARD) !== 0;
@@ -83,7 +83,7 @@ export class ReplicaEntry extends RecordEntry {
    */
   override reset(): void {
     this.verifiedEpoch = 0;
-    this.lease = 0;
+    this.tenure = 0;
     this.replicate = null;
   }
 }

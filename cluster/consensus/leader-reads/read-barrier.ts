@@ -41,16 +41,16 @@ export class ReadBarrier {
   check(done: Checked): void {
     const { alone, hasSteps, self } = this.node.topology;
     if (alone) return this.registers.whenCurrent(done);
-    const lease = this.steadyLease();
-    if (lease === 0) {
+    const tenure = this.steadyTenure();
+    if (tenure === 0) {
       if (hasSteps && this.leader === self) this.registers.groupLeader(ONLY_GROUP).becomeSteady(true);
       return done(false);
     }
     const results: boolean[] = [];
     const count: Checked = (isTrue) => {
-      if (results.push(isTrue) === 3) done(results.every(Boolean) && this.steadyLease() === lease);
+      if (results.push(isTrue) === 3) done(results.every(Boolean) && this.steadyTenure() === tenure);
     };
-    this.confirmLead(lease, count);
+    this.confirmLead(tenure, count);
     this.fact.refresh(count);
     this.registers.whenCurrent(count);
   }
@@ -77,11 +77,11 @@ export class ReadBarrier {
     return isSameRing && this.registers.acceptor.follows(ONLY_GROUP, proposer) ? YES : '';
   }
 
-  private steadyLease(): number {
-    return this.node.topology.hasSteps ? this.registers.groupLeader(ONLY_GROUP).steadyLease : 0;
+  private steadyTenure(): number {
+    return this.node.topology.hasSteps ? this.registers.groupLeader(ONLY_GROUP).steadyTenure : 0;
   }
 
-  private confirmLead(lease: number | undefined, done: Checked): void {
+  private confirmLead(tenure: number | undefined, done: Checked): void {
     const { topology } = this.node;
     const asked = otherReplicas(topology, ONLY_GROUP);
     const voters = new Set([topology.self]);
@@ -92,7 +92,8 @@ export class ReadBarrier {
       left = isConfirmed ? 0 : left - 1;
       if (left > 0) return;
       // A leader without writes learns in no other way that it was deposed.
-      if (!isConfirmed && this.steadyLease() === lease) this.registers.groupLeader(ONLY_GROUP).doubtLease();
+      if (!isConfirmed && this.steadyTenure() === tenure)
+        this.registers.groupLeader(ONLY_GROUP).doubtTenure();
       done(isConfirmed);
     };
     for (const peer of asked)

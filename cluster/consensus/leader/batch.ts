@@ -44,7 +44,7 @@ export interface BatchState {
   readonly replyLogs: Map<number, ReplyLog>;
   /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */
   readonly replyLogEntries: ReplyLogEntries;
-  /** Whether the entry is known to hold the key's latest record under the current lease. */
+  /** Whether the entry is known to hold the key's latest record under the current tenure. */
   knows(entry: RecordEntry): boolean;
   /** Whether a suspended run holds one of the keys, so that the task must wait. */
   isBlocked(task: Task, entries: readonly RecordEntry[]): boolean;

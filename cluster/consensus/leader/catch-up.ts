@@ -4,16 +4,16 @@ import type { LeaderWorld } from './leader-world.js';
 const AGAIN_MS = 1000;
 
 /**
- * Brings a leader up to date by comparing all the rows of its group with a majority, once for each lease.
+ * Brings a leader up to date by comparing all the rows of its group with a majority, once for each tenure.
  * Those replicas have already promised, and have reported their pending proposals. Afterwards the
  * leader's rows contain every chosen write, so it need not ask for single keys.
  */
 export class CatchUp {
   /**
-   * The lease under which the peers in `compared` were compared. A new lease, or a failed commit on this
+   * The tenure under which the peers in `compared` were compared. A new tenure, or a failed commit on this
    * node, voids those comparisons.
    */
-  private lease = 0;
+  private tenure = 0;
   private failedCommits = 0;
   private readonly compared = new Set<number>();
   private isComparing = false;
@@ -24,19 +24,19 @@ export class CatchUp {
     private readonly world: LeaderWorld,
   ) {}
 
-  isDone(lease: number): boolean {
-    return this.counts(lease) && this.compared.size + 1 >= this.world.topology().majorityOf(this.group);
+  isDone(tenure: number): boolean {
+    return this.counts(tenure) && this.compared.size + 1 >= this.world.topology().majorityOf(this.group);
   }
 
   /**
-   * Starts the next comparison if one is due. `promised` holds the replicas that have promised the lease's
+   * Starts the next comparison if one is due. `promised` holds the replicas that have promised the tenure's
    * ballot and have stayed up since.
    */
-  goOn(lease: number, promised: ReadonlySet<number>): void {
+  goOn(tenure: number, promised: ReadonlySet<number>): void {
     const { world } = this;
-    if (this.isComparing || this.isDone(lease) || world.elapsedMs() < this.notBeforeMs) return;
-    if (!this.counts(lease)) {
-      this.lease = lease;
+    if (this.isComparing || this.isDone(tenure) || world.elapsedMs() < this.notBeforeMs) return;
+    if (!this.counts(tenure)) {
+      this.tenure = tenure;
       this.failedCommits = world.store.counters.failedCommits;
       this.compared.clear();
     }
@@ -55,7 +55,7 @@ export class CatchUp {
     });
   }
 
-  private counts(lease: number): boolean {
-    return lease === this.lease && this.failedCommits === this.world.store.counters.failedCommits;
+  private counts(tenure: number): boolean {
+    return tenure === this.tenure && this.failedCommits === this.world.store.counters.failedCommits;
   }
 }

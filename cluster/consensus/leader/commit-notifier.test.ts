@@ -7,7 +7,7 @@ import type { Vote } from '../acceptor/acceptor.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 import { CommitNotifier } from './commit-notifier.js';
 import type { LeaderWorld } from './leader-world.js';
-import type { Round } from './rounds.js';
+import type { LeaderRound } from './rounds.js';
 
 const SLOT = 7;
 const PROPOSAL = { slot: SLOT, keys: [] as readonly ProposalKey[] } as Proposal;
@@ -40,7 +40,7 @@ beforeEach(() => {
   } as unknown as LeaderWorld);
 });
 
-function round(yes: readonly number[], failed: readonly number[] = [], id = 5, startedMs = 10): Round {
+function round(yes: readonly number[], failed: readonly number[] = [], id = 5, startedMs = 10): LeaderRound {
   return {
     id,
     proposal: PROPOSAL,
@@ -48,7 +48,7 @@ function round(yes: readonly number[], failed: readonly number[] = [], id = 5, s
     bytes: 0,
     yes: new Set(yes),
     failed: new Set(failed),
-  } as unknown as Round;
+  } as unknown as LeaderRound;
 }
 
 describe('a proposal that was chosen', () => {

@@ -3,7 +3,7 @@ import type { Vote } from '../acceptor/acceptor.js';
 import { type Proposal, type ProposalOutline, travelMs } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
-import type { Round } from './rounds.js';
+import type { LeaderRound } from './rounds.js';
 
 /**
  * How long a replica may take to accept a chosen proposal before it is sent the records instead, in ms. It
@@ -73,7 +73,7 @@ export class CommitNotifier {
    * Announces that the round was chosen. Returns false if a replica is down or has failed, so that the caller
    * must replicate the records.
    */
-  chosen({ id, proposal, bytes, yes, failed, time }: Round): boolean {
+  chosen({ id, proposal, bytes, yes, failed, time }: LeaderRound): boolean {
     const { world, slot } = this;
     const told = otherReplicas(world.topology(), slot);
     const isNextNear = world.topology().hasSteps && time.startedMs - this.chosenMs < PATIENT_MS / 2;

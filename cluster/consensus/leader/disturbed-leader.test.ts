@@ -57,7 +57,7 @@ function answer(damaged?: string, by = 1, asked = bench.frames.sent()): void {
   }
 }
 
-it('a replica whose disk is full takes the lease from nobody until it can vote itself', () => {
+it('a replica whose disk is full takes the tenure from nobody until it can vote itself', () => {
   bench.disk.writeFailure = new Error('full');
   const proposal = bench.others.proposal(ballot(50), bench.others.key(A, 7));
   bench.theirs.sendAccept(0, 9, 1, proposal, encodeProposal(proposal, bench.disk.writers));
@@ -70,7 +70,7 @@ it('a replica whose disk is full takes the lease from nobody until it can vote i
   expect(bench.sent(Message.Prepare)).not.toEqual([]);
 });
 
-it('a leader that loses its lease between rounds keeps its writer name', () => {
+it('a leader that loses its tenure between rounds keeps its writer name', () => {
   for (let i = 1; i <= 10; i++) {
     const operation = writes(A);
     bench.begin(operation);

@@ -45,7 +45,7 @@ export class ReadBatch extends GroupBatch {
  * was already chosen. Each replica refuses it from memory and names its current promise. If that promise is
  * to this leader, the replica has promised no rival.
  */
-export class LeaseCheck extends PreparePhase {
+export class TenureCheck extends PreparePhase {
   protected override take(ask: Ask, peer: number, answer: AskAnswer): void {
     const isLoyal = answer.promised.proposer === ask.ballot.proposer;
     super.take(ask, peer, isLoyal ? { ...answer, vote: 'yes' } : answer);

@@ -7,7 +7,7 @@ import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
 import { Chain } from './chain.js';
-import { LeaseCheck, ReadBatch } from './early-reads.js';
+import { ReadBatch, TenureCheck } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
 import { pinReplyLogs } from './internal-keys.js';
 import { TOO_FAR_AHEAD } from './key-reach.js';
@@ -16,7 +16,7 @@ import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
 import { RoundDelay } from './round-delay.js';
 import { isMajority } from './round-time.js';
-import type { Ask, Round } from './rounds.js';
+import type { Ask, LeaderRound } from './rounds.js';
 import { noteProgress } from './waiting.js';
 
 /**
@@ -31,14 +31,14 @@ const FORGET_MS = 5000;
 const READERS_ELECT_MS = 5000;
 /**
  * The same for a search, if this node has no rival or sees all nodes. Each phase of a ring change ends a
- * lease.
+ * tenure.
  */
 const UNRIVALLED_ELECT_MS = 1000;
 
 /**
  * Leads the register of one shard. Operations run in order of arrival. Every proposal
  * writes the chain key (`chain.ts`). A batch that writes nothing is answered once a majority has confirmed
- * the lease.
+ * the tenure.
  */
 export class GroupLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
@@ -51,18 +51,18 @@ export class GroupLeader extends Leader {
    * not yet. Once that round is chosen, no earlier leader's proposal can be chosen.
    */
   private linkRound = Number.POSITIVE_INFINITY;
-  private readonly leaseCheck: LeaseCheck;
+  private readonly tenureCheck: TenureCheck;
   private hasNewReads = false;
   /**
    * True if the last batch left a task waiting for room for its reply. No read runs early meanwhile, or reads
    * could take that room for ever.
    */
   private lacksRoom = false;
-  /** Tasks that have run without writing, and wait for a majority to confirm the lease. */
+  /** Tasks that have run without writing, and wait for a majority to confirm the tenure. */
   private confirming: Task[] = [];
   /**
-   * How many of the `confirming` tasks had run when the current lease check began, and when the current round
-   * began.
+   * How many of the `confirming` tasks had run when the current tenure check began, and when the current
+   * round began.
    */
   private beforeCheck = 0;
   private beforeRound = 0;
@@ -79,7 +79,7 @@ export class GroupLeader extends Leader {
 
   constructor(group: number, world: LeaderHost) {
     super(group, world);
-    this.leaseCheck = new LeaseCheck(group, world, {
+    this.tenureCheck = new TenureCheck(group, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.confirmed(ask),
       lost: (promised) => this.lose(promised),
@@ -94,21 +94,21 @@ export class GroupLeader extends Leader {
   }
 
   override get idle(): boolean {
-    return super.idle && this.replyLogs.size === 0 && this.leaseCheck.id === undefined;
+    return super.idle && this.replyLogs.size === 0 && this.tenureCheck.id === undefined;
   }
 
   get isCaughtUp(): boolean {
-    return this.lease !== 0 && this.catchUp.isDone(this.lease);
+    return this.tenure !== 0 && this.catchUp.isDone(this.tenure);
   }
 
-  /** The number of the lease if this node has every chosen write and knows of no rival, and otherwise 0. */
-  get steadyLease(): number {
-    return this.isSteady && this.isCaughtUp && this.hasOwnPromise ? this.lease : 0;
+  /** The number of the tenure if this node has every chosen write and knows of no rival, and otherwise 0. */
+  get steadyTenure(): number {
+    return this.isSteady && this.isCaughtUp && this.hasOwnPromise ? this.tenure : 0;
   }
 
   /** Identifies the time since this node won the lead, whichever members came or went. It is 0 otherwise. */
   get term(): number {
-    return this.lease !== 0 && this.hasOwnPromise ? this.first.round : 0;
+    return this.tenure !== 0 && this.hasOwnPromise ? this.first.round : 0;
   }
 
   get hasLongScript(): boolean {
@@ -116,7 +116,7 @@ export class GroupLeader extends Leader {
   }
 
   /**
-   * Works towards a `steadyLease` although no operation may be waiting. Call it repeatedly. `isNeeded` means
+   * Works towards a `steadyTenure` although no operation may be waiting. Call it repeatedly. `isNeeded` means
    * that a reader, which may be the long script, cannot do without it.
    */
   becomeSteady(isNeeded = false): void {
@@ -129,7 +129,7 @@ export class GroupLeader extends Leader {
       if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.slot)) return;
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
-      this.endLease();
+      this.endTenure();
     }
     this.isLinkWanted = true;
     this.wanted = true;
@@ -142,7 +142,7 @@ export class GroupLeader extends Leader {
 
   private get isSteady(): boolean {
     return (
-      this.isLinked && !this.inherited.any && this.world.leaseVersion(this.slot) === this.membershipVersion
+      this.isLinked && !this.inherited.any && this.world.tenureVersion(this.slot) === this.membershipVersion
     );
   }
 
@@ -151,7 +151,7 @@ export class GroupLeader extends Leader {
   }
 
   override questionOf(id: number): Question {
-    return id === this.leaseCheck.id ? this.leaseCheck : this.preparePhase;
+    return id === this.tenureCheck.id ? this.tenureCheck : this.preparePhase;
   }
 
   /** Queues the task and starts loading its records at once, in parallel with the current round. */
@@ -217,20 +217,20 @@ export class GroupLeader extends Leader {
     const isFirst = this.confirming.length === 0;
     this.confirming = this.confirming.concat(tasks);
     if (isFirst) this.answerLeased();
-    if (this.confirming.length > 0) this.checkLease();
+    if (this.confirming.length > 0) this.checkTenure();
   }
 
-  /** Ends a `steadyLease` unless a majority confirms it. */
-  doubtLease(): void {
-    this.checkLease();
+  /** Ends a `steadyTenure` unless a majority confirms it. */
+  doubtTenure(): void {
+    this.checkTenure();
     this.world.plan(this);
   }
 
-  private checkLease(): void {
-    if (this.leaseCheck.id !== undefined) return;
+  private checkTenure(): void {
+    if (this.tenureCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
     this.beforeCheck = this.confirming.length;
-    this.leaseCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
+    this.tenureCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
   }
 
   /**
@@ -246,7 +246,10 @@ export class GroupLeader extends Leader {
 
   private confirmed({ answers }: Ask): void {
     assert(this.isLinked, 'a leader answers nothing before one of its own proposals is chosen');
-    assert(isMajority(this.world.topology(), this.slot, answers), 'a majority confirms the lease for a read');
+    assert(
+      isMajority(this.world.topology(), this.slot, answers),
+      'a majority confirms the tenure for a read',
+    );
     const tasks = this.takeConfirming(this.beforeCheck);
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
@@ -254,10 +257,10 @@ export class GroupLeader extends Leader {
   }
 
   /**
-   * Adds the reads that ran before the round, and still wait for a lease check, to the round's tasks.
+   * Adds the reads that ran before the round, and still wait for a tenure check, to the round's tasks.
    * Otherwise such a read could run again after a later step of its connection was answered.
    */
-  protected override roundEnds(round: Round): void {
+  protected override roundEnds(round: LeaderRound): void {
     this.roundDelay.roundEnded(round.time.startedMs, round.tasks.length, this.queue.waiting.length);
     if (this.beforeRound > 0) round.tasks = this.takeConfirming(this.beforeRound).concat(round.tasks);
   }
@@ -290,7 +293,7 @@ export class GroupLeader extends Leader {
       if (now - usedMs > FORGET_MS) this.replyLogs.delete(name);
     this.missed();
     this.parkLongCopies();
-    this.leaseCheck.tick(now);
+    this.tenureCheck.tick(now);
     super.tick(now);
     // Unpin the kept entries here, because an idle leader gets no further tick.
     if (super.idle) this.keep([]);
@@ -298,18 +301,18 @@ export class GroupLeader extends Leader {
 
   override peerDown(peer: number): void {
     super.peerDown(peer);
-    this.leaseCheck.peerDown(peer);
+    this.tenureCheck.peerDown(peer);
   }
 
   /** The leader of a shard always catches up, as soon as its first proposal is chosen. */
   protected missed(): void {
-    if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
+    if (this.isLinked) this.catchUp.goOn(this.tenure, this.promised);
   }
 
-  protected override endLease(): void {
-    super.endLease();
+  protected override endTenure(): void {
+    super.endTenure();
     this.isLinkWanted = false;
-    this.leaseCheck.drop();
+    this.tenureCheck.drop();
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
     this.replyLogs.clear();
     this.linkRound = Number.POSITIVE_INFINITY;
@@ -330,7 +333,7 @@ export class GroupLeader extends Leader {
     const replyLogEntries = pinReplyLogs(world.store, first, this.slot);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
-    // Decide this first: a fetch of missing records may lose the lease before it returns.
+    // Decide this first: a fetch of missing records may lose the tenure before it returns.
     const isLinkAlone = first.length === 0 && own.every(this.knows);
     const tasks = this.readyTasks(first, own);
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
@@ -390,7 +393,7 @@ export class GroupLeader extends Leader {
     if (count > 0 && this.hasFetched) return tasks.slice(0, count);
     this.hasFetched = true;
     const unknown = [...own, ...entriesOf(tasks)].filter((entry) => !knows(entry));
-    if (this.catchUp.isDone(this.lease)) this.isLoading(unknown);
+    if (this.catchUp.isDone(this.tenure)) this.isLoading(unknown);
     else this.askFor(unknown);
     return [];
   }

@@ -44,7 +44,7 @@ describe('proposals inherited from earlier leaders', () => {
     expect(rounds(inherited.inOrder())).toEqual([9]);
   });
 
-  it('are forgotten with the lease', () => {
+  it('are forgotten with the tenure', () => {
     const inherited = new InheritedProposals();
     inherited.add(bench.proposal(ballot(4), bench.key(A, 4)));
     inherited.clear();

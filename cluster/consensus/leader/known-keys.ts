@@ -5,7 +5,7 @@ import type { LeaderWorld } from './leader-world.js';
 import { type Ask, countIntact, isAwaited, mergeAnswers } from './rounds.js';
 
 /**
- * Tracks which keys a leader has read from a majority under its lease, and which of them are safe to show to
+ * Tracks which keys a leader has read from a majority under its tenure, and which of them are safe to show to
  * clients. A record is safe if the next read must find the same, unless a write comes between.
  *
  * Two things make a record unsafe. A majority may not hold it yet. Or a replica that did not answer may have
@@ -16,7 +16,7 @@ import { type Ask, countIntact, isAwaited, mergeAnswers } from './rounds.js';
 export class KnownKeys {
   /**
    * The replicas that have reported their pending proposals since this node became leader. Anything that they
-   * accept later is from this leader, or ends its lease.
+   * accept later is from this leader, or ends its tenure.
    */
   private readonly told = new Set<number>();
   /** The hybrid clock reading at which this node became leader. */
@@ -27,7 +27,7 @@ export class KnownKeys {
     private readonly world: LeaderWorld,
   ) {}
 
-  /** Resets the state when this node wins a new lease. */
+  /** Resets the state when this node wins a new tenure. */
   begin(): void {
     this.told.clear();
     this.since = this.world.hlc.latest;
@@ -42,7 +42,7 @@ export class KnownKeys {
    * Merges the records that a majority has reported into the cache entries. Returns the entries for which
    * damaged records left no majority.
    */
-  take(ask: Ask, lease: number): readonly RecordEntry[] {
+  take(ask: Ask, tenure: number): readonly RecordEntry[] {
     const { world, slot } = this;
     const topology = world.topology();
     for (const peer of ask.answers.keys()) this.told.add(peer);
@@ -59,7 +59,7 @@ export class KnownKeys {
         untold.push(entry);
         continue;
       }
-      this.learn(entry, lease);
+      this.learn(entry, tenure);
       if (isHeld && isWhole && tellers === ask.answers.size) stateOf(entry).unstable = false;
       else if (!isHeld || (isHeard && !stateOf(entry).heard)) stateOf(entry).unstable = true;
       stateOf(entry).heard ||= isHeard;
@@ -67,10 +67,10 @@ export class KnownKeys {
     return untold;
   }
 
-  /** Notes that the entry holds the key's latest record under this lease. */
-  learn(entry: RecordEntry, lease: number): void {
-    if (stateOf(entry).lease !== lease) stateOf(entry).heard = this.isWritten(entry);
-    stateOf(entry).lease = lease;
+  /** Notes that the entry holds the key's latest record under this tenure. */
+  learn(entry: RecordEntry, tenure: number): void {
+    if (stateOf(entry).tenure !== tenure) stateOf(entry).heard = this.isWritten(entry);
+    stateOf(entry).tenure = tenure;
   }
 
   /** Whether this node has written the key through the register since it became leader. */
@@ -80,7 +80,7 @@ export class KnownKeys {
 
   /**
    * Marks the entries of a new proposal as safe to show to clients. That holds once the proposal is chosen;
-   * if it is not, the lease ends and the keys are read again.
+   * if it is not, the tenure ends and the keys are read again.
    */
   proposes(entries: Iterable<RecordEntry>): void {
     for (const entry of entries) {
@@ -92,12 +92,12 @@ export class KnownKeys {
   /**
    * Whether the next prepare request should wait for more than a majority. That is so if some replica has not
    * reported its proposals yet, and a linearizable read has a key for which the leader has not waited under
-   * this lease.
+   * this tenure.
    */
-  isAnyUnheard(tasks: readonly Task[], lease: number): boolean {
-    if (lease !== 0 && this.isWhole) return false;
+  isAnyUnheard(tasks: readonly Task[], tenure: number): boolean {
+    if (tenure !== 0 && this.isWhole) return false;
     const isUnheard = (entry: RecordEntry): boolean =>
-      stateOf(entry).lease !== lease || !stateOf(entry).heard;
+      stateOf(entry).tenure !== tenure || !stateOf(entry).heard;
     return tasks.some(
       (task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isUnheard),
     );

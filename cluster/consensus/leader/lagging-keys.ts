@@ -30,7 +30,7 @@ export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal):
 export class LaggingKeys {
   /** The pinned entries whose collections are being copied between replicas. */
   private readonly copying = new Set<RecordEntry>();
-  /** For each entry, the `leaseVersion` at which a majority was last asked to catch up on it. */
+  /** For each entry, the `tenureVersion` at which a majority was last asked to catch up on it. */
   private readonly checked = new WeakMap<RecordEntry, number>();
 
   constructor(
@@ -54,7 +54,7 @@ export class LaggingKeys {
    */
   readonly delays = (entry: RecordEntry): boolean => {
     if (this.copying.has(entry)) return true;
-    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.leaseVersion(this.group))
+    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.tenureVersion(this.group))
       return false;
     if (this.isMajorityThin) this.share(entry);
     return this.copying.has(entry);
@@ -83,7 +83,7 @@ export class LaggingKeys {
     let needed = topology.majorityOf(this.group) - 1;
     let unanswered = peers.length;
     if (needed === 0 || unanswered < needed) return;
-    this.checked.set(entry, this.world.leaseVersion(this.group));
+    this.checked.set(entry, this.world.tenureVersion(this.group));
     this.begin(entry);
     const answered = (hasIt: boolean): void => {
       if (needed === 0) return;

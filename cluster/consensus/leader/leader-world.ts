@@ -20,7 +20,7 @@ export interface LeaderContext
    * A counter that rises whenever other nodes may have coordinated plain (non-Paxos) writes, for example
    * while this process was paused (see `Absences`).
    */
-  leaseVersion(group: number): number;
+  tenureVersion(group: number): number;
   /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
@@ -50,7 +50,7 @@ export interface LeaderWorld extends LeaderContext {
   formedMs(): number;
   /** Stops routing replies for the prepare request or proposal with this id. */
   over(id: number): void;
-  takeLease(): number;
+  takeTenure(): number;
   /**
    * Encodes a proposal, with large collections as changes only. Returns undefined if a page cannot be read.
    */

@@ -22,7 +22,7 @@ import type { LeaderCalls } from './leader-world.js';
 import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
 import { isMajority } from './round-time.js';
-import { type Ask, endIfUnknowable, isUnsent, Round } from './rounds.js';
+import { type Ask, endIfUnknowable, isUnsent, LeaderRound } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
 import { SuspendedTask } from './suspended-task.js';
 import { Doubts, expireTasks, leaveToOthers, noteProgress, VOTERS_WAIT_MS, VoteShortage } from './waiting.js';
@@ -43,7 +43,7 @@ type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 /**
  * Leads the register of one group of slots, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
  *
- * The leader's *lease* is a ballot that a majority has promised, including this node. Under the lease, the
+ * The leader's *tenure* is a ballot that a majority has promised, including this node. Under the tenure, the
  * merge of a majority's records is a key's current state. Operations run here in sequence, and their writes
  * go to all replicas as one proposal. A replica that accepts it also promises the next ballot, so the next
  * round needs no prepare phase.
@@ -53,14 +53,14 @@ export abstract class Leader {
   isPlanned = false;
   private state: State = 'ready';
   /**
-   * The number that identifies the current lease (a ballot that a majority has promised), or 0 if this node
+   * The number that identifies the current tenure (a ballot that a majority has promised), or 0 if this node
    * holds none. It is replaced whenever all keys must be read from a majority again.
    */
-  protected lease = 0;
+  protected tenure = 0;
   /** The ballot for the next prepare request or proposal. */
   protected ballot: Ballot = NO_BALLOT;
   /**
-   * The ballot with which this node won the lease, or is trying to win it. All rounds under the lease have
+   * The ballot with which this node won the tenure, or is trying to win it. All rounds under the tenure have
    * this ballot or a higher one.
    */
   protected first: Ballot = NO_BALLOT;
@@ -78,7 +78,7 @@ export abstract class Leader {
   readonly commitNotifier: CommitNotifier;
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
-  protected round: Round | null = null;
+  protected round: LeaderRound | null = null;
   /**
    * Whether the next batch has already waited for plain writes of large collections to be sent to the
    * replicas. It waits only once; under load there are always more.
@@ -175,18 +175,18 @@ export abstract class Leader {
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
-    if (this.world.leaseVersion(this.slot) !== this.membershipVersion) {
-      // Other nodes may have coordinated plain writes. A new lease number makes the leader read every key
+    if (this.world.tenureVersion(this.slot) !== this.membershipVersion) {
+      // Other nodes may have coordinated plain writes. A new tenure number makes the leader read every key
       // from a majority again.
-      this.membershipVersion = this.world.leaseVersion(this.slot);
-      if (this.lease !== 0) this.lease = this.world.takeLease();
+      this.membershipVersion = this.world.tenureVersion(this.slot);
+      if (this.tenure !== 0) this.tenure = this.world.takeTenure();
     }
-    if (this.lease === 0) return this.askFor(entriesOf(this.queue.first()));
+    if (this.tenure === 0) return this.askFor(entriesOf(this.queue.first()));
     if (this.inherited.any) return this.resolve();
     this.wanted = false;
     this.senders.parkUnanswered();
     if (this.isUnsettled() || this.world.isPaused(this)) return;
-    const unknown = this.suspended?.deliver(this.lease);
+    const unknown = this.suspended?.deliver(this.tenure);
     if (unknown?.length) return this.askFor(unknown);
     if (this.hasBacklog) this.queue.takeTurns();
     this.runNext();
@@ -202,21 +202,21 @@ export abstract class Leader {
   protected askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
     const { world, slot } = this;
-    if (this.lease === 0) {
-      // With a failing disk this node cannot vote. Preparing would only take the lease from other leaders,
+    if (this.tenure === 0) {
+      // With a failing disk this node cannot vote. Preparing would only take the tenure from other leaders,
       // again and again.
       if (world.store.writeError !== null) return this.handOn(NO_VOTES);
       const round = Math.max(this.ballot.round, world.acceptor.promised(slot).round) + this.backoff.lead;
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
     }
-    const isRead = this.knownKeys.isAnyUnheard(this.queue.first(), this.lease);
+    const isRead = this.knownKeys.isAnyUnheard(this.queue.first(), this.tenure);
     this.enter('preparing');
     this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
 
   /**
-   * Gives up the lease and pauses briefly, because too few replicas voted or had intact records. Waiting
+   * Gives up the tenure and pauses briefly, because too few replicas voted or had intact records. Waiting
    * tasks fail with `reason` only after `VOTERS_WAIT_MS`, except those that can run without the register
    * (`canRunPlain`), which fail at once.
    */
@@ -224,25 +224,25 @@ export abstract class Leader {
     this.leave('preparing');
     const now = this.world.elapsedMs();
     this.failWaiting(reason, this.shortage.tasksToFail(this.queue.waiting, now));
-    this.endLease();
+    this.endTenure();
     this.backoff.wait(now);
   }
 
   private askEnds(ask: Ask): void {
     const { world } = this;
-    assert(isMajority(world.topology(), this.slot, ask.answers), 'a lease is promised by a majority');
+    assert(isMajority(world.topology(), this.slot, ask.answers), 'a tenure is promised by a majority');
     this.leave('preparing');
-    if (this.lease === 0) {
-      this.lease = world.takeLease();
+    if (this.tenure === 0) {
+      this.tenure = world.takeTenure();
       this.knownKeys.begin();
       this.backoff.won(world.elapsedMs());
-      this.membershipVersion = world.leaseVersion(this.slot);
+      this.membershipVersion = world.tenureVersion(this.slot);
       this.senders.reset();
     } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
       for (const proposal of proposals) this.inherit(proposal);
     for (const peer of ask.answers.keys()) this.promised.add(peer);
-    const untold = new Set(this.knownKeys.take(ask, this.lease));
+    const untold = new Set(this.knownKeys.take(ask, this.tenure));
     // Earlier leaders' proposals must be resolved first. If damaged records hide the outcome of one, no
     // operation can run.
     if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
@@ -257,7 +257,7 @@ export abstract class Leader {
 
   private inherit(proposal: Proposal): void {
     const { ballot } = proposal;
-    // Skip this lease's own earlier rounds. Each was chosen, or the next would not have begun.
+    // Skip this tenure's own earlier rounds. Each was chosen, or the next would not have begun.
     if (ballot.proposer === this.world.proposer && compareBallots(ballot, this.first) >= 0) return;
     this.inherited.add(proposal);
   }
@@ -299,20 +299,20 @@ export abstract class Leader {
 
   /**
    * Runs the next queued operations, or fetches the records that they need. Called only when the leader holds
-   * a lease and is not busy.
+   * a tenure and is not busy.
    */
   protected abstract runNext(): void;
 
-  /** Whether this node has read the key from a majority under the current lease. */
+  /** Whether this node has read the key from a majority under the current tenure. */
   private readonly isKnown = (entry: RecordEntry): boolean =>
-    stateOf(entry).lease === this.lease && entry.record !== undefined;
+    stateOf(entry).tenure === this.tenure && entry.record !== undefined;
 
   /** Whether the entry holds the key's latest record, as all do once the leader has caught up. */
   protected readonly knows = (entry: RecordEntry): boolean => {
-    if (entry.record === undefined || this.lease === 0) return false;
-    if (stateOf(entry).lease === this.lease) return true;
-    if (this.catchUp.isDone(this.lease)) this.knownKeys.learn(entry, this.lease);
-    return stateOf(entry).lease === this.lease;
+    if (entry.record === undefined || this.tenure === 0) return false;
+    if (stateOf(entry).tenure === this.tenure) return true;
+    if (this.catchUp.isDone(this.tenure)) this.knownKeys.learn(entry, this.tenure);
+    return stateOf(entry).tenure === this.tenure;
   };
 
   protected readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean =>
@@ -353,14 +353,14 @@ export abstract class Leader {
   /** Called when a script has needed a key that must first be read from a majority. */
   protected abstract missed(task: Task): void;
 
-  /** Forgets what holds only under the lease. */
-  protected endLease(): void {
-    this.lease = 0;
+  /** Forgets what holds only under the tenure. */
+  protected endTenure(): void {
+    this.tenure = 0;
     this.promised.clear();
     this.suspended?.spoil();
   }
 
-  protected roundEnds(_round: Round): void {}
+  protected roundEnds(_round: LeaderRound): void {}
 
   /**
    * The last check before tasks run. Returns true if they must first wait for plain writes of large
@@ -390,16 +390,16 @@ export abstract class Leader {
 
   protected propose(keys: Proposal['keys'], tasks: Task[]): void {
     const { world } = this;
-    assert(this.lease !== 0, 'a leader proposes only under a lease');
+    assert(this.tenure !== 0, 'a leader proposes only under a tenure');
     assert(compareBallots(this.ballot, this.lastProposed) > 0, 'a ballot carries only one proposal');
     this.lastProposed = this.ballot;
     const proposal = { slot: this.slot, ballot: this.ballot, keys };
-    const round = new Round(world, world.takeId(this), proposal, tasks);
+    const round = new LeaderRound(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
     this.wanted = false;
-    // Queued tasks need a new confirmation of the lease by a majority, because theirs may be stale after this
-    // round.
+    // Queued tasks need a new confirmation of the tenure by a majority, because theirs may be stale after
+    // this round.
     for (const task of this.queue.waiting) task.confirmed = false;
     let refused: Vote | null = null;
     let isNow = true;
@@ -423,7 +423,7 @@ export abstract class Leader {
    * Handles a proposal that this node's own acceptor refused. It was never sent, so its tasks can safely run
    * again.
    */
-  private refusedHere(round: Round, { vote, promised }: Vote): void {
+  private refusedHere(round: LeaderRound, { vote, promised }: Vote): void {
     this.world.over(round.id);
     this.leave('proposing');
     this.queue.putFirst(outOfDoubt(round.tasks));
@@ -437,13 +437,13 @@ export abstract class Leader {
     else this.commitNotifier.answered(peer, id, vote);
   }
 
-  private voted(round: Round, peer: number, { vote, promised }: Vote): void {
+  private voted(round: LeaderRound, peer: number, { vote, promised }: Vote): void {
     if (this.round !== round) return;
     if (vote === 'no') return this.lose(promised);
     if (round.count(peer, vote)) this.roundMayEnd(round);
   }
 
-  private roundMayEnd(round: Round): void {
+  private roundMayEnd(round: LeaderRound): void {
     if (this.round !== round) return;
     if (round.time.hasMajority) {
       if (round.time.areVotesFresh(() => this.roundMayEnd(round))) this.chosen(round);
@@ -454,7 +454,7 @@ export abstract class Leader {
     this.lose(NO_BALLOT);
   }
 
-  private chosen(round: Round): void {
+  private chosen(round: LeaderRound): void {
     const { world } = this;
     assert(isMajority(world.topology(), this.slot, round.yes), 'a proposal is chosen by a majority');
     this.leave('proposing');
@@ -470,7 +470,7 @@ export abstract class Leader {
   // --- losing ---
 
   /**
-   * Gives up the lease, for example because another node leads or the round cannot finish. `promised` is the
+   * Gives up the tenure, for example because another node leads or the round cannot finish. `promised` is the
    * rival's ballot, or `NO_BALLOT` if none is known. The outcome of the current round, if any, is then in
    * doubt.
    */
@@ -479,7 +479,7 @@ export abstract class Leader {
     this.leave('preparing');
     if (round !== null) world.over(round.id);
     this.leave('proposing');
-    this.endLease();
+    this.endTenure();
     this.inherited.clear();
     this.keep([]);
     if (round !== null) {
@@ -494,7 +494,7 @@ export abstract class Leader {
   }
 
   /**
-   * Ends the lease because the slot's replicas have changed. If this node is no longer one of them, waiting
+   * Ends the tenure because the slot's replicas have changed. If this node is no longer one of them, waiting
    * tasks move elsewhere at the end of the turn.
    */
   replicasChanged(): void {

@@ -72,13 +72,13 @@ export interface Question {
  * For a collection, a replica reports only the dots. Its reply counts if this node's record contains them
  * all. Otherwise the leader fetches the differences and asks again, because what it fetched may be newer than
  * the promise. A replica reports pending proposals as changes, and omits those that this leader made under
- * its lease.
+ * its tenure.
  */
 export class PreparePhase implements Question {
   readonly rebuild: Rebuild = (key, change) => this.world.acceptor.bases.rebuild(key, change);
   private ask: Ask | null = null;
   /**
-   * State of the current request: the lease's first round, the peers being fetched from, and the number of
+   * State of the current request: the tenure's first round, the peers being fetched from, and the number of
    * fetches from each.
    */
   private since = 0;
@@ -115,7 +115,7 @@ export class PreparePhase implements Question {
 
   /**
    * Sends a prepare request for `entries`. `tasks` are the operations waiting at this moment. If `patient`,
-   * it briefly waits for more than a majority. `first` is the lease's first ballot.
+   * it briefly waits for more than a majority. `first` is the tenure's first ballot.
    */
   start(
     ballot: Ballot,

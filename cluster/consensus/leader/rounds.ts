@@ -81,7 +81,7 @@ export function mergeAnswers(ask: Ask, index: number, { store, topology }: Leade
 }
 
 /** One proposal to all replicas, with the votes received so far. */
-export class Round {
+export class LeaderRound {
   readonly yes = new Set<number>();
   readonly failed = new Set<number>();
   readonly time: RoundTime;
@@ -174,7 +174,7 @@ export function isAwaited(topology: Topology, slot: number, ask: Ask): boolean {
  * learn the outcome. It can if a majority is up, since a replica may have refused only because it is one ring
  * phase ahead. Steps are not failed, because their senders retry them.
  */
-export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology' | 'end'>): void {
+export function endIfUnknowable(round: LeaderRound, world: Pick<LeaderWorld, 'topology' | 'end'>): void {
   const topology = world.topology();
   const { slot } = round.proposal;
   const needed = topology.majorityOf(slot);

@@ -15,7 +15,7 @@ const SENDERS_WAIT_TICKS = 6;
  *
  * Guarantee: a read that begins `request-timeout` after a client was told "may have been applied" shows the
  * final outcome. The sender's answer counts if it is recent, or if the leader has run nothing since it asked.
- * Such a read then runs after the operation, or under another leader, which ends this one's lease.
+ * Such a read then runs after the operation, or under another leader, which ends this one's tenure.
  */
 export class SenderCheck {
   /** The senders that have yet to answer. */
@@ -46,7 +46,7 @@ export class SenderCheck {
     if (this.ticksLeft > 0) this.ticksLeft--;
   }
 
-  /** Discards the senders' confirmations, which are void once operations have run or the lease has ended. */
+  /** Discards the senders' confirmations, which are void once operations have run or the tenure has ended. */
   reset(): void {
     this.awaited = null;
   }

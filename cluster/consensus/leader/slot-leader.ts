@@ -8,7 +8,7 @@ import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
 
 /**
- * A slot's leader catches up once scripts have needed this many keys that it had not read under its lease.
+ * A slot's leader catches up once scripts have needed this many keys that it had not read under its tenure.
  * In most slots, reading those few keys costs less than comparing all rows with the replicas. If more scripts
  * wait in the same pipeline, one missed key counts as `PIPELINED_MISS`, because they will miss keys too.
  */
@@ -16,9 +16,9 @@ const CATCH_UP_AFTER = 8;
 const PIPELINED_MISS = 4;
 
 /**
- * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per lease,
+ * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per tenure,
  * unless it has caught up on the slot. Reads, and writes that changed nothing, are answered after a majority
- * has confirmed the lease. Steps that need ordering run in separate batches, which alternate with the other
+ * has confirmed the tenure. Steps that need ordering run in separate batches, which alternate with the other
  * batches.
  */
 export class SlotLeader extends Leader {
@@ -43,11 +43,11 @@ export class SlotLeader extends Leader {
 
   protected missed(task: Task): void {
     this.misses += isInOrder(task) ? PIPELINED_MISS : 1;
-    if (this.misses >= CATCH_UP_AFTER) this.catchUp.goOn(this.lease, this.promised);
+    if (this.misses >= CATCH_UP_AFTER) this.catchUp.goOn(this.tenure, this.promised);
   }
 
-  protected override endLease(): void {
-    super.endLease();
+  protected override endTenure(): void {
+    super.endTenure();
     this.misses = 0;
   }
 
@@ -141,7 +141,7 @@ export class SlotLeader extends Leader {
       return this.handOn(NO_VOTES);
     const replyLogEntries = this.keepReplyLogs(tasks);
     const unknown = new Set([...entriesOf(tasks), ...replyLogEntries.values()].filter((one) => !knows(one)));
-    // A read is answered only after a majority has confirmed the lease since the read arrived.
+    // A read is answered only after a majority has confirmed the tenure since the read arrived.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
     if (stale) for (const entry of entriesOf(open)) unknown.add(entry);

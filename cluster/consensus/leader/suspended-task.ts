@@ -6,7 +6,7 @@ import type { LeaderWorld } from './leader-world.js';
 
 /** The leader's methods that a suspended task uses. */
 export interface SuspendedHost {
-  /** Whether the entry is known to hold the key's latest record under the current lease. */
+  /** Whether the entry is known to hold the key's latest record under the current tenure. */
   knows(entry: RecordEntry): boolean;
   /** Reports that the task has needed a key that the leader did not know. */
   missed(): void;
@@ -66,13 +66,13 @@ export class SuspendedTask implements KeySource {
    * Call between rounds, when no proposal is pending. Gives the run the records that it waits for, or returns
    * the entries that the leader must first read from a majority.
    */
-  deliver(lease: number): readonly RecordEntry[] {
+  deliver(tenure: number): readonly RecordEntry[] {
     const { task, fetching } = this;
     if (fetching === null) return [];
     const entries = task.entries.slice(fetching.from);
     const unknown = entries.filter((entry) => !this.host.knows(entry));
-    if (unknown.length > 0 && fetching.askedUnder !== lease) {
-      fetching.askedUnder = lease;
+    if (unknown.length > 0 && fetching.askedUnder !== tenure) {
+      fetching.askedUnder = tenure;
       this.host.missed();
       return unknown;
     }

@@ -4,7 +4,7 @@ import { type Proposal, sameProposal } from '../proposal.js';
 import { canRunPlain, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
-import type { Round } from './rounds.js';
+import type { LeaderRound } from './rounds.js';
 
 /** How long operations wait for replicas that are up but do not vote yet, in ms. */
 export const VOTERS_WAIT_MS = 1500;
@@ -26,7 +26,7 @@ export function noteProgress(world: LeaderWorld, served: Task | undefined): void
 export function expireTasks(
   world: LeaderWorld,
   queue: RetryQueue,
-  round: Round | null,
+  round: LeaderRound | null,
   doubts: Doubts,
 ): void {
   const cutoff = world.progress.cutoff();
@@ -57,7 +57,7 @@ function endInDoubt(world: LeaderWorld, tasks: readonly Task[]): void {
  * Called when a round waits only for this node's slow disk. Returns its steps to their senders, which learn
  * the outcome sooner from another leader.
  */
-export function leaveToOthers(world: LeaderWorld, round: Round): void {
+export function leaveToOthers(world: LeaderWorld, round: LeaderRound): void {
   world.diskLags();
   endInDoubt(world, takeFrom(round.tasks, isStep));
 }
@@ -73,7 +73,7 @@ export class Doubts {
     return this.rounds.reduce((sum, { tasks }) => sum + tasks.length, 0);
   }
 
-  add({ proposal, tasks }: Round): void {
+  add({ proposal, tasks }: LeaderRound): void {
     if (tasks.length > 0) this.rounds.push({ proposal, tasks });
   }
 

@@ -15,8 +15,8 @@ const RENEW_MS = 70;
 /** One request for a grant, and the readings of both clocks from before it was sent. */
 interface Asked {
   readonly number: number;
-  /** The leader's `steadyLease` at that time. */
-  readonly lease: number;
+  /** The leader's `steadyTenure` at that time. */
+  readonly tenure: number;
   readonly elapsedMs: number;
   readonly nowMs: number;
   readonly voters: Set<PeerId>;
@@ -67,11 +67,11 @@ export class ReadLease {
   isHeld(): boolean {
     if (!this.leads) return false;
     const { granted } = this;
-    const lease = this.registers.groupLeader(this.group).steadyLease;
+    const tenure = this.registers.groupLeader(this.group).steadyTenure;
     const elapsedMs = this.context.clock.elapsed();
     this.isUsed = true;
     if (elapsedMs - this.renewedMs >= RENEW_MS) this.renewAll();
-    return granted?.lease === lease && this.ageOf(granted, elapsedMs) < USED_MS;
+    return granted?.tenure === tenure && this.ageOf(granted, elapsedMs) < USED_MS;
   }
 
   /** The monotonic clock stands still in a suspended machine, and the wall clock can be set back. */
@@ -86,15 +86,15 @@ export class ReadLease {
 
   renew(): void {
     if (!this.isUsed || !this.leads) return;
-    const lease = this.registers.groupLeader(this.group).steadyLease;
+    const tenure = this.registers.groupLeader(this.group).steadyTenure;
     const elapsedMs = this.context.clock.elapsed();
     this.isUsed = false;
     this.renewedMs = elapsedMs;
-    if (lease === 0) return this.registers.groupLeader(this.group).becomeSteady();
+    if (tenure === 0) return this.registers.groupLeader(this.group).becomeSteady();
     const { clock, topology } = this.context;
     const voters = new Set([topology().self]);
     this.asked = this.asked.filter((one) => elapsedMs - one.elapsedMs < USED_MS);
-    this.asked.push({ number: ++this.lastNumber, lease, elapsedMs, nowMs: clock.now(), voters });
+    this.asked.push({ number: ++this.lastNumber, tenure, elapsedMs, nowMs: clock.now(), voters });
     this.tellVoters(Message.LeaseAsk);
   }
 
@@ -103,7 +103,7 @@ export class ReadLease {
     const last = this.asked.at(-1);
     if (
       last === undefined ||
-      (this.leads && this.registers.groupLeader(this.group).steadyLease === last.lease)
+      (this.leads && this.registers.groupLeader(this.group).steadyTenure === last.tenure)
     )
       return;
     this.asked = [];

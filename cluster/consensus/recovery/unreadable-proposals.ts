@@ -44,7 +44,7 @@ export class UnreadableProposals {
   constructor(
     private readonly world: UnreadableProposalsWorld,
     private readonly acceptor: Acceptor,
-    /** Drops the slot's pending proposals, and ends this node's round and lease there. */
+    /** Drops the slot's pending proposals, and ends this node's round and tenure there. */
     private readonly drop: (slot: number) => void,
   ) {}
 

@@ -9,7 +9,7 @@ import { Intake } from './intake.js';
 import { leads, PeerRepair, type RepairFigures } from './peer-repair.js';
 import { repairRange } from './range-repair.js';
 import { Responder, type StreamedKeys } from './responder.js';
-import { Session, type SessionPlan, type Way } from './session.js';
+import { RepairSession, type SessionPlan, type Way } from './session.js';
 import { SharedSlots, type Sum } from './shared-slots.js';
 import { TreeSnapshots } from './tree-snapshots.js';
 import { End, readList, Wire } from './wire.js';
@@ -126,8 +126,8 @@ export class AntiEntropy {
   private readonly ground;
   private readonly sharedWith: SharedSlots[] = [];
   private orders: Order[] = [];
-  private session: Session | undefined;
-  private stream: Session | undefined;
+  private session: RepairSession | undefined;
+  private stream: RepairSession | undefined;
   private readonly streamer: Worker;
   private stopped = false;
 
@@ -345,7 +345,12 @@ export class AntiEntropy {
     }
   }
 
-  private onEnd(peer: PeerId, session: Session | undefined, request: number, body: FrameReader): boolean {
+  private onEnd(
+    peer: PeerId,
+    session: RepairSession | undefined,
+    request: number,
+    body: FrameReader,
+  ): boolean {
     const what = body.u8();
     const records = body.u32();
     const number = body.u32();
@@ -364,7 +369,7 @@ export class AntiEntropy {
   }
 
   /** The running sessions that this node leads: at most one repair and one stream. */
-  private get sessions(): readonly Session[] {
+  private get sessions(): readonly RepairSession[] {
     return [this.session, this.stream].filter((one) => one !== undefined);
   }
 
@@ -372,8 +377,16 @@ export class AntiEntropy {
     peer: PeerId,
     plan: SessionPlan,
     ended: (failure: string | null, refused: boolean) => void,
-  ): Session {
-    return new Session(peer, plan, this.ground, this.shared(peer), this.context.requests, repairRange, ended);
+  ): RepairSession {
+    return new RepairSession(
+      peer,
+      plan,
+      this.ground,
+      this.shared(peer),
+      this.context.requests,
+      repairRange,
+      ended,
+    );
   }
 
   // --- scheduling ---

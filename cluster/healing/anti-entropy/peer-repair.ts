@@ -1,6 +1,6 @@
 import type { Topology } from '../../ring/index.js';
 import type { PeerId } from '../../rpc/index.js';
-import { Progress } from './session.js';
+import { RepairProgress } from './session.js';
 import type { SharedSlots } from './shared-slots.js';
 import type { PeerBytes } from './wire.js';
 
@@ -53,7 +53,7 @@ const SHOWN_BEHIND = 16;
 
 /** Keeps the repair statistics for one peer, and decides when the next round is due. */
 export class PeerRepair {
-  private progress = new Progress();
+  private progress = new RepairProgress();
   private running = false;
   /**
    * Keys sent in the repairs that this node started, without the latest one. `keysReceived` counts likewise,
@@ -95,7 +95,7 @@ export class PeerRepair {
     return (mayBeEarly && now >= this.quickAt) || now >= this.since + intervalMs * this.factor;
   }
 
-  begun(progress: Progress): void {
+  begun(progress: RepairProgress): void {
     // Add the previous session's counts only here, because records in flight were still merged after it
     // ended.
     this.keysSent += this.progress.keysSent;

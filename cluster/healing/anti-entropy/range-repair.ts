@@ -7,7 +7,7 @@ import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, hasCaughtUp, leavesOf } from './leaf-compare.js';
 import { RECORD_BYTES, RECORDS_AT_ONCE } from './responder.js';
-import type { Session } from './session.js';
+import type { RepairSession } from './session.js';
 import { NOTHING, type Sum, same } from './shared-slots.js';
 import { Ask, End, MAX_HASHES, type Offer, type SentRecord } from './wire.js';
 import { LISTED } from './worker.js';
@@ -51,7 +51,7 @@ export class RangeRepair {
   private fill: EmptyRangeFill | null;
 
   constructor(
-    private readonly session: Session,
+    private readonly session: RepairSession,
     private readonly range: DifferingRange,
     private readonly done: () => void,
   ) {
@@ -326,6 +326,6 @@ function sorted(byHash: ReadonlyMap<number, Sum>): number[] {
   return [...byHash.keys()].sort((x, y) => x - y);
 }
 
-export function repairRange(session: Session, range: DifferingRange, done: () => void): void {
+export function repairRange(session: RepairSession, range: DifferingRange, done: () => void): void {
   new RangeRepair(session, range, done).start();
 }

@@ -27,7 +27,7 @@ export interface Answers {
 }
 
 /** The progress counters of one repair session. */
-export class Progress {
+export class RepairProgress {
   slotsCompared = 0;
   /** Number of slots that differ, including those whose leaves have yet to be compared. */
   slotsDiffering = 0;
@@ -83,8 +83,8 @@ export type SessionEnd = (failure: string | null, refused: boolean) => void;
  * repairs what differs (Dynamo 4.7). Each request uses the trees as they are at that moment. So an
  * interrupted session can simply start again, and skips what was already repaired.
  */
-export class Session {
-  readonly progress = new Progress();
+export class RepairSession {
+  readonly progress = new RepairProgress();
   closed = false;
   private readonly open: PeerCalls<Open>;
   private slots: number[] = [];
@@ -100,7 +100,7 @@ export class Session {
     readonly ground: RepairContext,
     private readonly shared: SharedSlots,
     readonly requests: RequestNumbers,
-    private readonly repairRange: (session: Session, range: DifferingRange, done: () => void) => void,
+    private readonly repairRange: (session: RepairSession, range: DifferingRange, done: () => void) => void,
     private readonly ended: SessionEnd,
   ) {
     this.open = new PeerCalls(requests, () => this.fail('the peer did not answer in time'));

@@ -32,7 +32,7 @@ export interface KeySource {
  * overlay, and the operation commits them in one more call of `Request.run`.
  *
  * Promise: at that commit, no held key has been changed by this node since it was first touched. If that
- * cannot be kept, as after a flush or a lost lease, the suspension ends and the request runs anew.
+ * cannot be kept, as after a flush or a lost tenure, the suspension ends and the request runs anew.
  */
 export class Suspension {
   /**

@@ -150,6 +150,6 @@ it('the keys that a script has not declared cost a read each, and no further rou
   const [leader] = world.replicasOf(A);
   const script = "for i = 1, 3 do redis.call('incr', KEYS[1] .. i) end return 1";
   expect(ask(world, new ClientLink(leader), ['EVAL', script, '1', A])).toBe(1);
-  // Four questions, to two replicas: for the lease with the declared key, and for each of the others.
+  // Four questions, to two replicas: for the tenure with the declared key, and for each of the others.
   expect(leader.instance!.assembly.registers.counters).toMatchObject({ asks: 8, proposals: 2 });
 });

@@ -132,12 +132,12 @@ export const groupMutants: readonly Mutant[] = [
     'a leader knows all keys without having caught up',
     coordinatorIsBack,
     () =>
-      replace<{ lease: number; compared: Set<number> }, [number], void>(
+      replace<{ tenure: number; compared: Set<number> }, [number], void>(
         CatchUp.prototype,
         'goOn',
         () =>
-          function (lease) {
-            this.lease = lease;
+          function (tenure) {
+            this.tenure = tenure;
             this.compared.add(1);
           },
       ),
@@ -158,7 +158,7 @@ export const groupMutants: readonly Mutant[] = [
           },
       ),
   ),
-  mutant('lease not confirmed', 'a leader answers reads on its own word', deposedCoordinatorReads, () =>
+  mutant('tenure not confirmed', 'a leader answers reads on its own word', deposedCoordinatorReads, () =>
     replace<{ events: { ended(ask: object): void } }, [unknown, unknown[], unknown[]], void>(
       PreparePhase.prototype,
       'start',

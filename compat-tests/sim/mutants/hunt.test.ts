@@ -87,7 +87,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ['put away early', 'a chosen proposal is kept until its data rows are logged'],
     ['unsharded: no head key', 'every proposal writes the chain key'],
     ['unsharded: reply log not consulted', 'a step is applied once'],
-    ['unsharded: lease not confirmed', 'a majority confirms the lease for a read'],
+    ['unsharded: tenure not confirmed', 'a majority confirms the tenure for a read'],
     ['refused frame left', 'a refused batch leaves nothing in the log'],
     ['frames behind a gap', 'a replay of the log skips no frame'],
   ])('"%s" breaks the assertion that %s', (name, assertion) => {

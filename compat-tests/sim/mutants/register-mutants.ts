@@ -7,7 +7,7 @@ import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
 import { PreparePhase } from '../../../cluster/consensus/leader/prepare-phase.js';
 import type { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
-import type { Ask, Round } from '../../../cluster/consensus/leader/rounds.js';
+import type { Ask, LeaderRound } from '../../../cluster/consensus/leader/rounds.js';
 import { DamagedKeyRecovery } from '../../../cluster/consensus/recovery/damaged-key-recovery.js';
 import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.js';
 import type { AskAnswer } from '../../../cluster/consensus/register-wire.js';
@@ -58,9 +58,9 @@ type Done = (vote: Vote) => void;
 
 interface Leading {
   readonly world: LeaderWorld;
-  round: Round | null;
+  round: LeaderRound | null;
   readonly queue: RetryQueue;
-  chosen(round: Round): void;
+  chosen(round: LeaderRound): void;
 }
 
 const mutant = mutantsOf((plan) => ({ ...CROWD, ...plan }), EVERY_MS);
@@ -68,7 +68,7 @@ const mutant = mutantsOf((plan) => ({ ...CROWD, ...plan }), EVERY_MS);
 /** Mistakes in the rules of the registers, each of which CASPaxos and what is built upon it rest on. */
 export const registerMutants: readonly Mutant[] = [
   mutant('accept without promise', 'an acceptor accepts what is below its promise', IN_ROUNDS, () =>
-    replace<Promises, [Round['proposal'], Buffer, Done], void>(
+    replace<Promises, [LeaderRound['proposal'], Buffer, Done], void>(
       Acceptor.prototype,
       'accept',
       (original) =>
@@ -117,7 +117,7 @@ export const registerMutants: readonly Mutant[] = [
     'an acceptor says yes before its disk has it',
     OF_POWER,
     () =>
-      replace<Acceptor, [Round['proposal'], Buffer, Done], void>(
+      replace<Acceptor, [LeaderRound['proposal'], Buffer, Done], void>(
         Acceptor.prototype,
         'accept',
         (original) =>
@@ -149,7 +149,7 @@ export const registerMutants: readonly Mutant[] = [
     'a round is taken for won as soon as its proposer has accepted it itself',
     IN_ROUNDS,
     () =>
-      replace<Leading, [Round], void>(
+      replace<Leading, [LeaderRound], void>(
         Leader.prototype,
         'roundMayEnd',
         (original) =>
@@ -208,7 +208,7 @@ export const registerMutants: readonly Mutant[] = [
     { settings: { requestTimeoutMs: 500 } },
   ),
   mutant('refusals not heard', 'a proposer takes a no for a yes', IN_ROUNDS, () =>
-    replace<object, [Round, number, Vote], void>(
+    replace<object, [LeaderRound, number, Vote], void>(
       Leader.prototype,
       'voted',
       (original) =>
@@ -232,10 +232,10 @@ export const registerMutants: readonly Mutant[] = [
       ),
   ),
   mutant(
-    'records of an earlier lease',
+    'records of an earlier tenure',
     'a leader that was not one for a while goes by what it knew before, and replicas that know better vote for it',
     IN_ROUNDS,
-    () => unopposed(changeWorld((world) => ({ ...world, takeLease: () => 1 }))),
+    () => unopposed(changeWorld((world) => ({ ...world, takeTenure: () => 1 }))),
   ),
   mutant('accepted is chosen', 'an acceptor takes whatever it has accepted for chosen', IN_ROUNDS, () =>
     replace(PendingProposals.prototype, 'judge', () => () => 'chosen'),

@@ -76,7 +76,7 @@ export const scriptMutants: readonly Mutant[] = [
   ),
   mutant(
     'reached as it was',
-    'a key that a script turns out to need is taken for what this leader knew of it under an earlier lease',
+    'a key that a script turns out to need is taken for what this leader knew of it under an earlier tenure',
     // A leader that was cut off comes back to what it knew.
     ['proposer cut off in a round'],
     () =>
@@ -89,7 +89,7 @@ export const scriptMutants: readonly Mutant[] = [
               const { store } = this.world;
               const entry = store.pin(db, slot, key);
               if (entry.record !== undefined)
-                stateOf(entry).lease = stateOf(this.running.task.entries[0]).lease;
+                stateOf(entry).tenure = stateOf(this.running.task.entries[0]).tenure;
               store.unpin(entry);
               return original.call(this, db, slot, key);
             },

@@ -308,7 +308,7 @@ it.each([
 
 it.each([
   [1949, 'a long script without keys finds its slot in a cluster with one replica'],
-  [1959, 'a leader that loses its lease beside a long script proposes nothing'],
+  [1959, 'a leader that loses its tenure beside a long script proposes nothing'],
 ])('seed %i of --steps: %s', (seed) => {
   const options = { seed, nodes: 3, minutes: 0.1, steps: true, mixed: false, lines: 0, twice: false };
   expect(runSeed(options).violations).toEqual([]);

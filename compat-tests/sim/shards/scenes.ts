@@ -143,12 +143,12 @@ export function outsiderDies(seed: number): readonly string[] {
   const scene = new Shards(seed, 4);
   const [leader] = scene.world.replicasOf(LAST);
   const group = topologyOf(leader).groupOf(slotOf(LAST));
-  const lease = (): number => leader.instance!.assembly.registers.groupLeader(group).steadyLease;
+  const tenure = (): number => leader.instance!.assembly.registers.groupLeader(group).steadyTenure;
   scene.read(leader, LAST, 1000);
-  const before = lease();
+  const before = tenure();
   scene.outsiderOf(LAST).crash();
   scene.world.runFor(NOTICED_MS);
-  scene.expect('the lease stays', String(before !== 0 && lease() === before), 'true');
+  scene.expect('the tenure stays', String(before !== 0 && tenure() === before), 'true');
   return scene.violations;
 }
 

@@ -32,7 +32,7 @@ export function readsBesideRound(seed: number): readonly string[] {
 }
 
 /**
- * A read waits for a lease check while the next command of its connection is in a Paxos round. Then the
+ * A read waits for a tenure check while the next command of its connection is in a Paxos round. Then the
  * leader is cut off. The pipeline must still take effect in order.
  */
 export function readBeforeRound(seed: number): readonly string[] {

@@ -197,7 +197,7 @@ export const shardedBesideProposal: Scene = (seed) => {
 };
 
 /**
- * A coordinator that has missed a write gets its lease from the second node, which loses its disk before the
+ * A coordinator that has missed a write gets its tenure from the second node, which loses its disk before the
  * coordinator has caught up. The write must survive.
  */
 export const promiserLosesDisk: Scene = (seed) => {

@@ -9,7 +9,7 @@ import { type KeyRecord, makeRecord, visible } from '../../../storage/values/rec
 import { STREAM } from '../../../storage/values/version-type.js';
 import { visibleCollection } from '../../../storage/values/visible.js';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
-import { Deliveries } from '../../services/streams/deliveries.js';
+import { PendingEntries } from '../../services/streams/deliveries.js';
 import type { Edit } from '../../services/table/spec.js';
 
 const NOW = 1_700_000_000_000;
@@ -28,8 +28,8 @@ class Side {
   run(line: string, now = NOW): string {
     const shown = visibleCollection(this.record, NOW, writers);
     const moment = { now, runId: `${this.name}`.repeat(32) };
-    const oneByOne = this.hasRuns ? undefined : vi.spyOn(Deliveries.prototype, 'delivered');
-    oneByOne?.mockImplementation(function (this: Deliveries, ids, delivery) {
+    const oneByOne = this.hasRuns ? undefined : vi.spyOn(PendingEntries.prototype, 'delivered');
+    oneByOne?.mockImplementation(function (this: PendingEntries, ids, delivery) {
       return ids.map((id) => this.delivery(id, delivery));
     });
     const { edits, reply } = runStreamCommand(line, shown?.collection.elements, moment);

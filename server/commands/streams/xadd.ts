@@ -78,7 +78,7 @@ export const xaddCommand: ServerCommandSpec = {
     'XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]',
   run(call) {
     const { argv, reply } = call;
-    const options = parseTrimOptions(argv, true, call.isFollower);
+    const options = parseTrimOptions(argv, true, call.isReplayed);
     if (typeof options === 'string') return reply.error(options);
     const texts = argv.slice(options.end);
     if (texts.length < 2 || texts.length % 2 === 1) return reply.error(Errors.arity('xadd'));

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import { UnreadOutput } from './unread-output.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
@@ -7,6 +6,7 @@ import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
+import { UnreadOutput } from './unread-output.js';
 
 /** The most bytes that Node.js reads from a socket at once. */
 const WHOLE_CHUNK_BYTES = 64 * 1024;

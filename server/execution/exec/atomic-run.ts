@@ -182,7 +182,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     frame.readLevel = settings.readLevel;
     frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
-    frame.isFollower = this.isFollower;
+    frame.isReplayed = this.isReplayed;
     frame.reply.resp = resp;
     const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
     const remembers = isOfScript ? reads === 'remembered' : reads !== 'ignored';

@@ -24,7 +24,7 @@ const settings: RemoteSettings = {
   readLevel: -1,
   writeLevel: 2,
   noTouch: false,
-  isFollower: false,
+  isReplayed: false,
   isStaged: false,
 };
 
@@ -36,7 +36,7 @@ const bytes = fc
   .map((all) => all.join(''));
 const anySettings = fc.record({
   noTouch: fc.boolean(),
-  isFollower: fc.boolean(),
+  isReplayed: fc.boolean(),
   isStaged: fc.boolean(),
   db: fc.nat(15),
   resp: fc.constantFrom(2 as const, 3 as const),

@@ -29,7 +29,7 @@ export interface RemoteSettings {
    * True if the client is `ringkv import --follow`, which replays the writes of a live Redis and has sent
    * KV.FOLLOW JOIN.
    */
-  readonly isFollower?: boolean;
+  readonly isReplayed?: boolean;
   /**
    * True if the command is part of a long `SET` whose value is written in pieces. See `pieces/long-set.ts`.
    */
@@ -107,7 +107,7 @@ const EXEC = 'x';
 const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
-/** The flags `isStaged`, `isFollower`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
+/** The flags `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
 const SETTINGS = /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
 
 export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
@@ -255,8 +255,8 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
 }
 
 function encodeSettings(settings: RemoteSettings): string {
-  const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
-  const flags = (isStaged ? 's' : '') + (isFollower ? 'f' : '') + (noTouch ? 'n' : '');
+  const { db, resp, readLevel, writeLevel, stage, noTouch, isReplayed, isStaged } = settings;
+  const flags = (isStaged ? 's' : '') + (isReplayed ? 'f' : '') + (noTouch ? 'n' : '');
   const levels = `${flags}${settings.traceMode ?? ''}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
@@ -268,13 +268,13 @@ let last: { text: string; settings: RemoteSettings } | undefined;
 
 function decodeSettings(text = ''): RemoteSettings | undefined {
   if (text === last?.text) return last.settings;
-  const [, staged, follower, noTouch, traceMode, ...words] = SETTINGS.exec(text) ?? [];
+  const [, staged, replayed, noTouch, traceMode, ...words] = SETTINGS.exec(text) ?? [];
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const stage = words[4] as Stage | undefined;
   const flags = {
     noTouch: noTouch === 'n',
-    isFollower: follower === 'f',
+    isReplayed: replayed === 'f',
     isStaged: staged === 's',
     traceMode: traceMode as TraceMode | undefined,
   };

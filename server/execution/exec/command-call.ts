@@ -1,6 +1,4 @@
-import { type Operation, type WriteOrder } from '../../../cluster/replication/index.js';
-import { maySlice, type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
-import { runHandler } from './run-handler.js';
+import type { Operation, WriteOrder } from '../../../cluster/replication/index.js';
 import { SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
@@ -24,7 +22,9 @@ import { KeyTrace, type TraceMode, type TrackedRequest, withUses } from '../../s
 import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
 import { restsOnExpiry } from './expired-read.js';
 import { KeyAccess } from './key-access.js';
+import { maySlice, type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
 import type { Routable } from './routable.js';
+import { runHandler } from './run-handler.js';
 import { modeToForward, runTracked, takeUses } from './tracked-calls.js';
 import { NEEDS_MEMORY } from './working-set.js';
 
@@ -187,7 +187,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
   takeSettings(client: ClientState): void {
     this.physical = this.server.physicalDatabases();
     this.applySettings(client);
-    this.isFollower = client.followRun !== 0;
+    this.isReplayed = client.followRun !== 0;
     this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
     if (client.watching > 0 && client.transaction.readsWatchedKey(this.row, this.argv))
       this.takeLevels({ readLevel: SERIAL, writeLevel: this.writeLevel });
@@ -195,10 +195,10 @@ export class CommandCall extends KeyAccess implements ServerCall {
 
   /** The client settings to send with the call if it is forwarded. */
   get settings(): RemoteSettings {
-    const { db, readLevel, writeLevel, reply, noTouch, isFollower, isStaged } = this;
+    const { db, readLevel, writeLevel, reply, noTouch, isReplayed, isStaged } = this;
     const stage = this.isJoint ? 'joint' : undefined;
     const traceMode = modeToForward(this.server, this.traceMode);
-    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged, traceMode };
+    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isReplayed, isStaged, traceMode };
   }
 
   /** Applies the settings of a client, or those that came with a forwarded command. */
@@ -206,7 +206,7 @@ export class CommandCall extends KeyAccess implements ServerCall {
     this.db = settings.db;
     this.reply.resp = settings.resp;
     this.noTouch = settings.noTouch === true;
-    this.isFollower = settings.isFollower === true;
+    this.isReplayed = settings.isReplayed === true;
     this.traceMode = settings.traceMode;
     if (this.traceMode === 'reads') this.remembered = true;
     this.takeLevels(settings);

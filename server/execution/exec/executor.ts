@@ -1,15 +1,15 @@
 import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
-import { prepareCommand } from './prepare.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import { ExecHost } from './exec-host.js';
+import { measure } from './measure.js';
 import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
+import { prepareCommand } from './prepare.js';
 import { becomesStep, goesToFallbacks, suitsOneSlot } from './promotion.js';
 import { ForwardedRead, route } from './router.js';
-import { measure } from './measure.js';
 import { track } from './tracked-calls.js';
 import { startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';

@@ -5,7 +5,7 @@ export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
+export { promoteInSlot } from './promotion.js';
 export { RemoteCommands } from './remote-commands.js';
 export { ArgumentMeter, argumentBytes } from './request-memory.js';
-export { promoteInSlot } from './promotion.js';
 export { Transaction } from './transactions/transaction.js';

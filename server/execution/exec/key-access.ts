@@ -68,8 +68,8 @@ import {
 import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
 import { expectKinds, hasChunks, LongValue } from './long-value.js';
-import { STAGE_FIRST, type Staging, type Supply } from './staging.js';
 import { Routable } from './routable.js';
+import { STAGE_FIRST, type Staging, type Supply } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
 /**
@@ -146,7 +146,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   get expiredUpTo(): number {
-    return this.isFollower ? 0 : this.now;
+    return this.isReplayed ? 0 : this.now;
   }
 
   private get writers(): WriterTable {
@@ -417,7 +417,7 @@ export abstract class KeyAccess extends Routable implements Whole {
    * cannot be sent in smaller parts.
    */
   private expectStored(key: string, count: number): void {
-    if (!this.isFollower) this.whole.workingSet.expectStored(key, count);
+    if (!this.isReplayed) this.whole.workingSet.expectStored(key, count);
   }
 
   /**
@@ -444,7 +444,7 @@ export abstract class KeyAccess extends Routable implements Whole {
       return this.changeAt(index, () => this.allowed(key, content), elements.dot);
     }
     if (Array.isArray(elements)) this.expectStored(key, elements.length);
-    const all = this.whole.workingSet.storing(db, key, elements, this.isFollower);
+    const all = this.whole.workingSet.storing(db, key, elements, this.isReplayed);
     this.changeAt(index, (old, dot) => this.allowed(key, begun(old, dot, type, all, expireAt, writers)));
   }
 

@@ -3,10 +3,10 @@
 import { hasLargeValue } from '../../../cluster/replication/index.js';
 import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
-import { Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
 import { bytesIn, type Elements, type Meter, TEXT_SLICE } from '../../services/table/index.js';
 import { requestBytes } from '../../settings/config/index.js';
-import { KeyAccess } from './key-access.js';
+import type { KeyAccess } from './key-access.js';
 import { hasChunks } from './long-value.js';
 import { NEEDS_MEMORY } from './working-set.js';
 

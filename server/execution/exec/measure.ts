@@ -3,10 +3,10 @@
 import { Failure } from '../../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
-import { type Queue } from './call-codec.js';
+import type { Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { argumentBytes } from './request-memory.js';
-import { type Routable } from './routable.js';
+import type { Routable } from './routable.js';
 import { loadedBytes, stepBytes, WorkingSet } from './working-set.js';
 
 /** The most records that are loaded at once to measure a step. */
@@ -22,9 +22,9 @@ type Measured = (failure: Failure | null, textBytes: number) => void;
  * connection would overtake it during the measuring.
  */
 export function needsMeasuring({ server }: ExecHost, request: Routable, isFollowed = false): boolean {
-  const { keys, serial, hold, isFollower } = request;
+  const { keys, serial, hold, isReplayed } = request;
   if (serial && keys.count > SMALL_STEP_KEYS) return true;
-  if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
+  if (keys.count === 1 || isFollowed || isReplayed || hold !== undefined) return false;
   return keys.count > unmeasuredKeys(server.settings.values);
 }
 

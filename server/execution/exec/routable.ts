@@ -30,7 +30,7 @@ export abstract class Routable implements Request {
   moved: Route['moved'];
   step: Route['step'];
   /** True if the command comes from `ringkv import --follow`, which replays the writes of a live Redis. */
-  isFollower = false;
+  isReplayed = false;
   /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
   notices: (() => void)[] | null = null;
   /**

@@ -1,6 +1,5 @@
 // Takes a request to the node on which it runs.
 
-import { measure, needsMeasuring } from './measure.js';
 import { slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
@@ -13,7 +12,8 @@ import {
 import { Errors } from '../../protocol/resp/index.js';
 import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
-import { type Routable } from './routable.js';
+import { measure, needsMeasuring } from './measure.js';
+import type { Routable } from './routable.js';
 import { NEEDS_MEMORY } from './working-set.js';
 
 /**

@@ -2,10 +2,10 @@
 
 import { hasLargeValue, NotAtHand } from '../../../cluster/replication/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
-import { CommandError, Refusal, ReplyWriter } from '../../protocol/resp/index.js';
+import { CommandError, Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
 import { MARKS_DB, runCommand, type ServerCall } from '../../services/call/index.js';
 import { textIn } from '../../services/table/index.js';
-import { KeyAccess } from './key-access.js';
+import type { KeyAccess } from './key-access.js';
 import { STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';
 

@@ -8,10 +8,10 @@ import type { QueuedCommand } from '../../services/client/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
+import { needsMeasuring } from './measure.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
 import { isJoint } from './promotion.js';
-import { needsMeasuring } from './measure.js';
 import type { ExecRun } from './transactions/exec-run.js';
 
 /**
@@ -59,7 +59,7 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   const { queued, call } = input;
   // Never split a batch of `ringkv import --follow`: its commands must reach the disk together with the key
   // that records the importer's position.
-  if (!node.ready || call.isFollower) return 'whole';
+  if (!node.ready || call.isReplayed) return 'whole';
   const { alone, unsharded } = node.topology;
   if (!alone) return queued.length > LONG_EXEC && !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
   // With a script or SORT the keyless commands run last, which would put a flush out of order.
@@ -110,7 +110,7 @@ function isExec({ input }: ExecRun): boolean {
 function mayBeCut(call: CommandCall, { client, queued, watches }: RunInput): boolean {
   const isSerial = watches.length > 0 || call.readLevel === SERIAL || call.writeLevel === SERIAL;
   const isAllowed = call.server.settings.values.multiAcrossSlots || client.isImporting;
-  return isAllowed && !isSerial && !call.isFollower && !queued.some(isFlush);
+  return isAllowed && !isSerial && !call.isReplayed && !queued.some(isFlush);
 }
 
 function isFlush({ row }: QueuedCommand): boolean {

@@ -160,10 +160,10 @@ export class WorkingSet {
    * The keys that are loaded predict their size. A command that `hasBegun` is refused only if its values do
    * not even fit without copies.
    */
-  reach({ serial, isFollower }: Routable, operation: Operation, more: number, hasBegun: boolean): number {
+  reach({ serial, isReplayed }: Routable, operation: Operation, more: number, hasBegun: boolean): number {
     const { places, overlay } = operation;
     const values = this.valuesOf(places);
-    const tooLong = isFollower ? null : this.valuesRefusal(values, hasBegun ? values : undefined);
+    const tooLong = isReplayed ? null : this.valuesRefusal(values, hasBegun ? values : undefined);
     if (tooLong !== null) throw tooLong;
     const count = places.length + more;
     const portion = more === 1 ? 1 : this.portionAfter(places.length, values);

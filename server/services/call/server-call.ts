@@ -73,7 +73,7 @@ export interface ServerCall extends Call {
   /** When the command began, by `preciseNow`. A command that waits sets it anew, for the slow log. */
   startedAt: number;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
-  readonly isFollower: boolean;
+  readonly isReplayed: boolean;
   /** The client's levels. In a forwarded command, `client` is a stand-in that lacks them. */
   readonly readLevel: Level;
   readonly writeLevel: Level;

@@ -43,7 +43,7 @@ function* ofValue(
   if (first === '"' && after.startsWith(before.slice(0, -1)))
     return [['JSON.STRAPPEND', path, `"${after.slice(before.length - 1)}`]];
   if (first !== '[' && first !== '{') return whole;
-  const [old, young] = [new Children(before), new Children(after)];
+  const [old, young] = [new JsonChildren(before), new JsonChildren(after)];
   const most = Math.min(MOST_COMMANDS, after.length / SHORT_BYTES);
   const commands: PathCommand[] = [];
   while (old.rest !== young.rest) {
@@ -60,8 +60,8 @@ function* ofValue(
 function* ofElement(
   out: KeyCommands,
   path: string,
-  old: Children,
-  young: Children,
+  old: JsonChildren,
+  young: JsonChildren,
   depth: number,
 ): Steps<PathCommand[] | undefined> {
   const { index } = young;
@@ -81,8 +81,8 @@ function* ofElement(
 function* ofMember(
   out: KeyCommands,
   path: string,
-  old: Children,
-  young: Children,
+  old: JsonChildren,
+  young: JsonChildren,
   depth: number,
 ): Steps<PathCommand[] | undefined> {
   const name = old.name ?? young.name!;
@@ -98,7 +98,7 @@ function* ofMember(
 }
 
 /** Reads the elements of an array, or the members of an object, from its text. */
-class Children {
+class JsonChildren {
   /** The unread children, with commas between them. */
   rest: string;
   index = 0;
@@ -128,7 +128,7 @@ class Children {
   }
 
   /** Passes the next child of both if it is the same. Returns its length, or else 0. */
-  skipWith(other: Children): number {
+  skipWith(other: JsonChildren): number {
     const length = endOfChild(this.rest, 0);
     const isSame =
       (other.rest[length] ?? ',') === ',' && other.rest.slice(0, length) === this.rest.slice(0, length);

@@ -44,7 +44,7 @@ const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
 /** Returns the text that is stored for this JSON. Throws a `CommandError` if the JSON is not valid. */
 export function canonicalJson(text: string, budget?: Budget): string {
   expectDocumentBytes(text.length);
-  const checker = new Checker(text);
+  const checker = new TextChecker(text);
   const checked = checker.document();
   if (!checker.mayRepeatName) return checked;
   budget?.hold(treeBytesOf(checked));
@@ -81,7 +81,7 @@ function hasRepeat(hashes: readonly number[], start: number, end: number): boole
 }
 
 /** Each method takes the offset at which its part begins, and returns the offset after that part. */
-class Checker {
+class TextChecker {
   /** Two names of one object have the same hash. Only a tree can drop a repeated name. */
   mayRepeatName = false;
   private readonly out: Rewriter;

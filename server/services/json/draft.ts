@@ -1,5 +1,5 @@
 import type { Budget } from './limits.js';
-import { countShallowCopy, Members } from './members.js';
+import { countShallowCopy, ObjectMembers } from './members.js';
 import type { ChildKey } from './path.js';
 import { childAt, type Match } from './select.js';
 import type { JsonContainer, JsonValue } from './value.js';
@@ -85,7 +85,7 @@ function closeGaps(container: JsonContainer, keys: readonly ChildKey[]): void {
     container.length = length;
     return;
   }
-  const members = new Members(container);
+  const members = new ObjectMembers(container);
   for (const key of keys) members.remove(key as string);
   container.clear();
   for (const [name, value] of members.entries) container.set(name, value);

@@ -15,7 +15,7 @@ export function countShallowCopy(container: JsonContainer, more: number, budget:
 }
 
 /** The members of an object that is being changed. As in Redis, the last one fills a removed one's place. */
-export class Members {
+export class ObjectMembers {
   readonly entries: [name: string, value: JsonValue][];
   private readonly places: Map<string, number>;
 
@@ -46,7 +46,7 @@ export function merged(value: JsonValue | undefined, patch: JsonValue, budget: B
   if (!(patch instanceof Map)) return patch;
   const old: JsonObject = value instanceof Map ? value : new Map();
   countShallowCopy(old, patch.size, budget);
-  const members = new Members(old);
+  const members = new ObjectMembers(old);
   for (const [name, change] of patch) {
     budget.spendOnText(name.length);
     if (change === null) members.remove(name);

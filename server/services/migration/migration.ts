@@ -1,6 +1,6 @@
 import { DEFAULT } from '../../../cluster/ring/index.js';
 import type { ServerCall } from '../call/index.js';
-import { Target, TargetError } from './target.js';
+import { MigrationTarget, TargetError } from './target.js';
 
 /** The parsed arguments of MIGRATE. */
 export interface Migration {
@@ -56,7 +56,7 @@ export async function migrate(call: ServerCall, wanted: Migration): Promise<stri
   if (!allowed.some((one) => one.toLowerCase() === address))
     return '-ERR MIGRATE connects only to servers that the setting migrate-targets names, so add the host:port of the target there; nothing was moved';
   try {
-    const target = await Target.open(wanted.host, Number(wanted.port), wanted.timeoutMs);
+    const target = await MigrationTarget.open(wanted.host, Number(wanted.port), wanted.timeoutMs);
     try {
       return await new Mover(call, wanted, target).move(keys);
     } finally {
@@ -74,7 +74,7 @@ class Mover {
   constructor(
     private readonly call: ServerCall,
     private readonly wanted: Migration,
-    private readonly target: Target,
+    private readonly target: MigrationTarget,
   ) {}
 
   async move(keys: readonly string[]): Promise<string> {

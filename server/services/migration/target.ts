@@ -13,7 +13,7 @@ const MOST_LINE_BYTES = 64 * 1024;
 export class TargetError extends Error {}
 
 /** A connection to the server that keys are moved to. Only commands whose reply is one line are sent. */
-export class Target {
+export class MigrationTarget {
   private readonly waiting: ((line: string) => void)[] = [];
   private received = '';
 
@@ -29,14 +29,14 @@ export class Target {
    * Connects. `timeoutMs` limits the time to connect, and later how long the socket may be idle while replies
    * are due.
    */
-  static async open(host: string, port: number, timeoutMs: number): Promise<Target> {
+  static async open(host: string, port: number, timeoutMs: number): Promise<MigrationTarget> {
     const socket = connect({ host, port, noDelay: true });
     let fail: (error: TargetError) => void = () => {};
     const lost = new Promise<never>((_, reject) => {
       fail = reject;
     });
     lost.catch(() => {});
-    const target = new Target(socket, fail, lost, timeoutMs);
+    const target = new MigrationTarget(socket, fail, lost, timeoutMs);
     let isOpen = false;
     const end = (): void => {
       socket.destroy();

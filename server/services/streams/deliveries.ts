@@ -34,7 +34,7 @@ const FIRST_ELEMENTS = 64;
  * The pending entries of a consumer group. Each is stored either as its own element, or in a run: one element
  * for several entries that were delivered together.
  */
-export class Deliveries {
+export class PendingEntries {
   private readonly prefix: string;
   private readonly runPrefix: string;
 

@@ -15,7 +15,7 @@ import {
 import { addInt64 } from '../../protocol/formats/index.js';
 import { beforeNul } from '../../protocol/resp/index.js';
 import { type Call, type Edit, walk } from '../table/index.js';
-import { Deliveries } from './deliveries.js';
+import { PendingEntries } from './deliveries.js';
 import { positionOf, readAfter } from './lag.js';
 import { type Entry, type Stream, streamOf } from './stream.js';
 
@@ -31,7 +31,7 @@ export interface Consumer {
  * A read-only view of a consumer group. Its methods return changes as edits, which the caller applies to the
  * stream.
  */
-export class ConsumerGroup extends Deliveries {
+export class ConsumerGroup extends PendingEntries {
   private readonly consumerPrefix: string;
   private readonly missedPrefix: string;
 

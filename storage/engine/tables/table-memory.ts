@@ -21,7 +21,7 @@ export function tableMemory(path: string): number | undefined {
     if (!footer.subarray(-MAGIC.length).equals(MAGIC)) return undefined;
     const blocks = readBlock(file, footer.subarray(1));
     const properties = readBlock(file, blocks.get('rocksdb.properties')!);
-    const sizeOf = (part: string): number => new Cursor(properties.get(`rocksdb.${part}.size`)!).varint();
+    const sizeOf = (part: string): number => new ByteCursor(properties.get(`rocksdb.${part}.size`)!).varint();
     return READER_BYTES + sizeOf('index') + sizeOf('filter');
   } catch {
     return undefined;
@@ -42,11 +42,11 @@ function readAt(file: number, position: number, length: number): Buffer {
  * stored as a suffix to a prefix of the previous key.
  */
 function readBlock(file: number, handle: Buffer): Map<string, Buffer> {
-  const place = new Cursor(handle);
+  const place = new ByteCursor(handle);
   const block = readAt(file, place.varint(), place.varint());
   const end = block.length - 4 * (1 + block.readUInt32LE(block.length - 4));
   const entries = new Map<string, Buffer>();
-  const cursor = new Cursor(block);
+  const cursor = new ByteCursor(block);
   for (let name = ''; cursor.at < end; ) {
     const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
     name = name.slice(0, shared) + cursor.take(own).latin1Slice();
@@ -55,7 +55,7 @@ function readBlock(file: number, handle: Buffer): Map<string, Buffer> {
   return entries;
 }
 
-class Cursor {
+class ByteCursor {
   at = 0;
 
   constructor(private readonly bytes: Buffer) {}

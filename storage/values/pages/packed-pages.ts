@@ -42,7 +42,7 @@ export interface PageCodec<K, E extends K> extends PageSource<K, E> {
 }
 
 /** A sequence of encoded entries in one string: the items of a leaf, or the child stubs of a branch. */
-class Entries<K, E extends K> {
+class PackedEntries<K, E extends K> {
   constructor(
     protected readonly codec: PageCodec<K, E>,
     protected readonly bytes: string,
@@ -74,7 +74,7 @@ class Entries<K, E extends K> {
   }
 }
 
-export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedItems<K, E> {
+export class PackedLeaf<K, E extends K> extends PackedEntries<K, E> implements PackedItems<K, E> {
   hint = -1;
 
   /**
@@ -270,7 +270,7 @@ function isPackable(size: number, weight: number): boolean {
  * A branch whose children are leaves, kept as bytes. Each entry describes one leaf:
  * `page | size | weight | stub`.
  */
-export class PackedBranch<K, E extends K> extends Entries<K, E> implements PackedStubs<K, E> {
+export class PackedBranch<K, E extends K> extends PackedEntries<K, E> implements PackedStubs<K, E> {
   private pinned: BTreeNode<K, E>[] | undefined = undefined;
 
   private constructor(

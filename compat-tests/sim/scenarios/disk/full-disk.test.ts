@@ -71,7 +71,7 @@ it.each([
   },
 );
 
-it('a leader that knows its disk to be full begins no round under the leases that it has', () => {
+it('a leader that knows its disk to be full begins no round under the tenures that it has', () => {
   const world = formed(true);
   const [full] = world.nodes;
   count(world, SERIAL, 50);

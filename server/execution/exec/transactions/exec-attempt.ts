@@ -138,7 +138,7 @@ export class ExecAttempt implements LongScript {
     workingSet.replied(lengthOfParts(reply));
     // The command comes from `ringkv import --follow`, and the source Redis ran it without an error. Refuse
     // the whole batch, so that the importer's position does not advance past it.
-    if (input.settings.isFollower && isError(reply))
+    if (input.settings.isReplayed && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${row.spec.name.toUpperCase()})`);
     if (this.trial === undefined) this.replies.push(reply);
   }

@@ -18,8 +18,8 @@ import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
-import { argumentBytes } from '../request-memory.js';
 import { isJoint } from '../promotion.js';
+import { argumentBytes } from '../request-memory.js';
 import { callerToForward, keysOf } from '../scripts/script-caller.js';
 import { modeToForward } from '../tracked-calls.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
@@ -83,11 +83,11 @@ export class ExecRun extends AtomicRun {
     physical = executor.server.physicalDatabases(),
     needs = new ScriptNeeds(),
   ) {
-    super(executor, input, input.settings.isFollower ? withInternal(physical) : physical, needs);
+    super(executor, input, input.settings.isReplayed ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
     this.now = now;
     needs.hasRoom ||= settings.stage === 'large';
-    this.isFollower = settings.isFollower === true;
+    this.isReplayed = settings.isReplayed === true;
     this.mayReach = queued.some(({ row }) => row.reaches);
     // A request that consists only of read-only scripts is a read, which any node can run.
     this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);

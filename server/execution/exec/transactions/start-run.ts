@@ -1,7 +1,6 @@
 // Starts a client's transaction or script in the way that `ways.ts` chooses.
 
 import { slotOf } from '../../../../cluster/ring/index.js';
-import { prepareRun } from '../prepare.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
@@ -9,6 +8,7 @@ import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
+import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { track } from '../tracked-calls.js';
@@ -124,8 +124,8 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
 
 /** Returns the request for these commands of an EXEC. */
 export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[], stage?: Stage): OwnInput {
-  const { client, readLevel, writeLevel, noTouch, isFollower } = call;
-  const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
+  const { client, readLevel, writeLevel, noTouch, isReplayed } = call;
+  const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call, queued, remembers(client, queued));
   return { client, settings, queued, watches, caller, call };
 }

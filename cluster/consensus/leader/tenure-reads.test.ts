@@ -10,7 +10,7 @@ import type { LeaderWorld } from './leader-world.js';
 import type { Ask } from './rounds.js';
 
 const KEY = '{t}k';
-const LEASE = 7;
+const TENURE = 7;
 
 /** This node is 0 of three, all of them replicas. */
 let topology: Topology;
@@ -33,10 +33,10 @@ beforeEach(() => {
 });
 
 /** These have answered, node 0 among them, that they hold what it holds. */
-function told(by: readonly number[], patient = false, lease = LEASE): void {
+function told(by: readonly number[], patient = false, tenure = TENURE): void {
   const answers = new Map(by.map((peer) => [peer, { records: [undefined] }]));
   const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient } as unknown as Ask;
-  knownKeys.take(ask, lease);
+  knownKeys.take(ask, tenure);
 }
 
 describe("a leader's quorum read of a key", () => {
@@ -74,10 +74,10 @@ describe("a leader's quorum read of a key", () => {
   it('stays in doubt when a replica reports a damaged record', () => {
     const answers = new Map([0, 1, 2].map((peer) => [peer, { records: [peer === 2 ? CORRUPT : undefined] }]));
     const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient: false };
-    expect(knownKeys.take(ask as unknown as Ask, LEASE)).toEqual([]);
+    expect(knownKeys.take(ask as unknown as Ask, TENURE)).toEqual([]);
     expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     answers.delete(1);
-    expect(knownKeys.take(ask as unknown as Ask, LEASE)).toEqual([entry]);
+    expect(knownKeys.take(ask as unknown as Ask, TENURE)).toEqual([entry]);
   });
 
   it('uses the record that this node held when it asked, even if storing it has failed since', () => {
@@ -85,16 +85,16 @@ describe("a leader's quorum read of a key", () => {
     const answers = new Map([1, 2].map((peer) => [peer, { records: [undefined] }]));
     const ask = { entries: [entry], own: [newer], answers, failed: new Set(), patient: false };
     bench.put(KEY, bench.record('older', 10));
-    knownKeys.take(ask as unknown as Ask, LEASE);
+    knownKeys.take(ask as unknown as Ask, TENURE);
     expect(entry.record?.siblings[0].payload).toBe('newer');
   });
 
-  it('stays valid until a new lease begins', () => {
+  it('stays valid until a new tenure begins', () => {
     told([0, 1, 2]);
-    told([0, 1], false, LEASE + 1);
+    told([0, 1], false, TENURE + 1);
     expect(stateOf(entry).heard).toBe(true);
     knownKeys.begin();
-    told([0, 1], false, LEASE + 2);
+    told([0, 1], false, TENURE + 2);
     expect(stateOf(entry).heard).toBe(false);
   });
 });
