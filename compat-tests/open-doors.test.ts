@@ -151,6 +151,7 @@ it('the log names still available equivalents of renamed and denied commands', a
   const node = await startNode({ config: fileWith('rename-command SYNC ""', ...users) });
   expect(node.process.output.match(/\w+ is (renamed|denied)[^:]*/g)).toEqual([
     'SYNC is renamed or disabled, but clients can still do the same with KV.BACKUP',
+    'SYNC is renamed or disabled, but clients can still do the same with PSYNC',
     'SHUTDOWN is denied to app, but they can still do the same, or more, with KV.LEAVE',
   ]);
 });

@@ -1,5 +1,6 @@
 // @module-tag redis
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { connect } from 'node:net';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { certificates } from './harness/certificates.js';
 import { freePorts } from './harness/ports.js';
 import { askSentinel } from './harness/sentinel-group.js';
@@ -129,6 +130,81 @@ it('a command that runs in pieces reaches the replica as one transaction', async
   await caughtUp(replica, node);
   expect(await replica.command('DBSIZE')).toBe(':30000\r\n');
   expect(await replica.command('INFO', 'commandstats')).toContain('cmdstat_exec:calls=1,');
+});
+
+describe('one node', () => {
+  let ring: RingCluster;
+  let node: RingNode;
+  let replica: RedisServer;
+  const copies = async () => /sync_full:\d+/.exec(await node.command('INFO', 'stats'))![0];
+  async function send(...lines: string[]): Promise<void> {
+    const writer = await node.connect();
+    await writer.pipeline(lines.map((line) => line.split(' ')));
+    writer.close();
+  }
+  beforeAll(async () => {
+    ring = await RingCluster.start(1);
+    [node] = ring.nodes;
+    replica = await RedisServer.start('--replicaof', '127.0.0.1', String(node.port));
+  });
+  beforeEach(() => caughtUp(replica, node));
+  afterAll(() => Promise.all([ring.stop(), replica.stop()]));
+
+  it.each([
+    ['FLUSHDB', 'PING'],
+    ['SWAPDB 0 1', 'PING'],
+    ['FLUSHALL', 'EVAL return 0'],
+  ])('a transaction with %s and %s reaches the replica as one', async (flush, other) => {
+    await replica.command('CONFIG', 'RESETSTAT');
+    await send('MULTI', 'INCR a', 'INCR b', flush, other, 'INCR c', 'INCR d', 'EXEC');
+    await caughtUp(replica, node);
+    const read = ['MGET', ...'abcd'];
+    expect(await replica.command(...read)).toBe(await node.command(...read));
+    expect(await replica.command('INFO', 'commandstats')).toContain('cmdstat_exec:calls=1,');
+  });
+
+  it('a replica that was cut off resumes once replica-features names the feature', async () => {
+    await becomes(node, REPLICATION, /state=online/);
+    const before = await copies();
+    await send('JSON.SET j $ 1', 'DEL j');
+    await replica.process.says(/add json to/);
+    await send('CONFIG SET replica-features json');
+    await caughtUp(replica, node);
+    expect(await copies()).toBe(before);
+  });
+
+  it('a Redis replica is disconnected while an import follows, which might be a loop', async () => {
+    await send(`KV.FOLLOW BEGIN 127.0.0.1:${replica.port}`);
+    onTestFinished(() => send('KV.FOLLOW END'));
+    await becomes(replica, REPLICATION, /master_link_status:down/);
+  });
+
+  it('a replica gets the writes that a stopping node acknowledges', async () => {
+    const writer = await node.connect();
+    onTestFinished(() => writer.close());
+    await writer.command('CLIENT', 'PAUSE', '1500', 'WRITE');
+    const written = writer.command('SET', 'last', 'write');
+    await becomes(node, ['CLIENT', 'LIST'], /cmd=set/);
+    expect(await node.process.stop()).toBe(0);
+    expect(await written).toBe('+OK\r\n');
+    await becomes(replica, ['GET', 'last'], /write/);
+  });
+});
+
+it('CLIENT PAUSE does not hold the acknowledgement that starts the stream', async () => {
+  const node = await lone();
+  const socket = connect(node.port, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  let text = '';
+  socket.on('data', (bytes) => {
+    text += bytes.toString('latin1');
+  });
+  socket.write('REPLCONF capa eof\r\nPSYNC ? -1\r\n');
+  await until(async () => /EOF:(\w{40}).*\1/s.test(text));
+  await node.command('SET', 'before', 'the pause');
+  await node.command('CLIENT', 'PAUSE', '600000', 'ALL');
+  socket.write('REPLCONF ACK 0\r\n');
+  await until(async () => text.includes('the pause'));
 });
 
 it('a replica that stands still is dropped at its limit, while clients go on', async () => {

@@ -184,11 +184,13 @@ export class ServerAssembly {
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
     const patienceMs = opened.settings.values.shutdownTimeout * 1000;
+    const untilMs = this.frontend.server.preciseNow() + patienceMs;
     await Promise.all([
       retired,
       this.http?.close(patienceMs),
       this.frontend.listener.drain(this.ports, patienceMs, elsewhere),
     ]);
+    await this.frontend.replicas.drain(untilMs - this.frontend.server.preciseNow());
     this.sentinel?.close();
     // Retire again: a busy peer may have forwarded a command before it learned that this node is stopping.
     await new Promise<void>((resolve) => cluster.retire(resolve));

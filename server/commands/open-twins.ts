@@ -7,7 +7,7 @@ import { denialOf } from './acl/checks.js';
  * Redis restricts only the Redis command.
  */
 const TWINS: Readonly<Record<string, readonly string[]>> = {
-  sync: ['kv.backup'],
+  sync: ['kv.backup', 'psync'],
   shutdown: ['kv.leave'],
   replicaof: ['kv.follow begin'],
   'cluster forget': ['kv.remove', 'kv.replace'],

@@ -67,7 +67,7 @@ export class TestDesk {
     this.table = new CommandTable(specs);
     this.server = {
       settings: this.settings,
-      roles: new Roles({ isOutOfService: () => false }),
+      roles: new Roles({ isOutOfService: () => false }, { connected: [] }),
       clients: this.clients,
       table: this.table,
       users: usersOf(this.settings, this.table),

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { TestDesk } from '../../commands/server-bench.test-support.js';
-import { isKeptOut } from './changed-users.js';
+import { isKeptOut, logOut } from './changed-users.js';
 
 it('while the default user is open, protected mode keeps out other machines and no local client', () => {
   const hosts = ['127.0.0.1', '::1', '::ffff:127.0.0.1', '192.0.2.1', '::ffff:192.0.2.1'];
@@ -10,4 +10,11 @@ it('while the default user is open, protected mode keeps out other machines and 
   expect(keptOut({ 'protected-mode': 'no' })).toEqual([]);
   expect(keptOut({ requirepass: 'pw' })).toEqual([]);
   expect(keptOut({ user: 'default off' })).toEqual([]);
+});
+
+it('a replica whose login is outdated is disconnected', () => {
+  const idle = { user: { name: 'copier' }, blocked: null, tracking: null };
+  const clients = [false, true].map((isReplica) => ({ ...idle, isReplica, kill: vi.fn() }));
+  logOut({ clients, stats: { monitors: new Set() } } as never, new Set(['copier']));
+  expect(clients.map(({ kill }) => kill.mock.calls.length)).toEqual([0, 1]);
 });

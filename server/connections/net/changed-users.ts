@@ -42,14 +42,14 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
 
 /**
  * Makes the connections of these users authenticate again. Closes those that are subscribed, blocked,
- * tracking or monitoring, since they get data without sending a command.
+ * tracking, monitoring or replicas, since they get data without sending a command.
  */
 export function logOut({ clients, stats }: ServerContext, names: ReadonlySet<string>): void {
   for (const client of clients.values()) {
     if (!names.has(client.user.name)) continue;
     client.authenticated = false;
     const isFed = client.subscribed || client.blocked !== null || client.tracking !== null;
-    if (isFed || stats.monitors.has(client)) client.kill();
+    if (isFed || client.isReplica || stats.monitors.has(client)) client.kill();
   }
 }
 

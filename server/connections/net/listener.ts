@@ -69,12 +69,12 @@ export class Listener {
   /**
    * Stops accepting clients, and resolves once all commands are answered and all clients are gone, or after
    * `ms`. Clients that support it are told to connect elsewhere, and close by themselves. `otherNode` returns
-   * an address for them.
+   * an address for them. Replicas stay connected, because they need the clients' last writes.
    */
   async drain(ports: ClientPorts, ms: number, otherNode: () => string | null): Promise<void> {
     const { movingEndpoint } = this.host.server.settings.values;
     const endpoint = movingEndpoint === 'nodes' ? otherNode : () => movingEndpoint || null;
-    const connections = () => this.connections.values();
+    const connections = () => [...this.connections.values()].filter(({ client }) => !client.isReplica);
     const draining = new Draining(this.drainingClock, connections, ms, () => ports.arriving);
     for (const connection of connections())
       if (tellToMove(connection.client, endpoint, draining.lastCommandsMs)) draining.moving.add(connection);

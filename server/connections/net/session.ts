@@ -146,7 +146,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private pauses(call: CommandCall): boolean {
-    return this.host.paused(true) && this.host.paused(mayReplicate(call));
+    return this.host.paused(true) && !this.client.isReplica && this.host.paused(mayReplicate(call));
   }
 
   /** Whether the session's only remaining work is a command that CLIENT PAUSE holds back. */

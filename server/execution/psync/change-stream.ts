@@ -117,6 +117,8 @@ export class ChangeStream {
     this.isConfirming = true;
     this.host.clock.setTimer(GATHER_MS, () => {
       if (this.ended !== undefined) return;
+      // The open group may have the last records of a catch-up, which the confirmation must cover.
+      this.recorder.catchUp();
       const count = this.groups.length - this.confirmed;
       if (this.encoding === undefined) this.work.soon(this.encodeSome);
       this.encoding ??= this.encodeAll();

@@ -29,6 +29,8 @@ export class Feed {
   private endMark = '';
   private waiting: FeedReply | undefined;
   private overSoftSince: number | undefined;
+  /** Where a replica that lacked a feature resumes, once `replica-features` names it. */
+  private stoppedAt: { readonly id: string; readonly offset: number } | undefined;
 
   constructor(
     private readonly host: PsyncHost,
@@ -44,6 +46,20 @@ export class Feed {
     const now = this.host.clock.now();
     const oldestMs = stream.backlog.addedMsAt(this.acked ?? this.sent ?? Infinity) ?? now;
     return { id: stream.id, offset: stream.backlog.end, lagMs: Math.max(0, now - oldestMs) };
+  }
+
+  /** Returns the oldest offset of the stream that the replica may still ask for, if any. */
+  neededOf(stream: ChangeStream | undefined): number | undefined {
+    if (this.failure === undefined) return this.acked ?? this.sent ?? 0;
+    return this.stoppedAt?.id === stream?.id ? this.stoppedAt?.offset : undefined;
+  }
+
+  /** Whether the request probably comes from the replica that had this feed. */
+  isResumedBy({ id, offset, features }: FeedRequest): boolean {
+    const { failure, stream, acked, sent } = this;
+    if (failure instanceof MissingFeature)
+      return this.stoppedAt?.id === id && features.includes(failure.feature);
+    return stream?.id === id && acked! <= offset && offset <= sent!;
   }
 
   start(stream: ChangeStream): void {
@@ -81,6 +97,8 @@ export class Feed {
     if (this.failure !== undefined) return;
     this.failure = error;
     this.backup?.cancel(error);
+    if (error instanceof MissingFeature && this.acked !== undefined)
+      this.stoppedAt = { id: this.stream!.id, offset: this.acked };
     this.stream = this.backup = this.sent = this.acked = undefined;
     if (error instanceof MissingFeature) this.onMissing(error);
     this.answer();

@@ -9,10 +9,6 @@ import { type FeedQuestion, type FeedReply, type FeedRequest, NO_LEADER } from '
 const MOST_REPLICAS = 16;
 /** A feed that is not asked for so long is forgotten, and the stream ends with the last one. */
 const KEPT_MS = 120_000;
-/**
- * The backlog keeps this much before the oldest acknowledged offset, for a follower that saved an older one.
- */
-const SPARE_BYTES = 4 << 20;
 /** A read without bytes is answered after so long, or after a quarter of `request-timeout`. */
 const EMPTY_ANSWER_MS = 200;
 /** PSYNC is refused if its reply is not ready in this time. A replica waits for a minute. */
@@ -39,7 +35,7 @@ export class Feeds {
     if (question.ask === 'read') return feed.read(reply);
     if (question.ask === 'close') {
       feed.isDetached = true;
-      if (feed.acked === undefined) this.forget(question.name);
+      if (feed.acked === undefined) feed.fail(new Error(NO_LEADER));
     }
     reply(feed.state);
   }
@@ -52,10 +48,10 @@ export class Feeds {
       const isLate = feed.sent === undefined && now - feed.openedMs > OPENING_MS;
       if (isLate || (feed.stream === undefined && !this.mayLead)) feed.fail(new Error(NO_LEADER));
       feed.answer(now - feed.askedMs >= patienceMs);
-      if (now - feed.askedMs > KEPT_MS || (feed.isDetached && feed.failure)) this.forget(name);
+      const isOver = feed.isDetached && feed.neededOf(this.stream) === undefined;
+      if (isOver || now - feed.askedMs > KEPT_MS) this.forget(name);
     }
-    if (this.living.length === 0) this.stream?.end('no replica follows');
-    else this.startFeeds();
+    if (this.living.length > 0) this.startFeeds();
     this.trim();
   }
 
@@ -75,9 +71,11 @@ export class Feeds {
 
   private open(name: string, request: FeedRequest, reply: FeedReply): void {
     const { clock } = this.host;
-    this.forgetReturned(request);
     const failure = this.objection(request);
     if (failure !== undefined) return reply({ failure });
+    this.forgetReturned(request);
+    if (this.living.length >= MOST_REPLICAS)
+      return reply({ failure: `ERR ${MOST_REPLICAS} replicas follow already, which is the limit` });
     const feed = new Feed(this.host, request, (error) =>
       this.refusals.set(error.feature, { error, untilMs: clock.elapsed() + REFUSED_MS }),
     );
@@ -89,19 +87,15 @@ export class Feeds {
   /**
    * Forgets the detached feed that a returning replica probably had, or the oldest one if there is no room.
    */
-  private forgetReturned({ id, offset }: FeedRequest): void {
+  private forgetReturned(request: FeedRequest): void {
     const detached = [...this.feeds].filter(([, { isDetached }]) => isDetached);
-    const own = detached.find(
-      ([, { stream, acked, sent }]) => stream?.id === id && acked! <= offset && offset <= sent!,
-    );
+    const own = detached.find(([, feed]) => feed.isResumedBy(request));
     const [name] = own ?? (this.living.length >= MOST_REPLICAS ? detached[0] : undefined) ?? [];
     if (name !== undefined) this.forget(name);
   }
 
   private objection({ features }: FeedRequest): string | undefined {
     if (!this.mayLead) return NO_LEADER;
-    if (this.living.length >= MOST_REPLICAS)
-      return `ERR ${MOST_REPLICAS} replicas follow already, which is the limit`;
     const [index] = this.host.server().search.catalog.indexes;
     if (index !== undefined && !features.includes('search'))
       return new MissingFeature('search', index.definition.name).message;
@@ -136,11 +130,11 @@ export class Feeds {
   }
 
   private trim(): void {
-    if (this.stream === undefined) return;
-    const { backlog } = this.stream;
+    const { stream } = this;
     const { hard } = this.host.settings.values.clientOutputBufferLimit.slave;
-    const oldest = Math.min(...this.living.map(({ acked, sent }) => acked ?? sent ?? 0));
-    backlog.dropBefore(Math.max(oldest - SPARE_BYTES, hard > 0 ? backlog.end - hard : 0));
+    const needed = [...this.feeds.values()].flatMap((feed) => feed.neededOf(stream) ?? []);
+    if (needed.length === 0) stream?.end('no replica follows');
+    else stream?.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity);
   }
 
   private tellOffset(reply: FeedReply): void {

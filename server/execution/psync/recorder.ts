@@ -30,6 +30,8 @@ export class Recorder implements StoreTap {
   private open: ChangeGroup | undefined;
   private longCommand: Hold | undefined;
   private readonly planned: PlannedSnapshot[] = [];
+  /** True from a flush, which drops a replica's indexes, until they are sent again. */
+  private mayLackIndexes = false;
   // These three are as of the last recorded change.
   private definitions: Definitions;
   private databases: readonly number[];
@@ -52,9 +54,7 @@ export class Recorder implements StoreTap {
   changed({ db: stored, key }: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
     const db = this.databases.indexOf(stored);
     if (db < 0 || before === after) return;
-    if (this.planned.length > 0) this.markSnapshots();
-    if (this.longCommand !== undefined) this.closeIfWhole();
-    const group = this.open ?? this.begin();
+    const group = this.groupOfStep();
     group.changes.push({ db, key, before, after });
     const isLarge = largeSiblings(after) !== undefined;
     group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
@@ -68,18 +68,19 @@ export class Recorder implements StoreTap {
     const cached = numbers.map((db) => store.allOf(this.databases[db], Infinity));
     if (cached.includes(undefined))
       return this.output.end('a flush may have spared keys that are not cached');
-    if (numbers.length === this.databases.length) this.addCommands([['FLUSHALL']]);
-    else for (const db of numbers) this.addCommands([['FLUSHDB']], db);
+    if (numbers.length === this.databases.length)
+      this.groupOfStep().changes.push({ db: 0, argv: ['FLUSHALL'] });
+    else for (const db of numbers) this.groupOfStep().changes.push({ db, argv: ['FLUSHDB'] });
     this.marks = [...records.marks.all];
-    // A flush drops a replica's indexes, and spares the writes that were made while it was on its way.
-    this.addCommands(indexChanges([], this.definitions.indexes));
+    this.mayLackIndexes = true;
+    // A flush spares the writes that were made while it was on its way.
     for (const entries of cached)
       for (const entry of entries!) if (entry.record != null) this.changed(entry, null, entry.record);
   }
 
   swapped(): void {
     const databases = [...this.host.server().physicalDatabases()];
-    this.addCommands(swaps(this.databases, databases));
+    for (const argv of swaps(this.databases, databases)) this.groupOfStep().changes.push({ db: 0, argv });
     this.databases = databases;
   }
 
@@ -113,7 +114,7 @@ export class Recorder implements StoreTap {
         this.close();
         this.output.take(Object.assign(new ChangeGroup(now), { onOffset }));
         // Redis skips the indexes in our snapshots.
-        for (const argv of indexChanges([], definitions.indexes)) this.addCommand(argv, 0);
+        for (const argv of indexChanges([], definitions.indexes)) this.addCommand(argv);
       };
       this.planned.push({ seq: store.currentSeq, mark });
       store.commit();
@@ -147,6 +148,13 @@ export class Recorder implements StoreTap {
     return new ChangeGroup(this.host.clock.now());
   }
 
+  /** Returns the group for a change of the running step. */
+  private groupOfStep(): ChangeGroup {
+    if (this.planned.length > 0) this.markSnapshots();
+    if (this.longCommand !== undefined) this.closeIfWhole();
+    return this.open ?? this.begin();
+  }
+
   private begin(): ChangeGroup {
     this.open = this.newGroup();
     this.host.clock.defer(() => this.catchUp());
@@ -161,21 +169,22 @@ export class Recorder implements StoreTap {
 
   private compareDefinitions(): void {
     const [before, after] = [this.definitions, definitionsOf(this.host.server())];
+    if (this.mayLackIndexes) this.addCommands(indexChanges([], before.indexes));
+    this.mayLackIndexes = false;
     if (before.libraries === after.libraries && before.indexes === after.indexes) return;
     this.addCommands(libraryChanges(before.libraries, after.libraries));
     this.addCommands(indexChanges(before.indexes, after.indexes));
     this.definitions = after;
   }
 
-  private addCommands(commands: Iterable<readonly string[]>, db = 0): void {
+  private addCommands(commands: Iterable<readonly string[]>): void {
     this.markSnapshots();
-    this.close();
-    for (const argv of commands) this.addCommand(argv, db);
+    for (const argv of commands) this.addCommand(argv);
   }
 
-  private addCommand(argv: readonly string[], db: number): void {
+  private addCommand(argv: readonly string[]): void {
     const group = this.newGroup();
-    group.changes.push({ db, argv });
+    group.changes.push({ db: 0, argv });
     this.output.take(group);
   }
 }

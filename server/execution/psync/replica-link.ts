@@ -15,7 +15,7 @@ interface LinkHost {
   ask(question: FeedQuestion, reply: FeedReply): void;
   /** Called with the first bytes for the replica. */
   granted(isFull: boolean): void;
-  /** `failure` is undefined if the replica has closed the connection. */
+  /** `failure` is undefined if the replica has closed the connection, or this node stops. */
   ended(failure: string | undefined): void;
 }
 

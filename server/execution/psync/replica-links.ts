@@ -9,10 +9,13 @@ import { featuresOf } from './features.js';
 import { Feeds } from './feeds.js';
 import type { PsyncHost } from './host.js';
 import { ReplicaLink } from './replica-link.js';
-import { type FeedQuestion, type FeedReply, NO_LEADER } from './wire.js';
+import { type FeedQuestion, type FeedReply, type FeedState, NO_LEADER } from './wire.js';
 
 /** A replica tries again each second, so the same failure is logged only this often. */
 const REPEATED_LOG_MS = 60_000;
+/** A stopping node waits at most so long for its replicas, and looks at them this often. */
+const LAST_WRITES_MS = 5000;
+const LAST_LOOK_MS = 20;
 
 /** The replicas that are connected to this node. Their bytes come from the leader, which may be this node. */
 export class ReplicaLinks implements ReplicaCalls, NodePart {
@@ -114,7 +117,27 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
 
   tick(_: number, elapsedMs: number): void {
     this.feeds.tick(elapsedMs);
-    for (const link of this.links.values()) link.tick(elapsedMs);
+    for (const link of this.links.values()) {
+      const objection = this.objectionTo(link.client);
+      if (objection === undefined) link.tick(elapsedMs);
+      else link.end(objection);
+    }
+  }
+
+  /** Disconnects the replicas once they have all acknowledged writes, or after `patienceMs`. */
+  async drain(patienceMs: number): Promise<void> {
+    if (this.links.size === 0) return;
+    const { clock } = this.host;
+    const untilMs = clock.elapsed() + Math.min(patienceMs, LAST_WRITES_MS);
+    let last: FeedState | undefined;
+    this.offset((state) => {
+      last = state;
+    });
+    const lags = ({ state, acked = -1 }: ReplicaLink): boolean =>
+      last === undefined || (state.id === last.id && acked < last.offset!);
+    while (clock.elapsed() < untilMs && this.granted.some(lags))
+      await new Promise<void>((resolve) => clock.setTimer(LAST_LOOK_MS, resolve));
+    for (const link of this.links.values()) link.end();
   }
 
   stop(): void {

@@ -1,3 +1,8 @@
+/** So much is kept before the oldest needed offset, for a follower that saved an older one. */
+const SPARE_BYTES = 4 << 20;
+/** The chunks of a quiet stream are tiny, and take far more memory than their bytes. */
+const SPARE_CHUNKS = 4096;
+
 interface Chunk {
   readonly offset: number;
   readonly bytes: Buffer;
@@ -36,8 +41,10 @@ export class ReplicationBacklog {
     return this.chunks[this.chunkAt(offset)]?.addedMs;
   }
 
-  dropBefore(offset: number): void {
-    this.chunks.splice(0, this.chunkAt(offset));
+  /** Drops what lies well before the offset `needed`, and all but the last `mostBytes`. */
+  trim(needed: number, mostBytes: number): void {
+    const first = this.chunkAt(Math.max(needed - SPARE_BYTES, this.end - mostBytes));
+    this.chunks.splice(0, Math.max(first, this.chunkAt(needed) - SPARE_CHUNKS));
   }
 
   /** Returns the place of the first chunk that ends behind the offset. */
