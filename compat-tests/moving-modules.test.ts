@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { readCommands } from '../server/services/rdb/index.js';
 import { compare } from '../server/tools/follow/compare.js';
+import { redisSide, ringSide } from '../server/tools/follow/sides.js';
 import { asking } from '../server/tools/follow/source-link.js';
 import { Target } from '../server/tools/import/index.js';
 import { encode } from './harness/connection.js';
@@ -207,7 +208,8 @@ it('the switch notices a document that differs, but not another order of names',
   const address = { host: '127.0.0.1', tls: undefined, password: '' };
   const target = await Target.open({ ...address, port: member.port });
   onTestFinished(() => target.close());
-  const compared = () => asking({ ...address, port: single.port }, (link) => compare([link], target, 10));
+  const compared = () =>
+    asking({ ...address, port: single.port }, (link) => compare([redisSide(link)], ringSide(target), 10));
   await play(single, 'JSON.SET doc $ {"a":1,"b":"x"}');
   await play(member, 'JSON.SET doc $ {"b":"x","a":1}');
   await becomes(single, ['INFO', 'keyspace'], /db0:keys=1,/);
@@ -223,7 +225,8 @@ it('the replication stream of Redis 8 is followed', async () => {
     const serve = async () => {
       for await (const batch of readCommands(socket))
         for (const { argv } of batch)
-          if (argv[1] !== 'ACK')
+          if (argv[0].startsWith('KV.')) socket.write('-ERR unknown command\r\n');
+          else if (argv[1] !== 'ACK')
             socket.write(argv[0] === 'PSYNC' ? stream : argv[0] === 'REPLCONF' ? '+OK\r\n' : '*0\r\n');
     };
     // The importer is killed at the end.

@@ -283,7 +283,7 @@ export class Frontend {
     const { cluster, saved, clock, log } = this.host;
     const followed = new FollowedImport(saved.followed, cluster, clock.now);
     cluster.node.addPart(followed.fact);
-    cluster.sweeper.isHeld = () => followed.isOn;
+    cluster.sweeper.isHeld = () => followed.isOn || this.pause.holds(true);
     let wasOn = followed.isOn;
     followed.fact.onChange = () => {
       if (followed.isOn) log.info(followed.state, 'an import with --follow is copying writes from a Redis');
@@ -355,6 +355,7 @@ export class Frontend {
       setTimer: (ms, run) => void clock.setTimer(ms, run),
       pause: (untilMs, writesOnly) => this.pause.until(untilMs, writesOnly),
       unpause: () => this.pause.lift(),
+      drainWrites: (done) => this.listener.drainWrites(done),
       sleep: (untilMs) => this.sleep.until(untilMs, false),
       execute: (client, argv, at, done) => this.executor.execute(client, argv, at, done),
       formingText: () => this.executor.formingText,

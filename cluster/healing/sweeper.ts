@@ -77,7 +77,7 @@ export class Sweeper {
   onExpired: (entry: RecordEntry) => void = () => {};
   /**
    * While this returns true, expired versions are not swept, because the Redis that this cluster follows may
-   * have renewed them.
+   * have renewed them, or because writes are paused.
    */
   isHeld: () => boolean = () => false;
   /** Whether the disk may still have values that were flushed. A flush of an empty database leaves none. */

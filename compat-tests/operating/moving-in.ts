@@ -7,9 +7,9 @@ import { TestProcess } from '../harness/process.js';
 import { MAIN, temporaryFolder } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 
-/** The lines of the `sh` blocks of docs/from-redis.md, by section. */
-export function waysFromRedis(): ReadonlyMap<string, readonly string[]> {
-  const [, ...parts] = readFileSync('docs/from-redis.md', 'utf8').split(/^## (.*)$/m);
+/** The lines of the `sh` blocks of a page in docs/, by section. */
+export function waysFromRedis(page = 'from-redis'): ReadonlyMap<string, readonly string[]> {
+  const [, ...parts] = readFileSync(`docs/${page}.md`, 'utf8').split(/^## (.*)$/m);
   const ways = parts.map((text, i) => {
     const blocks = [...text.matchAll(/^```sh\n([^`]*)^```$/gm)];
     return [parts[i - 1], blocks.flatMap(([, lines]) => lines.trim().split('\n'))] as const;
@@ -28,7 +28,7 @@ export class RedisMachine {
 
   private constructor(
     readonly redisPort: number,
-    readonly ringPort: number,
+    public ringPort: number,
   ) {}
 
   /** `config`: further lines of the config file. */
@@ -49,9 +49,9 @@ export class RedisMachine {
   }
 
   /** Runs the lines of a section, and resolves with what each has said. */
-  async carryOut(title: string): Promise<string[]> {
+  async carryOut(title: string, page?: string): Promise<string[]> {
     const said: string[] = [];
-    for (const line of waysFromRedis().get(title)!) said.push(await this.run(line));
+    for (const line of waysFromRedis(page).get(title)!) said.push(await this.run(line));
     return said;
   }
 

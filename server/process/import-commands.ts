@@ -73,6 +73,16 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
       'how many keys to compare between source and target; 0 skips the comparison',
       wholeNumber,
       1000,
+    )
+    .option(
+      '--back',
+      'return to the Redis at <source>, which is a replica of this cluster: pause the cluster, compare, and promote Redis',
+    )
+    .addOption(
+      new Option(
+        '--dead-source',
+        'end the import although the source is down; writes that had not arrived are lost',
+      ).conflicts('back'),
     );
   addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
     async (source: string, given: Given & SwitchGiven) =>

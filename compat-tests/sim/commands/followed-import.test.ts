@@ -110,3 +110,33 @@ describe('a followed import', () => {
     expect(scene.batch(first, 2)()).toBe('[OK]');
   });
 });
+
+describe('a source that is paused for a switch', () => {
+  it.each([
+    [['INCR count']],
+    [['MULTI', 'INCR count', 'EXEC']],
+    [["EVAL return(redis.call('INCR','count')) 0"]],
+  ])('is drained only when %j has ended, which waits for a majority', (lines) => {
+    const scene = new Import(1);
+    const { world, first, second } = scene;
+    first.crash();
+    world.network.cutBoth(second.address, scene.third.address);
+    scene.send(second, ...lines);
+    world.runFor(20);
+    const before = world.queue.now;
+    expect(scene.ask(second, 'CLIENT PAUSE 600000 WRITE', 'KV.FOLLOW DRAIN')).toBe('OK OK');
+    expect(world.queue.now - before).toBeGreaterThan(500);
+  });
+
+  it('deletes no expired key until the pause ends, so that its keys can be counted', () => {
+    const scene = new Import(1);
+    const { world, first } = scene;
+    scene.ask(first, 'SET brief 1 PX 1000');
+    const keys = scene.ask(first, 'DBSIZE');
+    for (const node of world.nodes) scene.ask(node, 'CLIENT PAUSE 10000 WRITE');
+    world.runFor(8000);
+    expect([scene.ask(first, 'EXISTS brief', 'DBSIZE'), scene.swept]).toEqual([`0 ${keys}`, 0]);
+    world.runFor(8000);
+    expect(scene.swept).toBeGreaterThan(0);
+  });
+});

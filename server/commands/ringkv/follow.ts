@@ -1,4 +1,4 @@
-import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
+import { clusterNode, MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { container, helpRow } from '../container.js';
 
@@ -116,7 +116,55 @@ const mark: ServerCommandSpec = {
   },
 };
 
-const SUBCOMMANDS = [status, begin, join, mark, end];
+const describe: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|describe',
+  arity: 2,
+  since: '0.27.0',
+  summary: 'Show what an importer must know to follow this cluster',
+  complexity: 'O(N) where N is the number of nodes',
+  syntax: 'KV.FOLLOW DESCRIBE',
+  run({ client, reply, server }) {
+    const topology = server.topology();
+    if (topology === null) return reply.error(server.formingText());
+    const views = server.memberViews();
+    reply.map(4);
+    reply.bulk('cut-off');
+    reply.integer(Number(server.availability.isCutOff));
+    reply.bulk('standalone');
+    reply.integer(Number(server.settings.values.clusterRedirects === 'no'));
+    reply.bulk('source');
+    reply.bulk(server.followed.isOn ? server.followed.state.source : undefined);
+    reply.bulk('nodes');
+    reply.array(1 + topology.peers.length);
+    for (const number of [topology.self, ...topology.peers]) {
+      const { id, host, port } = clusterNode(topology.members[number], views[number], client.via);
+      reply.array(3);
+      for (const text of [id, `${host}:${port}`, views[number].state]) reply.bulk(text);
+    }
+  },
+};
+
+const drain: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|drain',
+  arity: 2,
+  since: '0.27.0',
+  summary: "After CLIENT PAUSE, wait for this node's writes in progress, and disconnect blocked pops",
+  note: '`ringkv switch` sends it to each node of a RingKV that it pauses',
+  complexity: 'O(N) for N connections',
+  syntax: 'KV.FOLLOW DRAIN',
+  run(call) {
+    const { reply, done } = call.later();
+    call.server.drainWrites((isDrained) => {
+      if (isDrained) reply.ok();
+      else reply.error('ERR writes are not paused on this node');
+      done();
+    });
+  },
+};
+
+const SUBCOMMANDS = [status, begin, join, mark, end, describe, drain];
 
 /** The server's side of `ringkv import --follow`. */
 export const followCommand: ServerCommandSpec = {

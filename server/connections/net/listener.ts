@@ -25,6 +25,8 @@ const DISMISS_MS = 10_000;
 /** How long `expel` waits for connections to close, and how often it looks, in ms. */
 const EXPEL_MS = 500;
 const EXPEL_CHECK_MS = 2;
+/** How often `drainWrites` looks, in ms. */
+const WRITES_CHECK_MS = 5;
 
 /** Accepts clients and gives each a session. */
 export class Listener {
@@ -113,6 +115,22 @@ export class Listener {
       for (const { client } of open) if (client.blocked?.isBlocked) client.blocked.end('stopping');
       if (open.length === 0 || preciseNow() >= deadline) done?.();
       else setTimer(EXPEL_CHECK_MS, check);
+    };
+    check();
+  }
+
+  /**
+   * Waits for the writes that began before CLIENT PAUSE. It closes the connections of blocked pops, which a
+   * write on another node could still wake. `isDrained` is false if writes are not paused until then.
+   */
+  drainWrites(done: (isDrained: boolean) => void): void {
+    let writing = [...this.connections.keys()];
+    const check = (): void => {
+      if (!this.host.paused(true)) return done(false);
+      writing = writing.filter((session) => this.connections.has(session) && session.isWriting);
+      for (const { client } of writing) if (client.blocked?.isBlocked) client.blocked.end('stopping');
+      if (writing.length === 0) done(true);
+      else this.host.server.setTimer(WRITES_CHECK_MS, check);
     };
     check();
   }

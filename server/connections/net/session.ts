@@ -123,6 +123,13 @@ export class Session implements CallOwner, Applicant {
     return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && usesKeys(call));
   }
 
+  /** Whether a command that may write is in progress. Any transaction counts, and so does a blocked pop. */
+  get isWriting(): boolean {
+    const mayWrite = (call: CommandCall): boolean =>
+      call.row.spec.carries !== undefined || mayReplicate(call);
+    return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && mayWrite(call));
+  }
+
   /** The client's blocking command in progress, or undefined if there is none. */
   get blockedCall(): CommandCall | undefined {
     if (this.client.blocked === null) return undefined;

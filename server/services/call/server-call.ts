@@ -196,6 +196,8 @@ export interface ServerContext {
   /** Pauses clients until this time in Unix ms (CLIENT PAUSE). With `writesOnly`, reads continue. */
   pause(untilMs: number, writesOnly: boolean): void;
   unpause(): void;
+  /** Waits for the writes that began before the pause. `isDrained` is false if the pause does not last. */
+  drainWrites(done: (isDrained: boolean) => void): void;
   /** Holds all commands until this time in Unix ms (DEBUG SLEEP), independently of CLIENT PAUSE. */
   sleep(untilMs: number): void;
   /**

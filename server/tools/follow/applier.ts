@@ -21,6 +21,11 @@ export interface ApplierWorld {
   /** Index of this shard in the source, and the number of the source's shards. */
   readonly shard: number;
   readonly shards: number;
+  /**
+   * Whether a transaction that exceeds the target's memory is applied in parts. A RingKV sends new values,
+   * so one short command of its clients can make a transaction of any size.
+   */
+  readonly splitsTransactions: boolean;
 }
 
 /**
@@ -34,7 +39,8 @@ export interface ApplierWorld {
  * - A large command outside a transaction goes in parts, each of which records how much of it is applied.
  * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
  *   position is flagged as in doubt.
- * - If the target has too little memory for a command or transaction, the position stays before it.
+ * - If the target has too little memory for a command or transaction, the position stays before it, but see
+ *   `splitsTransactions`.
  */
 export class Applier {
   /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
@@ -102,8 +108,12 @@ export class Applier {
     try {
       await this.write(writes, { id: this.id, offset: end, db });
     } catch (error) {
+      if (memoryShortage(error as Error) === undefined) throw error;
+      if (units.length === 1) {
+        if (!this.world.splitsTransactions || isSmall(sizeOf(writes))) throw error;
+        return this.inDoubt(units[0]);
+      }
       // Short commands can need much memory together, for the values that they load.
-      if (units.length === 1 || memoryShortage(error as Error) === undefined) throw error;
       await this.together(units.slice(0, units.length >> 1));
       await this.together(units.slice(units.length >> 1));
     }

@@ -1,10 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
-import type { Argv, Target } from '../import/index.js';
-import { fieldsOf, type Reply } from '../operator/index.js';
-import { sourceError } from './source-address.js';
-import type { SourceLink } from './source-link.js';
+import type { Argv } from '../import/index.js';
+import { type Answer, fieldsOf, type Reply } from '../operator/index.js';
 
 /**
  * Elements or bytes of a large value that are compared, besides its size. The limits are low because the
@@ -25,6 +23,16 @@ const TRY_AGAIN_AFTER_MS = 250;
 
 type Ask = (...commands: Argv[]) => Promise<readonly Reply[]>;
 
+/** A server whose data is compared. */
+export interface Side {
+  /** Returns the number of keys of each database that has any. */
+  keyCounts(): Promise<ReadonlyMap<number, number>>;
+  /** Returns a reply or an error for each command. */
+  send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]>;
+  /** Like `send`, but rejects if a command fails. */
+  read(db: number, commands: readonly Argv[]): Promise<readonly Reply[]>;
+}
+
 export interface Compared {
   readonly keys: number;
   readonly sampled: number;
@@ -34,34 +42,25 @@ export interface Compared {
  * Compares source and target: the number of keys in each database, and about `sample` keys. Throws at the
  * first difference. The masters must accept no writes meanwhile.
  */
-export async function compare(
-  masters: readonly SourceLink[],
-  target: Target,
-  sample: number,
-): Promise<Compared> {
-  const counts = await Promise.all(masters.map(keyCounts));
+export async function compare(masters: readonly Side[], target: Side, sample: number): Promise<Compared> {
+  let counts: ReadonlyMap<number, number>[] = [];
+  await agreeing(async () => {
+    counts = await Promise.all(masters.map((master) => master.keyCounts()));
+    const ofTarget = await target.keyCounts();
+    for (const db of new Set([...counts, ofTarget].flatMap((one) => [...one.keys()]))) {
+      const expected = counts.reduce((sum, ofMaster) => sum + (ofMaster.get(db) ?? 0), 0);
+      const found = ofTarget.get(db) ?? 0;
+      if (found !== expected)
+        return `database ${db} has ${expected} keys in the source and ${found} in the target`;
+    }
+    return null;
+  });
   const keys = counts.flatMap((ofMaster) => [...ofMaster.values()]).reduce((sum, count) => sum + count, 0);
-  for (let db = 0; db < target.limits.databases; db++) {
-    const expected = counts.reduce((sum, ofMaster) => sum + (ofMaster.get(db) ?? 0), 0);
-    await agreeing(async () => {
-      const found = await target.ask(db, 'DBSIZE');
-      return found === expected
-        ? null
-        : `database ${db} has ${expected} keys in the source and ${found} in the target`;
-    });
-  }
   let sampled = 0;
   for (const [i, master] of masters.entries())
-    for (const [db, count] of counts[i]) {
-      if (db !== 0 || counts[i].size > 1) await master.ask('SELECT', String(db));
+    for (const [db, count] of counts[i])
       sampled += await compareKeys(master, target, db, Math.ceil((sample * count) / keys));
-    }
   return { keys, sampled };
-}
-
-async function keyCounts(master: SourceLink): Promise<ReadonlyMap<number, number>> {
-  const lines = String(await master.ask('INFO', 'keyspace')).matchAll(/^db(\d+):keys=(\d+)/gm);
-  return new Map(Array.from(lines, ([, db, keys]) => [Number(db), Number(keys)]));
 }
 
 async function agreeing(difference: () => Promise<string | null>): Promise<void> {
@@ -73,16 +72,11 @@ async function agreeing(difference: () => Promise<string | null>): Promise<void>
   }
 }
 
-async function compareKeys(master: SourceLink, target: Target, db: number, count: number): Promise<number> {
-  const there: Ask = async (...commands) => {
-    const answers = await master.link.pipeline(commands);
-    const at = answers.findIndex((answer) => answer instanceof Error);
-    if (at === -1) return answers as readonly Reply[];
-    throw sourceError(master.address, commands[at][0], (answers[at] as Error).message);
-  };
-  const here: Ask = (...commands) => target.repeat(db, commands);
+async function compareKeys(master: Side, target: Side, db: number, count: number): Promise<number> {
+  const there: Ask = (...commands) => master.read(db, commands);
+  const here: Ask = (...commands) => target.read(db, commands);
   // Redis 6.2 has no PEXPIRETIME, and does not replicate exact expiry times either.
-  const isExact = !((await master.link.pipeline([['PEXPIRETIME']]))[0] as Error).message.includes(
+  const isExact = !((await master.send(0, [['PEXPIRETIME']]))[0] as Error).message.includes(
     'unknown command',
   );
   let compared = 0;

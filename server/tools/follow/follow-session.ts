@@ -16,9 +16,17 @@ import {
 } from '../import/index.js';
 import { type NodeAddress, Unreachable } from '../operator/index.js';
 import { Applier } from './applier.js';
-import { COPY_MARK, ImportProgress, joinImport, type Position, positionMark } from './import-progress.js';
+import {
+  COPY_MARK,
+  ImportProgress,
+  joinImport,
+  NODES_MARK,
+  type Position,
+  positionMark,
+} from './import-progress.js';
+import { refuseOwnStream } from './loops.js';
 import { lacksStream, Replica, type ReplicaWorld } from './replica.js';
-import { type Shard, slotsOf, WHOLE } from './source.js';
+import { type Shard, slotsOf } from './source.js';
 import { asking } from './source-link.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import { StreamReader } from './stream-reader.js';
@@ -39,6 +47,8 @@ export interface FollowSessionWorld extends ReplicaWorld {
  */
 export class FollowSession {
   readonly replicas: readonly Replica[];
+  /** The ids of the source's nodes when the session began. A Redis has none. */
+  readonly nodeIds: readonly string[];
   phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
   /** Load counters of each shard's full copy. An entry is added when that copy starts loading. */
   readonly loaded: Loaded[] = [];
@@ -59,6 +69,7 @@ export class FollowSession {
     private readonly world: FollowSessionWorld,
   ) {
     this.replicas = shards.map((shard) => new Replica(shard, world));
+    this.nodeIds = world.source.ring?.facts.nodes.map(({ id }) => id) ?? [];
     this.contexts = shards.map(() => ({ db: 0, scripts: [] }));
     this.failed = new Promise((_, reject) => {
       this.fail = reject;
@@ -73,7 +84,7 @@ export class FollowSession {
   async resume(positions: readonly Position[]): Promise<string | null> {
     await Promise.all(this.replicas.map((replica, i) => replica.open(positions[i])));
     const full = this.replicas.find(({ start }) => start.isFull);
-    if (full !== undefined) return lacksStream(full.shard);
+    if (full !== undefined) return lacksStream(full.shard, this.world.source);
     for (const replica of this.replicas) replica.receiveStream().catch(this.fail);
     return null;
   }
@@ -87,6 +98,7 @@ export class FollowSession {
     await Promise.all(
       this.replicas.map(async (replica) => {
         if (!replica.start?.isFull) await replica.open(undefined);
+        await refuseOwnStream(replica, target);
         this.phase = 'receiving';
         await replica.receiveCopy();
         replica.receiveStream().catch(this.fail);
@@ -127,7 +139,8 @@ export class FollowSession {
     const progress = await this.connection(0);
     this.phase = 'loading';
     await progress.overwrite(COPY_MARK, String(copy));
-    const news = this.shards[0].name === WHOLE ? await answerAsStandalone(progress.target) : undefined;
+    await progress.overwrite(NODES_MARK, this.nodeIds.join(' '));
+    const news = this.world.source.isStandalone ? await answerAsStandalone(progress.target) : undefined;
     if (news !== undefined) this.world.notice(news);
     if (isReplacing) await empty(progress.target);
     for (const replica of replicas) {
@@ -151,7 +164,11 @@ export class FollowSession {
   /** Applies the shards' streams from these positions until an error occurs. */
   follow(positions: readonly Position[]): Promise<never> {
     this.phase = 'following';
-    return Promise.race([this.watch(), ...positions.map((position, i) => this.followShard(i, position))]);
+    return Promise.race([
+      this.failed,
+      this.watch(),
+      ...positions.map((position, i) => this.followShard(i, position)),
+    ]);
   }
 
   close(): void {
@@ -168,6 +185,7 @@ export class FollowSession {
       mark: positionMark(replica.shard),
       shard,
       shards: this.shards.length,
+      splitsTransactions: Boolean(this.world.source.ring),
     });
     const log = new LogWrites({ ...progress.target.limits, mode: await applier.prepare(replica.id) });
     log.db = position.db;

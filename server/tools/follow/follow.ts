@@ -14,19 +14,25 @@ import type { NodeAddress } from '../operator/index.js';
 import { FollowSession } from './follow-session.js';
 import {
   COPY_MARK,
-  ImportProgress,
+  type ImportProgress,
   type ImportStatus,
   importStatus,
   joinImport,
   MarkMoved,
+  NODES_MARK,
   type Position,
+  PROMOTED_MARK,
+  withMarks,
 } from './import-progress.js';
+import { refuseFollower } from './loops.js';
 import { type Shard, Source } from './source.js';
 import { type SourceAddress, titleOf } from './source-address.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import { missingAt, sideEffectsOn } from './warnings.js';
 
 const TRY_AGAIN_AFTER_MS = 1000;
+const NEW_COPY =
+  'a new full copy is needed, which the importer attempts by itself: it empties the target once that copy has arrived';
 
 export interface FollowOptions {
   readonly source: SourceAddress;
@@ -52,6 +58,8 @@ export class Follow {
   /** The run number that KV.FOLLOW BEGIN last gave this importer, or 0 while it has no run. */
   private run = 0;
   private mustCopy = false;
+  /** True once the target has held a whole copy of this importer's source. */
+  private hasFollowed = false;
   /**
    * Counts the target's evictions since this importer's latest full copy began or, without one, since it
    * resumed.
@@ -85,10 +93,7 @@ export class Follow {
     const target = await Target.open(this.options.target);
     // These first requests are outside the retry loop, so a wrong address is reported instead of retried
     // forever.
-    for (const warning of [
-      ...(await sideEffectsOn(await this.source.shards())),
-      ...(await missingAt(target)),
-    ])
+    for (const warning of [...(await sideEffectsOn(this.source)), ...(await missingAt(target))])
       this.options.say(warning);
     for (; ; await wait(TRY_AGAIN_AFTER_MS)) {
       try {
@@ -121,9 +126,7 @@ export class Follow {
       );
     if (error instanceof NewCopyNeeded) {
       this.mustCopy = true;
-      say(
-        `${error.message}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
-      );
+      say(`${error.message}; ${NEW_COPY}`);
     } else if (passes(error) || error instanceof MarkMoved) say(`${error.message}; trying again`);
     else throw error;
   }
@@ -134,7 +137,7 @@ export class Follow {
     const shards = await source.shards();
     const session = new FollowSession(shards, { ...options, source, notice: options.say });
     this.session = session;
-    return Promise.race([session.failed, this.carryOut(session, target)]);
+    return this.carryOut(session, target);
   }
 
   private async carryOut(session: FollowSession, target: Target): Promise<never> {
@@ -147,24 +150,28 @@ export class Follow {
         await session.join(await this.begin(target));
         this.evictions ??= await Evictions.fromNow(target);
         say('resuming the import where it stopped');
+        this.hasFollowed = true;
         return session.follow(saved);
       }
-      say(
-        `${why}; a new full copy is needed, which the importer attempts by itself: it empties the target first`,
-      );
+      say(`${why}; ${NEW_COPY}`);
     }
-    await this.mayReplace(status, target);
-    await session.receiveCopies(target);
+    await refuseFollower(this.source);
+    await this.mayReplace(status, target, session);
+    // From the end of this step on, no fault of the source stops the load, which would leave half a copy.
+    await Promise.race([session.failed, session.receiveCopies(target)]);
     // Check again: receiving the copy may have taken long, and a client may have written to the target
     // meanwhile.
-    const isReplacing = await this.mayReplace(await importStatus(target), target);
+    const isReplacing = await this.mayReplace(await importStatus(target), target, session);
     if (isReplacing && !(await target.has('FLUSHALL'))) await this.emptyByWalk(target);
     await session.join(await this.begin(target));
+    // Of two importers that close a loop at the same time, at least one sees the other here.
+    await refuseFollower(this.source);
     this.evictions = await Evictions.fromNow(target);
     const positions = await session.loadCopies(isReplacing);
     const evicted = await this.evictions.news();
     if (evicted !== undefined) say(evicted);
     this.mustCopy = false;
+    this.hasFollowed = true;
     const keys = session.loaded.reduce((sum, loaded) => sum + loaded.keys, 0);
     say(`${keys} keys copied; following until \`ringkv switch\` ends the import`);
     return session.follow(positions);
@@ -175,18 +182,26 @@ export class Follow {
     shards: readonly Shard[],
   ): Promise<readonly Position[] | undefined> {
     if (this.run === 0 && status.source === null) return undefined;
-    const joined = await joinImport(this.options.target, this.run || status.run);
-    const positions = new ImportProgress(joined, this.options.say)
-      .positions(shards)
-      .finally(() => joined.close());
-    return positions.then((found) => (this.mustCopy ? undefined : found));
+    const found = await this.withMarks(this.run || status.run, (marks) => marks.positions(shards));
+    return this.mustCopy ? undefined : found;
   }
 
   /**
    * Returns true if the target may be emptied before the copy is loaded, and false if it is empty already.
    * Rejects if it holds data that this importer must not delete.
    */
-  private async mayReplace({ source }: ImportStatus, target: Target): Promise<boolean> {
+  private async mayReplace(
+    { source, run }: ImportStatus,
+    target: Target,
+    { nodeIds }: FollowSession,
+  ): Promise<boolean> {
+    if (this.options.replace && !this.hasFollowed) return true;
+    const copied = source === null ? '' : await this.withMarks(run, (marks) => marks.read(NODES_MARK));
+    if (nodeIds.some((id) => copied.includes(id))) return true;
+    if (copied !== '' && !(await isEmpty(target)))
+      throw new Error(
+        'the import stopped because the source has none of the data folders that the target was copied from. The target keeps its data. To serve from it, stop the source and run `ringkv switch --dead-source`. To delete ALL its data and copy anew, run this command again with --replace',
+      );
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
       throw new Error(
@@ -213,10 +228,7 @@ export class Follow {
    * the import: a scan misses expired keys, and the target deletes those only while no import is under way.
    */
   private async emptyByWalk(target: Target): Promise<void> {
-    const joined = await joinImport(this.options.target, await this.begin(target));
-    await new ImportProgress(joined, this.options.say)
-      .overwrite(COPY_MARK, String(this.run))
-      .finally(() => joined.close());
+    await this.withMarks(await this.begin(target), (marks) => marks.overwrite(COPY_MARK, String(this.run)));
     await target.ask(0, 'KV.FOLLOW', 'END');
     this.run = 0;
     await empty(target);
@@ -228,8 +240,15 @@ export class Follow {
    */
   private async begin(target: Target): Promise<number> {
     await this.mustBeCurrent();
+    const earlier = String(this.run);
     this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', titleOf(this.options.source)));
-    return this.run;
+    if ((await this.withMarks(this.run, (marks) => marks.read(PROMOTED_MARK))) !== earlier) return this.run;
+    await target.ask(0, 'KV.FOLLOW', 'END');
+    throw new Error('ENDED the target has been promoted');
+  }
+
+  private withMarks<T>(run: number, work: (marks: ImportProgress) => Promise<T>): Promise<T> {
+    return withMarks(this.options.target, run, this.options.say, work);
   }
 
   /** Rejects if the import has ended, or another importer has taken it over. */

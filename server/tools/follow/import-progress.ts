@@ -11,6 +11,10 @@ const TRY_AGAIN_AFTER_MS = 100;
  * that belong to another copy are ignored.
  */
 export const COPY_MARK = 'follow copy';
+/** Name of the mark that holds the node ids of the RingKV that was copied last. It is empty for a Redis. */
+export const NODES_MARK = 'follow nodes';
+/** Name of the mark that holds the run which `ringkv switch --dead-source` has decided to end. */
+export const PROMOTED_MARK = 'follow promoted';
 
 /** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */
 export interface Position extends StreamPlace {
@@ -34,7 +38,7 @@ export interface Position extends StreamPlace {
   readonly partial?: number | undefined;
 }
 
-export const positionMark = ({ name }: Shard): string => `follow position ${name}`;
+export const positionMark = ({ name }: Pick<Shard, 'name'>): string => `follow position ${name}`;
 
 /**
  * Name of the mark that records one slot's progress in a shard's stream. Its hash tag places it in that slot.
@@ -66,6 +70,17 @@ export async function importStatus(target: Target): Promise<ImportStatus> {
  */
 export function joinImport(address: NodeAddress, run: number): Promise<Target> {
   return Target.open(address, [['KV.FOLLOW', 'JOIN', String(run)]]);
+}
+
+/** Runs `work` on the marks, over a connection of its own. */
+export async function withMarks<T>(
+  address: NodeAddress,
+  run: number,
+  notice: (text: string) => void,
+  work: (marks: ImportProgress) => Promise<T>,
+): Promise<T> {
+  const joined = await joinImport(address, run);
+  return work(new ImportProgress(joined, notice)).finally(() => joined.close());
 }
 
 /**
@@ -105,7 +120,7 @@ export class ImportProgress {
    * Returns the stored position of each shard, or undefined if any is missing, in doubt, or from another full
    * copy.
    */
-  async positions(shards: readonly Shard[]): Promise<readonly Position[] | undefined> {
+  async positions(shards: readonly Pick<Shard, 'name'>[]): Promise<readonly Position[] | undefined> {
     const copy = Number(await this.read(COPY_MARK));
     const positions: Position[] = [];
     for (const shard of shards) {

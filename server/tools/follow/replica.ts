@@ -148,7 +148,7 @@ export class Replica {
         const shard = (await this.world.source.shards()).find(({ name }) => name === this.shard.name);
         if (shard === undefined) throw new NewCopyNeeded('slots have moved in the source');
         const granted = await this.connect(shard).handshake({ id: this.id, offset: this.received }, false);
-        if (granted.isFull) throw new NewCopyNeeded(lacksStream(shard));
+        if (granted.isFull) throw new NewCopyNeeded(lacksStream(shard, this.world.source));
         this.id = granted.id;
         return;
       } catch (error) {
@@ -175,6 +175,9 @@ export class Replica {
   }
 }
 
-export function lacksStream({ address }: Shard): string {
-  return `${nameOf(address)} cannot resume replication where the import stopped (is its repl-backlog-size too small?)`;
+export function lacksStream({ address }: Shard, { ring }: Source): string {
+  const hint = ring
+    ? 'it has a new leader, or the break was too long'
+    : 'is its repl-backlog-size too small?';
+  return `${nameOf(address)} cannot resume replication where the import stopped (${hint})`;
 }

@@ -2,8 +2,10 @@ import { once } from 'node:events';
 import { withoutPasswords } from '../../protocol/formats/index.js';
 import { type NodeAddress, Progress } from '../operator/index.js';
 import { Follow } from './follow.js';
+import { promote } from './promote.js';
 import { type SourceGiven, sourceAddress } from './source-address.js';
 import { switchOver } from './switch.js';
+import { switchBack } from './switch-back.js';
 
 const SHOW_EVERY_MS = 100;
 /** A message that equals the previous one is shown again only after this time. */
@@ -16,6 +18,8 @@ export interface SwitchGiven {
   readonly timeout: number;
   readonly pause: number;
   readonly sample: number;
+  readonly back?: true;
+  readonly deadSource?: true;
 }
 
 const progress = new Progress(process.stderr);
@@ -47,8 +51,10 @@ export function runFollow(
 
 /** Runs `ringkv switch`, and ends the process. */
 export function runSwitch(url: string, given: SourceGiven & SwitchGiven, target: NodeAddress): Promise<void> {
+  const forward = given.deadSource ? promote : switchOver;
+  const run = given.back ? switchBack : forward;
   return ending(() =>
-    switchOver({
+    run({
       source: sourceAddress(url, given),
       target,
       timeoutMs: 1000 * given.timeout,

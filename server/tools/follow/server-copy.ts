@@ -2,7 +2,7 @@ import { size } from '../../protocol/formats/index.js';
 import { readRdb, type SavedData } from '../../services/rdb/index.js';
 import type { Progress } from '../operator/index.js';
 import { Replica } from './replica.js';
-import { Source, WHOLE } from './source.js';
+import { Source } from './source.js';
 import { nameOf, type SourceGiven, sourceAddress } from './source-address.js';
 
 const SHOW_EVERY_MS = 100;
@@ -41,7 +41,7 @@ export async function copyOfServer(url: string, given: SourceGiven, progress: Pr
   return {
     description: shards.length === 1 ? file : `the copies of ${shards.length} masters`,
     file,
-    hasClusterConfig: shards[0].name !== WHOLE,
+    hasClusterConfig: !source.isStandalone,
     totalBytes: received(),
     get bytesRead() {
       return bytesRead;

@@ -14,6 +14,16 @@ const MOST_LOOKS = 30;
 const WITHOUT_SENTINELS =
   'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
 
+/** A pause of all writes of a source. */
+export interface WritePause {
+  /** Sentences for the user about the servers that are paused, or are not. */
+  readonly remarks: readonly string[];
+  /** Resolves when the source completes no further write for `ms`. */
+  hold(ms: number): Promise<void>;
+  /** Returns a sentence for the user that says whether the source accepts writes again. */
+  lift(): Promise<string>;
+}
+
 interface Standby {
   /** The replica's master, or undefined if no master lists the replica as connected. */
   readonly master: SourceLink | undefined;
@@ -21,11 +31,11 @@ interface Standby {
 }
 
 /**
- * Pauses writes on the source. Where a failover is possible, the replicas are paused too, since a pause
+ * Pauses writes on a Redis. Where a failover is possible, the replicas are paused too, since a pause
  * outlasts a promotion: Sentinels take a paused master for dead, and a Redis Cluster replaces a master that
  * is shut down.
  */
-export class SourcePause {
+export class SourcePause implements WritePause {
   private constructor(
     private readonly masters: readonly SourceLink[],
     private readonly standbys: readonly Standby[],
@@ -33,7 +43,7 @@ export class SourcePause {
      * Addresses of servers that the cluster or the Sentinels know, but that are unreachable and so are not
      * paused.
      */
-    readonly unreached: readonly string[],
+    private readonly unreached: readonly string[],
   ) {}
 
   /**
@@ -75,8 +85,18 @@ export class SourcePause {
     return new SourcePause(masters, standbys, unreached);
   }
 
-  get replicaNames(): string[] {
-    return this.standbys.map(({ replica }) => nameOf(replica.address));
+  get remarks(): string[] {
+    const remarks: string[] = [];
+    const names = this.standbys.map(({ replica }) => nameOf(replica.address));
+    if (this.unreached.length > 0)
+      remarks.push(
+        `warning: these replicas of the source could not be reached and are not paused. Keep them down, or one could be promoted and accept writes that are not copied: ${this.unreached.join(', ')}`,
+      );
+    if (names.length > 0)
+      remarks.push(
+        `Its replicas are paused too, since they could be promoted: ${names.join(', ')}. Stop any Sentinels first, then these replicas.`,
+      );
+    return remarks;
   }
 
   /**
@@ -99,25 +119,30 @@ export class SourcePause {
     );
   }
 
-  /**
-   * Lifts the pause over new connections, since the old ones may have failed. Returns a sentence for the user
-   * that says whether the source accepts writes again.
-   */
-  async lift(): Promise<string> {
-    const left: string[] = [];
+  lift(): Promise<string> {
     // Unpause the masters first, so that no Sentinel sees a live replica beside a dead master.
-    for (const servers of [this.masters, this.standbys.map(({ replica }) => replica)])
-      await Promise.all(
-        servers.map(({ address }) =>
-          asking(address, (server) => server.ask('CLIENT', 'UNPAUSE')).catch(() =>
-            left.push(nameOf(address)),
-          ),
-        ),
-      );
-    return left.length === 0
-      ? 'keep your applications on the source, which accepts writes again'
-      : `the source may still be paused, so send CLIENT UNPAUSE to ${left.join(' and ')}`;
+    return unpause(
+      this.masters,
+      this.standbys.map(({ replica }) => replica),
+    );
   }
+}
+
+/**
+ * Unpauses one group of servers after the other, over new connections, since the old ones may have failed.
+ * Returns the sentence of `WritePause.lift`.
+ */
+export async function unpause(...groups: (readonly SourceLink[])[]): Promise<string> {
+  const left: string[] = [];
+  for (const servers of groups)
+    await Promise.all(
+      servers.map(({ address }) =>
+        asking(address, (server) => server.ask('CLIENT', 'UNPAUSE')).catch(() => left.push(nameOf(address))),
+      ),
+    );
+  return left.length === 0
+    ? 'keep your applications on the source, which accepts writes again'
+    : `the source may still be paused, so send CLIENT UNPAUSE to ${left.join(' and ')}`;
 }
 
 /** Returns the replicas that are connected to the master. Importers, whose port is 0, are omitted. */

@@ -1,5 +1,6 @@
 import { SLOTS } from '../../../cluster/ring/index.js';
 import { addressOfMember, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import { RingSource } from './ring-source.js';
 import { Sentinels, sentinelsOf } from './sentinels.js';
 import { nameOf, type SourceAddress } from './source-address.js';
 import { asking, told } from './source-link.js';
@@ -36,10 +37,12 @@ export function areSameShards(some: readonly Shard[], others: readonly Shard[]):
 }
 
 /**
- * The Redis to import from: a single server, a master found through Sentinels, or a Redis Cluster found
- * through any of its nodes.
+ * The server to import from: a single Redis, a master found through Sentinels, or a Redis Cluster or RingKV
+ * found through any of its nodes.
  */
 export class Source {
+  /** Null if the source is no RingKV. It is undefined until `shards` has found out. */
+  ring: RingSource | null | undefined;
   private others: readonly NodeAddress[] = [];
   private isCluster: boolean | undefined;
   private sentinels: Sentinels | undefined;
@@ -50,7 +53,7 @@ export class Source {
     this.isCluster = false;
   }
 
-  /** Returns the source's current masters, ordered by their first slot. */
+  /** Returns the source's current masters, ordered by their first slot. Of a RingKV it returns one node. */
   async shards(): Promise<readonly Shard[]> {
     this.isCluster ??= await asking(this.address, async (server) => {
       // HELLO is tried before INFO because every user may send it.
@@ -62,6 +65,9 @@ export class Source {
       if (mode === 'sentinel') this.sentinels = new Sentinels(this.address);
       return mode === 'cluster';
     });
+    if (this.ring === undefined)
+      this.ring = await RingSource.at((await this.sentinels?.master()) ?? this.address);
+    if (this.ring !== null) return [{ name: WHOLE, address: await this.ring.servingNode() }];
     if (!this.isCluster) return [{ name: WHOLE, address: (await this.sentinels?.master()) ?? this.address }];
     let failure: unknown;
     for (const address of [this.address, ...this.others]) {
@@ -73,6 +79,11 @@ export class Source {
       }
     }
     throw failure;
+  }
+
+  /** Whether the source answers as a Redis without cluster support. `shards` must have been called first. */
+  get isStandalone(): boolean {
+    return this.ring?.facts.isStandalone ?? !this.isCluster;
   }
 
   /**
@@ -88,7 +99,7 @@ export class Source {
    * two that are involved know of a moving slot.
    */
   async isSettled(shards: readonly Shard[]): Promise<boolean> {
-    if (!this.isCluster) return true;
+    if (!this.isCluster || this.ring) return true;
     for (const { address } of shards) {
       const nodes = await nodesAt(address);
       if (nodes.some(({ isMoving }) => isMoving) || !areSameShards(shards, this.noted(address, nodes)))

@@ -1,12 +1,13 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
-import { compare } from './compare.js';
+import { compare, type Side } from './compare.js';
 import { ImportProgress, importStatus, joinImport } from './import-progress.js';
-import { type Shard, Source, WHOLE } from './source.js';
-import { nameOf, type SourceAddress } from './source-address.js';
-import { SourceLink } from './source-link.js';
-import { SourcePause } from './source-pause.js';
+import type { StreamPlace } from './psync.js';
+import { ringSide } from './sides.js';
+import { Source } from './source.js';
+import type { SourceAddress } from './source-address.js';
+import { redisSwitchSource, ringSwitchSource, type SwitchSource } from './switch-source.js';
 
 const LOOK_EVERY_MS = 20;
 /**
@@ -34,88 +35,104 @@ export interface SwitchOptions {
   say(line: string): void;
 }
 
-/**
- * Implements `ringkv switch`. It either ends the import while the source is paused and the target has all its
- * writes, or lifts the pause and rejects.
- */
+/** The server that follows the source, and takes the writes after a switch. */
+export interface Successor {
+  readonly name: 'RingKV' | 'Redis';
+  readonly side: Side;
+  /** What the user should check if the successor does not catch up. */
+  readonly advice: string;
+  /** Returns how far it has applied each of the source's streams, or undefined without a whole copy. */
+  places(): Promise<readonly StreamPlace[] | undefined>;
+  /** Rethrows a difference between the two sides, with its cause if that is known. */
+  blame(difference: Error): Promise<never>;
+  promote(): Promise<unknown>;
+}
+
+/** Returns the run of the target's import, and rejects if there is none. */
+export async function runningImport(target: Target): Promise<number> {
+  const { source, run } = await importStatus(target);
+  if (source !== null) return run;
+  throw new Error(
+    'no import with --follow is running on the target: start `ringkv import redis://host --follow` first',
+  );
+}
+
+/** Implements `ringkv switch`, which ends an import. */
 export async function switchOver(options: SwitchOptions): Promise<void> {
-  const { timeoutMs, pauseMs, say } = options;
   const target = await Target.open(options.target);
-  const status = await importStatus(target);
-  if (status.source === null)
-    throw new Error(
-      'no import with --follow is running on the target: start `ringkv import redis://host --follow` first',
-    );
-  const progress = new ImportProgress(await joinImport(options.target, status.run), () => {});
+  const progress = new ImportProgress(
+    await joinImport(options.target, await runningImport(target)),
+    () => {},
+  );
   const source = new Source(options.source);
   const shards = await source.shards();
-  const masters = await Promise.all(shards.map(({ address }) => SourceLink.open(address)));
+  const from = await (source.ring ? ringSwitchSource(source.ring) : redisSwitchSource(source, shards));
+  await moveWrites(options, from, {
+    name: 'RingKV',
+    side: ringSide(target),
+    advice: '`ringkv import --follow` is running with a small lag',
+    places: () => progress.positions(shards),
+    blame: (difference) => Evictions.ever(target).blame(difference),
+    promote: () => target.ask(0, 'KV.FOLLOW', 'END'),
+  });
+}
+
+/**
+ * Either promotes the successor while the source is paused and the successor has all its writes, or lifts the
+ * pause and rejects.
+ */
+export async function moveWrites(
+  options: SwitchOptions,
+  source: SwitchSource,
+  successor: Successor,
+): Promise<void> {
+  const { timeoutMs, pauseMs, say } = options;
   const inTime = <T>(work: Promise<T>): Promise<T> =>
-    Promise.race([work, options.interrupted, late(timeoutMs)]);
-  // Catch up before pausing, so that the source's writers are not paused if the importer is down or far
+    Promise.race([work, options.interrupted, late(timeoutMs, successor.advice)]);
+  // Catch up before pausing, so that the source's writers are not paused if the successor is down or far
   // behind.
-  await inTime(caughtUp(shards, masters, progress));
-  const pause = await inTime(SourcePause.of(source, masters, shards[0].name !== WHOLE));
+  await inTime(caughtUp(source, successor));
+  const pause = await inTime(source.pause());
   try {
     const check = async (): Promise<void> => {
       await pause.hold(timeoutMs + SPARE_MS);
       say('writes are paused on the source; waiting for the last ones to reach the target');
-      await caughtUp(shards, masters, progress);
-      if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
+      await caughtUp(source, successor);
+      await source.mustBeUnchanged();
       if (options.sample === 0) return;
-      const { keys, sampled } = await compare(masters, target, options.sample).catch((error: Error) =>
-        Evictions.ever(target).blame(error),
+      const { keys, sampled } = await compare(source.sides, successor.side, options.sample).catch(
+        successor.blame,
       );
       say(`both sides have ${keys} keys, and the ${sampled} that were compared are equal`);
     };
     await inTime(check());
-    const present = await source.shards();
-    if (present.some(({ address }, i) => nameOf(address) !== nameOf(shards[i]?.address ?? address)))
-      throw new Error('a master of the source changed during the switch');
+    await source.mustBeUnchanged();
     await pause.hold(pauseMs);
-    await target.ask(0, 'KV.FOLLOW', 'END');
+    await successor.promote();
   } catch (error) {
     throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
   }
-  say('switch now: point your applications at RingKV');
+  say(`switch now: point your applications at ${successor.name}`);
   say(
     `Writes stay paused on the old server for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
   );
-  if (pause.unreached.length > 0)
-    say(
-      `warning: these replicas of the source could not be reached and are not paused. Keep them down, or one could be promoted and accept writes that are not copied: ${pause.unreached.join(', ')}`,
-    );
-  if (pause.replicaNames.length > 0)
-    say(
-      `Its replicas are paused too, since they could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these replicas.`,
-    );
+  for (const remark of pause.remarks) say(remark);
 }
 
-async function late(ms: number): Promise<never> {
+async function late(ms: number, advice: string): Promise<never> {
   await wait(ms, undefined, { ref: false });
   throw new Error(
-    `the switch was cancelled because the target has not caught up within ${ms / 1000} seconds: check that \`ringkv import --follow\` is running with a small lag, then try again`,
+    `the switch was cancelled because the target has not caught up within ${ms / 1000} seconds: check that ${advice}, then try again`,
   );
 }
 
-/** Resolves when the target has applied everything that the masters had written at the time of the call. */
-async function caughtUp(
-  shards: readonly Shard[],
-  masters: readonly SourceLink[],
-  progress: ImportProgress,
-): Promise<void> {
-  const ends = await Promise.all(
-    masters.map(async (master) => {
-      const end = await master.replication();
-      if (!end.isMaster)
-        throw new Error(
-          `${nameOf(master.address)} is a replica: run the switch again with its master as the source, since writes have to be paused there`,
-        );
-      return end;
-    }),
-  );
-  for (; ; await wait(LOOK_EVERY_MS)) {
-    const positions = await progress.positions(shards);
-    if (positions?.every(({ id, offset }, i) => id === ends[i].id && offset >= ends[i].offset)) return;
+/** Resolves when the successor has applied everything that the source had written at the time of the call. */
+async function caughtUp(source: SwitchSource, successor: Successor): Promise<void> {
+  for (let ends = await source.ends(); ; await wait(LOOK_EVERY_MS)) {
+    const places = await successor.places();
+    if (places === undefined) continue;
+    // The source may have begun another stream since it was asked.
+    if (places.some(({ id }, i) => id !== ends[i].id)) ends = await source.ends();
+    else if (places.every(({ offset }, i) => offset >= ends[i].offset)) return;
   }
 }

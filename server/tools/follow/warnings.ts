@@ -1,11 +1,13 @@
 import type { Target } from '../import/index.js';
 import { isWatched } from './sentinels.js';
-import type { Shard } from './source.js';
+import type { Source } from './source.js';
 import { nameOf } from './source-address.js';
 import { asking } from './source-link.js';
 
 /** Returns warnings about how the importer affects the source by acting as its replica. */
-export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]> {
+export async function sideEffectsOn(source: Source): Promise<string[]> {
+  const shards = await source.shards();
+  if (source.ring) return [];
   const warnings = [
     'the source counts this importer as a replica: WAIT includes it, so WAIT may succeed with one real replica fewer than it asks for',
   ];

@@ -1,0 +1,33 @@
+// An import whose source follows its target would empty both, and then pass each write round for ever.
+
+import { passes, type Target } from '../import/index.js';
+import { patiently, Unreachable } from '../operator/index.js';
+import type { Replica } from './replica.js';
+import type { Source } from './source.js';
+import { nameOf } from './source-address.js';
+
+/** Rejects if the stream is the target's own. All its nodes and Redis replicas give the same id. */
+export async function refuseOwnStream({ id, shard }: Replica, target: Target): Promise<void> {
+  const own = await patiently(async () => {
+    const [answer] = await target.send(0, [['KV.OFFSET']]);
+    if (answer instanceof Error && passes(answer)) throw answer;
+    return answer;
+  }, passes);
+  if (Array.isArray(own) && own[0] === id)
+    throw new Error(
+      `the import was refused because it would make a loop: ${nameOf(shard.address)} is a node or a replica of the target`,
+    );
+}
+
+/**
+ * Rejects if the source is a RingKV with an import of its own. Every loop of several imports has such a
+ * source. It may also hold half a copy at any time.
+ */
+export async function refuseFollower({ ring }: Source): Promise<void> {
+  if (!ring) return;
+  await ring.servingNode().catch((error) => (error instanceof Unreachable ? null : Promise.reject(error)));
+  if (ring.facts.source !== null)
+    throw new Error(
+      `the import was refused because it could make a loop: the source itself follows ${ring.facts.source}. Follow that server instead, or end the source's import with \`ringkv switch\` first`,
+    );
+}

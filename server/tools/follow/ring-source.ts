@@ -1,0 +1,81 @@
+import { addressOfMember, fieldsOf, type NodeAddress, type Reply, Unreachable } from '../operator/index.js';
+import { nameOf } from './source-address.js';
+import { asking, type SourceLink, told } from './source-link.js';
+
+export interface SourceNode {
+  /** Identifies the node's data folder. */
+  readonly id: string;
+  readonly address: NodeAddress;
+  readonly isUp: boolean;
+}
+
+/** A node's reply to KV.FOLLOW DESCRIBE. */
+interface RingFacts {
+  readonly isCutOff: boolean;
+  readonly isStandalone: boolean;
+  /** The server that this cluster itself follows, or null. */
+  readonly source: string | null;
+  /** All members. The node that has answered is the first. */
+  readonly nodes: readonly SourceNode[];
+}
+
+/** A RingKV as a source. Each of its nodes serves the same replication stream. */
+export class RingSource {
+  private serving: NodeAddress;
+
+  private constructor(
+    private readonly given: NodeAddress,
+    /** The latest answer of a node. */
+    public facts: RingFacts,
+  ) {
+    this.serving = given;
+  }
+
+  /** Resolves with null if the server is no RingKV, or one that is too old to be followed. */
+  static at(address: NodeAddress): Promise<RingSource | null> {
+    return asking(address, async ({ link }) => {
+      const [answer] = await link.pipeline([['KV.FOLLOW', 'DESCRIBE']]);
+      if (!(answer instanceof Error)) return new RingSource(address, factsOf(address, answer));
+      if (answer.message.startsWith('ERR ')) return null;
+      throw told(address, 'KV.FOLLOW', answer);
+    });
+  }
+
+  /** Returns a node that reaches its cluster, if possible the same as before, and renews `facts`. */
+  async servingNode(): Promise<NodeAddress> {
+    const known = [this.serving, ...this.facts.nodes.slice(1).map(({ address }) => address), this.given];
+    let failure: unknown;
+    for (const [name, address] of new Map(known.map((one) => [nameOf(one), one]))) {
+      try {
+        const facts = await asking(address, factsAt);
+        if (facts.isCutOff) throw new Unreachable(`${name} reaches no majority of its cluster`);
+        [this.serving, this.facts] = [address, facts];
+        return address;
+      } catch (error) {
+        if (!(error instanceof Unreachable)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+}
+
+export async function factsAt(node: SourceLink): Promise<RingFacts> {
+  return factsOf(node.address, await node.ask('KV.FOLLOW', 'DESCRIBE'));
+}
+
+function factsOf(asked: NodeAddress, reply: Reply): RingFacts {
+  const fields = fieldsOf(reply);
+  const rows = fields.get('nodes') as readonly (readonly string[])[];
+  return {
+    isCutOff: fields.get('cut-off') === 1,
+    isStandalone: fields.get('standalone') === 1,
+    source: fields.get('source') as string | null,
+    nodes: rows.map(([id, endpoint, state]) => ({
+      id,
+      // A single node need not know the address at which others reach it.
+      address: rows.length === 1 ? asked : addressOfMember(asked, endpoint),
+      isUp: state === 'up',
+    })),
+  };
+}

@@ -1,0 +1,39 @@
+import { Target } from '../import/index.js';
+import { RingSource } from './ring-source.js';
+import { redisSide } from './sides.js';
+import { nameOf } from './source-address.js';
+import { SourceLink } from './source-link.js';
+import { moveWrites, type SwitchOptions } from './switch.js';
+import { ringSwitchSource } from './switch-source.js';
+
+/**
+ * Implements `ringkv switch --back`. The addresses are those of the switch that it undoes, so the writes move
+ * from `options.target` to the Redis at `options.source`, which is its replica.
+ */
+export async function switchBack(options: SwitchOptions): Promise<void> {
+  // This reports a wrong address or login in terms of the flags, and not of the URL.
+  (await Target.open(options.target)).close();
+  const ring = await RingSource.at(options.target);
+  if (ring === null) throw new Error(`${nameOf(options.target)} is not RingKV 0.27 or later`);
+  const redis = await SourceLink.open(options.source);
+  const name = nameOf(redis.address);
+  if (!/^role:slave/m.test((await redis.replication()).text))
+    throw new Error(
+      `${name} is not a replica: name a Redis that follows this cluster. REPLICAOF makes it one, and replaces its data`,
+    );
+  await moveWrites(options, await ringSwitchSource(ring), {
+    name: 'Redis',
+    side: redisSide(redis),
+    advice: `${name} follows this cluster, shows master_link_status:up, and is not paused`,
+    async places() {
+      const { text, id, offset } = await redis.replication();
+      return id !== undefined && /^master_link_status:up/m.test(text) ? [{ id, offset }] : undefined;
+    },
+    blame: (difference) => Promise.reject(difference),
+    async promote() {
+      // A Redis that has begun another full copy may have dropped the data that was compared.
+      if ((await this.places()) === undefined) throw new Error(`${name} has lost its link to this cluster`);
+      await redis.ask('REPLICAOF', 'NO', 'ONE');
+    },
+  });
+}
