@@ -43,6 +43,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
+  'undo.test.ts carries it out': ['Continuous backups', 'Undoing a mistake'],
   'replicas.test.ts carries it out': ['Changing the number of replicas'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],

@@ -15,7 +15,7 @@ const FLOORS: Readonly<Record<string, string>> = {
   commands: '',
   execution: 'node/ exec/ backup/ psync/',
   connections: 'net/ sentinel/',
-  tools: 'plan/ page/ operator/ import/ follow/ http/',
+  tools: 'plan/ page/ operator/ import/ follow/ history/ http/',
   process: '',
 };
 

@@ -84,6 +84,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^server\/services\/scripts\/lua\/build-binary\.ts$/,
     /^(server\/services\/scripts\/lua\/|node:|binaryen$)/,
   ],
+  [/^server\/tools\/history\/typed-time\.ts$/, /^chrono-node\/en$/],
   [/^server\/bundle\/build\.ts$/, /^(server\/bundle\/|node:|rolldown$)/],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [

@@ -59,7 +59,9 @@ export async function commandLine(actions: Actions, asked: string | undefined): 
     const password = process.env[user === undefined ? 'RINGKV_REQUIREPASS' : 'REDISCLI_AUTH'] ?? '';
     return ready ? actions.ready(portOf(given), password, user) : actions.health(portOf(given));
   });
-  addOperatorCommands(program, wholeNumber);
+  addOperatorCommands(program, wholeNumber, async (...given) =>
+    (await import('../tools/history/run.js')).recordHistory(...given),
+  );
   if (!QUICK.has(asked)) (await import('./import-commands.js')).addImportCommands(program, wholeNumber);
   if (!QUICK.has(asked)) (await import('../tools/plan/command.js')).addPlanCommand(program, EXIT_SETTINGS);
   return program;

@@ -1,9 +1,12 @@
 import { type Command, Option } from 'commander';
 import type { SourceGiven, SwitchGiven } from '../tools/follow/index.js';
+import { holdsHistory } from '../tools/history/index.js';
 import type { ImportOptions } from '../tools/import/index.js';
 import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../tools/operator/index.js';
 
 const URL_START = /^[\w+-]+:\/\//;
+const UNTIL_HELP =
+  'for the folder of `backup --follow`: the last second whose writes are restored, such as "10 minutes ago", 14:05:30 or 2026-03-04T14:05:30Z (default: all that is recorded)';
 
 interface Given extends LoginGiven, SourceGiven {
   readonly follow?: true;
@@ -11,6 +14,7 @@ interface Given extends LoginGiven, SourceGiven {
   readonly merge?: true;
   readonly partial?: true;
   readonly renameCommand?: readonly string[];
+  readonly until?: string;
   readonly users?: boolean;
 }
 
@@ -90,12 +94,17 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   );
   loading(
     'restore <file>',
-    'load a backup into the cluster, with its ACL users; give - as the file for standard input',
+    'load a backup into the cluster, with its ACL users; give - as the file for standard input, or the folder of `backup --follow`',
   )
     .option('--no-users', 'do not restore ACL users')
-    .action((file: string, given: Given) =>
-      fromSaved('restore', URL_START.test(file) ? noServer : file, given),
-    );
+    .option('--until <time>', UNTIL_HELP)
+    .action((file: string, given: Given) => fromSaved('restore', backupAt(file, given), given));
+}
+
+function backupAt(path: string, { until }: Given): ImportOptions['source'] {
+  if (URL_START.test(path)) return noServer;
+  if (until === undefined && !holdsHistory(path)) return path;
+  return async () => (await import('../tools/history/open-history.js')).openHistory(path, until);
 }
 
 function targetOf(given: Given): NodeAddress {

@@ -6,6 +6,24 @@ import { loadRocksdb } from './rocksdb-binding.js';
 const LOCK = 'LOCK';
 /** Matches RocksDB's error when another process holds the database's lock. */
 const HELD = /While lock file/;
+/** The databases of `holdLock`. The garbage collector would close one that nothing refers to. */
+const held: unknown[] = [];
+
+/**
+ * Takes a lock that the kernel releases when this process ends. Returns false if another process has it.
+ * Node.js has no file locks, so this opens an empty database at `path`.
+ */
+export async function holdLock(path: string): Promise<boolean> {
+  const { rocks } = loadRocksdb();
+  const db = rocks.db_init();
+  held.push(db);
+  const error = await new Promise<Error | null>((done) => {
+    rocks.db_open(db, path, { createIfMissing: true }, done);
+  });
+  if (error && !HELD.test(error.message))
+    throw new Error(`the lock ${path}, which holds no data, cannot be taken: ${error.message}`);
+  return !error;
+}
 
 /**
  * Whether another process has this database open, even in another container, where process ids differ. Only

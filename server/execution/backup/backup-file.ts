@@ -46,7 +46,8 @@ export async function keepOriginal(path: string): Promise<void> {
   }
 }
 
-async function leaveReserve(folder: string, bytes: number): Promise<void> {
+/** Rejects if writing this many bytes would use the space that backups leave free. */
+export async function leaveReserve(folder: string, bytes: number): Promise<void> {
   const { bsize, blocks, bavail } = await statfs(folder);
   const reserve = Math.min(RESERVE_BYTES, Math.floor(blocks * bsize * RESERVE_SHARE));
   // Some network file systems report a size of 0.

@@ -1,6 +1,6 @@
 // Redis's formats: the dumps of values, RDB files and AOFs.
 
-export type { AofItem } from './aof/read-aof.js';
+export { type AofItem, readAof } from './aof/read-aof.js';
 export { type LoggedCommand, readCommands } from './aof/read-commands.js';
 export { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 export { crc64 } from './crc64.js';

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import type { NodeAddress } from './node-link.js';
 import {
   backUpTo,
   checkSharding,
@@ -15,9 +16,14 @@ import {
   showStatus,
 } from './operator.js';
 import { addLoginOptions, addressOf, type LoginGiven } from './port-options.js';
+import { addRetentionOptions, type RetentionGiven } from './retention-options.js';
 
 /** Adds the CLI commands that operate on a running node, such as `status`, `leave` and `backup`. */
-export function addOperatorCommands(program: Command, port: (text: string) => number): void {
+export function addOperatorCommands(
+  program: Command,
+  port: (text: string) => number,
+  recordHistory: (address: NodeAddress, dir: string, given: RetentionGiven) => Promise<void>,
+): void {
   const asking = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), port);
   const command = (usage: string, description: string): Command =>
@@ -72,7 +78,7 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     'unshard',
     'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',
   ).action((options) => setMode(optionsOf(options), 'unsharded'));
-  asking(
+  const backup = asking(
     'backup <file>',
     'write a snapshot of all data of the cluster to an RDB file; give - as the file for standard output',
   )
@@ -85,8 +91,10 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     .option(
       '--minority',
       'back up even if no majority of the nodes is up; acknowledged writes may then be missing',
-    )
-    .action((file, options) => backUpTo(optionsOf(options), file, options));
+    );
+  addRetentionOptions(backup).action((file, options) =>
+    (options.follow ? recordHistory : backUpTo)(optionsOf(options), file, options),
+  );
   asking(
     'export',
     'write all keys, function libraries and users to standard output, as commands that `redis-cli --pipe` can load',

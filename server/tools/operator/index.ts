@@ -2,7 +2,7 @@
 // `health`.
 
 export { call, type NodePort } from './call.js';
-export { commandBytes } from './command-bytes.js';
+export { commandBytes, pipelineBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
 export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode } from './local-node.js';
 export { missingCommand } from './missing-command.js';
@@ -26,4 +26,5 @@ export {
 } from './port-options.js';
 export { Progress } from './progress.js';
 export { isFit, type SeenMember } from './readiness.js';
+export type { RetentionGiven } from './retention-options.js';
 export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';

@@ -80,7 +80,8 @@ class CommandParser implements Parser<LoggedCommand> {
     for (; ; this.offset = this.start + reader.position) {
       const first = yield* reader.byte();
       if (first === 0x23) {
-        yield* reader.line(ANNOTATION_BYTES);
+        const stamp = /^TS:(\d+)/.exec(yield* reader.line(ANNOTATION_BYTES))?.[1];
+        if (Number(stamp) > (this.options.untilSecond ?? Number.POSITIVE_INFINITY)) return;
         continue;
       }
       if (first !== 0x2a) throw new Damage(`no command begins with the byte ${first}`);

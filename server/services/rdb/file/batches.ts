@@ -13,6 +13,8 @@ export interface ReadOptions {
   readonly maxStringBytes?: number;
   /** Text for error messages that says where `maxStringBytes` comes from, and how to load a longer string. */
   readonly limitAdvice?: string;
+  /** Ends an AOF at its first timestamp after this Unix second, as `redis-check-aof` truncates it. */
+  readonly untilSecond?: number | undefined;
 }
 
 export const maxStringBytesOf = ({ maxStringBytes = Number.POSITIVE_INFINITY }: ReadOptions): number =>

@@ -1,0 +1,233 @@
+// @module-tag redis
+// `ringkv backup --follow` and `ringkv restore --until`, on real nodes.
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, existsSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import {
+  type Generation,
+  generationsIn,
+  LOG_FILE,
+  type Span,
+  spanOf,
+} from '../server/tools/history/generation.js';
+import { secondText } from '../server/tools/history/second-text.js';
+import { leaderFirst } from './harness/cluster-sight.js';
+import { TestProcess } from './harness/process.js';
+import { bulk, parseReply } from './harness/replies.js';
+import { MAIN, RedisServer, RingCluster, type RingNode, temporaryFolder } from './harness/servers.js';
+import { becomes, until } from './harness/waiting.js';
+
+const { NEWEST_REDIS } = process.env;
+const LATER = '4102444800000';
+
+const thisSecond = (): number => Math.floor(Date.now() / 1000);
+const generations = (dir: string): Generation[] => generationsIn(dir, () => {});
+const spans = (dir: string): Span[] => generations(dir).flatMap((one) => spanOf(one) ?? []);
+
+async function started(count: number): Promise<{ nodes: readonly RingNode[]; dir: string }> {
+  const [cluster, folder] = [await RingCluster.start(count), temporaryFolder()];
+  onTestFinished(() => cluster.stop().then(folder.remove));
+  return { nodes: cluster.nodes, dir: folder.path };
+}
+
+function ringkv(node: { port: number }, ...args: string[]): TestProcess {
+  const program = new TestProcess(process.execPath, [MAIN, ...args, '--port', String(node.port)], {
+    TZ: 'UTC',
+  });
+  onTestFinished(async () => void (await program.stop('SIGKILL')));
+  return program;
+}
+
+async function recording(node: { port: number }, dir: string, ...flags: string[]): Promise<TestProcess> {
+  const recorder = ringkv(node, 'backup', '--follow', dir, ...flags);
+  await recorder.says(/has every second/);
+  return recorder;
+}
+
+/** Waits until the current second is recorded, and returns it. */
+async function recorded(dir: string): Promise<number> {
+  const second = thisSecond();
+  await until(() => spans(dir).some(({ to }) => to >= second));
+  return second;
+}
+
+async function expectEnd(program: TestProcess, code: number, said: string): Promise<void> {
+  expect([await program.ended(), program.output]).toEqual([code, expect.stringContaining(said)]);
+}
+
+/** Appends 0, 1, 2 and so on to a list, and counts them in another key. The result stops the load. */
+async function load(node: RingNode): Promise<() => Promise<{ sent: number; acknowledged: number }[]>> {
+  const client = await node.connect();
+  const writes: { sent: number; acknowledged: number }[] = [];
+  let isStopped = false;
+  const running = (async (): Promise<void> => {
+    for (; !isStopped; await pause(2)) {
+      const sent = thisSecond();
+      const replies = await client.pipeline([
+        ['MULTI'],
+        ['RPUSH', 'list', String(writes.length)],
+        ['INCR', 'count'],
+        ['EXEC'],
+      ]);
+      expect(replies[3]).toMatch(/^\*2/);
+      writes.push({ sent, acknowledged: thisSecond() });
+    }
+  })().finally(() => client.close());
+  running.catch(() => {});
+  return () => {
+    isStopped = true;
+    return running.then(() => writes);
+  };
+}
+
+/** Checks that each transaction of `load` is there once and whole, and returns their number. */
+async function loadIn(server: Pick<RingNode, 'command'>): Promise<number> {
+  const length = Number(parseReply(await server.command('GET', 'count')));
+  expect(parseReply(await server.command('LRANGE', 'list', '0', '-1'))).toEqual(
+    Array.from({ length }, (_, i) => String(i)),
+  );
+  return length;
+}
+
+it('three nodes undo a FLUSHALL under load, and are recorded across the deaths of nodes', {
+  timeout: 180_000,
+}, async () => {
+  const { nodes, dir } = await started(3);
+  const [leader, given, third] = await leaderFirst(nodes);
+  await leader.command('SET', 'old', '\xff\0', 'PXAT', LATER);
+  const recorder = await recording(given, dir);
+  const stop = await load(third);
+  await leader.command('FT.CREATE', 'index', 'ON', 'JSON', 'SCHEMA', '$.n', 'AS', 'n', 'NUMERIC');
+  await leader.command('XADD', 'stream', '*', 'f', 'v');
+  await leader.command('XCFGSET', 'stream', 'IDMP-DURATION', '86400');
+  const addOnce = (): Promise<string> => leader.command('XADD', 'stream', 'IDMP', 'p', 'once', '*', 'f', 'v');
+  const entry = await addOnce();
+  await leader.command('JSON.SET', 'document', '$', '{"n":1}');
+  await recorded(dir);
+  expect(await third.command('FLUSHALL')).toBe('+OK\r\n');
+  const [, time] = await recorder.says(/FLUSHALL was run: the second before it is (\S+)\n/);
+  await recorded(dir);
+  const writes = await stop();
+
+  await expectEnd(
+    ringkv(third, 'restore', dir, '--until', time, '--replace'),
+    0,
+    `including the second ${time}`,
+  );
+  const [count, second] = [await loadIn(given), Date.parse(time) / 1000];
+  expect(count).toBeGreaterThanOrEqual(writes.filter(({ acknowledged }) => acknowledged <= second).length);
+  expect(count).toBeLessThanOrEqual(writes.filter(({ sent }) => sent <= second).length);
+  expect(await given.command('GET', 'old')).toBe(bulk('\xff\0'));
+  expect(await given.command('PEXPIRETIME', 'old')).toBe(`:${LATER}\r\n`);
+  expect(await addOnce()).toBe(entry);
+  await becomes(given, ['FT.SEARCH', 'index', '@n:[1 1]'], /document/);
+
+  await given.process.stop('SIGKILL');
+  await recorded(dir);
+  expect(await recorder.stop()).toBe(0);
+  await recording(given, dir);
+  expect(spans(dir)).toHaveLength(1);
+
+  await leader.process.stop('SIGKILL');
+  const lost = thisSecond();
+  await until(() => thisSecond() > lost);
+  await given.start();
+  await becomes(third, ['SET', 'after', 'the failover'], /OK/);
+  await recorded(dir);
+  const [before, after] = spans(dir);
+  await expectEnd(
+    ringkv(third, 'restore', dir, '--until', String(lost), '--replace'),
+    1,
+    `The nearest seconds are ${secondText(before.to)} and ${secondText(after.from)}`,
+  );
+  await expectEnd(ringkv(third, 'restore', dir, '--replace'), 0, 'up to its end');
+  expect(await loadIn(third)).toBe(count);
+  expect(await third.command('GET', 'after')).toBe(bulk('the failover'));
+});
+
+it.runIf(process.platform === 'linux')(
+  'a kill and failed writes leave one whole AOF, which Redis takes',
+  async () => {
+    const { nodes, dir } = await started(1);
+    const [node] = nodes;
+    const killed = await recording(node, dir);
+    const stop = await load(node);
+    await expectEnd(ringkv(node, 'backup', '--follow', dir), 1, 'is in use by another');
+    await killed.stop('SIGKILL');
+    const [{ path }] = generations(dir);
+    appendFileSync(join(path, LOG_FILE), '*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSE');
+
+    const recorder = await recording(node, dir);
+    const limitFiles = (bytes: number | string): unknown =>
+      execFileSync('prlimit', [`--pid=${recorder.pid}`, `--fsize=${bytes}:`]);
+    limitFiles(generations(dir)[0].checkpoint.logBytes + 1000);
+    await recorder.says(/interrupted.*EFBIG/);
+    limitFiles('unlimited');
+    const { length } = await stop();
+    const second = String(await recorded(dir));
+    await node.command('FLUSHALL');
+    await recorder.says(/FLUSHALL/);
+    expect(await recorder.stop()).toBe(0);
+    expect(generations(dir)).toHaveLength(1);
+    await expectEnd(ringkv(node, 'restore', dir, '--until', second), 0, 'restored');
+    expect(await loadIn(node)).toBe(length);
+
+    execFileSync('redis-check-aof', [join(path, LOG_FILE)]);
+    if (NEWEST_REDIS === undefined) return;
+    cpSync(path, join(dir, 'appendonlydir'), { recursive: true });
+    const manifest = join(dir, 'appendonlydir', 'appendonly.aof.manifest');
+    for (const flags of [[], ['--truncate-to-timestamp', second]])
+      execFileSync(NEWEST_REDIS.replace(/server$/, 'check-aof'), [...flags, manifest]);
+    const redis = await RedisServer.startNewest(
+      '--dir',
+      dir,
+      '--appendonly',
+      'yes',
+      '--aof-load-truncated',
+      'no',
+    );
+    onTestFinished(() => redis.stop());
+    expect(await loadIn(redis)).toBe(length);
+  },
+);
+
+/** Returns a way to the node on which each request for a snapshot takes more than a second. */
+async function withSlowSnapshots({ port }: RingNode): Promise<AddressInfo> {
+  async function* delayed(requests: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const bytes of requests) yield bytes.includes('?') ? await pause(1100, bytes) : bytes;
+  }
+  const proxy = createServer((client) =>
+    pipeline(client, delayed, connect(port, '127.0.0.1'), client, () => {}),
+  );
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  return proxy.address() as AddressInfo;
+}
+
+it('new snapshots leave no gap, and old ones are deleted', async () => {
+  const { nodes, dir } = await started(1);
+  const [node] = nodes;
+  const stop = await load(node);
+  const recorder = await recording(
+    await withSlowSnapshots(node),
+    dir,
+    '--keep',
+    '3s',
+    '--snapshot-every',
+    '1s',
+  );
+  await until(() => !existsSync(join(dir, 'aof-000001')) && spans(dir).length > 1);
+  const { length } = await stop();
+  await recorded(dir);
+  await recorder.stop();
+  const kept = spans(dir);
+  expect(kept[0].from).toBeLessThanOrEqual(thisSecond() - 3);
+  for (const [i, { from }] of kept.slice(1).entries()) expect(from).toBeLessThanOrEqual(kept[i].to + 1);
+  await expectEnd(ringkv(node, 'restore', dir, '--replace'), 0, 'restored');
+  expect(await loadIn(node)).toBe(length);
+});

@@ -1,0 +1,96 @@
+// A continuous backup is a series of generations. Each is a folder with one multi-part AOF of Redis: a
+// snapshot, and a log of the changes after it. In the log, `#TS:n` precedes the changes of second n.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { WholeFile } from '../../../storage/folder/index.js';
+import type { StreamPlace } from '../follow/index.js';
+
+export const SNAPSHOT_FILE = 'appendonly.aof.1.base.rdb';
+export const LOG_FILE = 'appendonly.aof.1.incr.aof';
+const CHECKPOINT_FILE = 'checkpoint.json';
+const NAME = /^aof-(\d{6,})$/;
+
+/** Describes the synced part of a log, which ends outside any transaction. Later bytes may be torn. */
+export interface Checkpoint extends StreamPlace {
+  readonly logBytes: number;
+  readonly snapshotBytes: number;
+  /** When the snapshot had arrived, by the clock of the recording machine. */
+  readonly begunMs: number;
+  /** The log's first and last timestamp in Unix seconds, by the leader's clock. Both are 0 if it has none. */
+  readonly firstStamp: number;
+  readonly lastStamp: number;
+}
+
+export interface Generation {
+  readonly path: string;
+  checkpoint: Checkpoint;
+}
+
+/** A range of Unix seconds, with both ends included. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Returns the seconds that a generation can restore. Only a later timestamp proves a second complete. */
+export function spanOf({ checkpoint: { firstStamp, lastStamp } }: Generation): Span | undefined {
+  return lastStamp > firstStamp ? { from: firstStamp, to: lastStamp - 1 } : undefined;
+}
+
+export function holdsHistory(path: string): boolean {
+  try {
+    return numbersIn(path).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the generations, oldest first. One with an unreadable checkpoint is reported and skipped. */
+export function generationsIn(dir: string, say: (line: string) => void): Generation[] {
+  return numbersIn(dir).flatMap((number) => {
+    const path = pathOf(dir, number);
+    try {
+      return { path, checkpoint: readCheckpoint(path) };
+    } catch (error) {
+      say(`${path} is ignored, because its ${CHECKPOINT_FILE} cannot be read: ${(error as Error).message}`);
+      return [];
+    }
+  });
+}
+
+export function nextPathIn(dir: string): string {
+  return pathOf(dir, (numbersIn(dir).at(-1) ?? 0) + 1);
+}
+
+/** Replaces a small file atomically and durably. */
+export async function writeWhole(path: string, text: string): Promise<void> {
+  const file = await WholeFile.begin(path);
+  try {
+    await file.write(Buffer.from(text));
+    await file.commit();
+  } finally {
+    await file.discard();
+  }
+}
+
+export function writeCheckpoint(folder: string, checkpoint: Checkpoint): Promise<void> {
+  return writeWhole(join(folder, CHECKPOINT_FILE), `${JSON.stringify(checkpoint)}\n`);
+}
+
+function readCheckpoint(folder: string): Checkpoint {
+  const found: Checkpoint = JSON.parse(readFileSync(join(folder, CHECKPOINT_FILE), 'utf8'));
+  const { id, offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp } = found;
+  const numbers = [offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp];
+  if (typeof id === 'string' && numbers.every((one) => Number.isSafeInteger(one) && one >= 0)) return found;
+  throw new Error('a field is missing or damaged');
+}
+
+function pathOf(dir: string, number: number): string {
+  return join(dir, `aof-${String(number).padStart(6, '0')}`);
+}
+
+function numbersIn(dir: string): number[] {
+  const numbers = readdirSync(dir).map((name) => Number(NAME.exec(name)?.[1]));
+  return numbers.filter((number) => number > 0).sort((a, b) => a - b);
+}

@@ -1,0 +1,141 @@
+import { mkdir, rename, rm, stat, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { holdLock, syncFolder, WholeFile } from '../../../storage/folder/index.js';
+import { leaveReserve } from '../../execution/backup/index.js';
+import { crc64 } from '../../services/rdb/index.js';
+import type { StreamPlace } from '../follow/index.js';
+import {
+  type Generation,
+  generationsIn,
+  LOG_FILE,
+  nextPathIn,
+  SNAPSHOT_FILE,
+  spanOf,
+  writeCheckpoint,
+  writeWhole,
+} from './generation.js';
+
+const MANIFEST_FILE = 'appendonly.aof.manifest';
+const MANIFEST = `file ${SNAPSHOT_FILE} seq 1 type b\nfile ${LOG_FILE} seq 1 type i\n`;
+const LOCK = '.ringkv-lock';
+/** A generation has this name while it is made or deleted, so that a crash leaves no half of one. */
+const DRAFT = '.ringkv-draft';
+
+/** The folder of a continuous backup, locked for this process. Calls must not overlap. */
+export class HistoryFolder {
+  private readonly draft: string;
+
+  private constructor(
+    readonly dir: string,
+    /** Oldest first. */
+    readonly generations: Generation[],
+  ) {
+    this.draft = join(dir, DRAFT);
+  }
+
+  static async open(dir: string, say: (line: string) => void): Promise<HistoryFolder> {
+    await mkdir(dir, { recursive: true, mode: 0o700 }).catch(({ code }: NodeJS.ErrnoException) => {
+      throw new Error(
+        code === 'EEXIST'
+          ? `${dir} is a file, but --follow needs a folder`
+          : `${dir} cannot be written: ${code}`,
+      );
+    });
+    if (!(await holdLock(join(dir, LOCK))))
+      throw new Error(
+        `${dir} is in use by another \`ringkv backup --follow\`: stop that one, or name another folder`,
+      );
+    const folder = new HistoryFolder(dir, generationsIn(dir, say));
+    await folder.dropDraft();
+    return folder;
+  }
+
+  /** Stores a snapshot as a new generation, whose log begins at this place of the stream. */
+  async add(snapshot: AsyncIterable<Buffer>, { id, offset }: StreamPlace): Promise<Generation> {
+    const { dir, draft } = this;
+    try {
+      await mkdir(draft, { mode: 0o700 });
+      const snapshotBytes = await this.store(snapshot);
+      const checkpoint = {
+        id,
+        offset,
+        logBytes: 0,
+        snapshotBytes,
+        begunMs: Date.now(),
+        firstStamp: 0,
+        lastStamp: 0,
+      };
+      await writeWhole(join(draft, LOG_FILE), '');
+      await writeWhole(join(draft, MANIFEST_FILE), MANIFEST);
+      await writeCheckpoint(draft, checkpoint);
+      const generation = { path: nextPathIn(dir), checkpoint };
+      await rename(draft, generation.path);
+      // The name was used before if somebody has deleted the newest generation.
+      const stale = this.generations.findIndex(({ path }) => path === generation.path);
+      if (stale !== -1) this.generations.splice(stale);
+      this.generations.push(generation);
+      await syncFolder(dir);
+      return generation;
+    } finally {
+      await this.dropDraft();
+    }
+  }
+
+  async remove(generation: Generation): Promise<void> {
+    await this.dropDraft();
+    await rename(generation.path, this.draft).catch(unlessMissing);
+    this.generations.splice(this.generations.indexOf(generation), 1);
+    await this.dropDraft();
+  }
+
+  private async store(snapshot: AsyncIterable<Buffer>): Promise<number> {
+    const file = await WholeFile.begin(join(this.draft, SNAPSHOT_FILE));
+    let checksum: Buffer | undefined;
+    let bytes = 0;
+    try {
+      for await (const chunk of snapshot) {
+        await leaveReserve(this.dir, chunk.length);
+        await file.write(chunk);
+        checksum = crc64(chunk, checksum);
+        bytes += chunk.length;
+      }
+      // The file ends with its own CRC-64, so the checksum over an intact file is 0.
+      if (bytes === 0 || checksum?.some((byte) => byte !== 0))
+        throw new Error('it arrived with a wrong checksum');
+      await file.commit();
+      return bytes;
+    } finally {
+      await file.discard();
+    }
+  }
+
+  private dropDraft(): Promise<void> {
+    return rm(this.draft, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Returns the generations that no second from `oldest` on needs. If `oldest` falls into a gap, the last data
+ * before the gap stays, since the cluster may have come back empty.
+ */
+export function outdated(generations: readonly Generation[], oldest: number): Generation[] {
+  const needed = generations.findLastIndex(
+    (one) => (spanOf(one)?.from ?? Number.POSITIVE_INFINITY) <= oldest,
+  );
+  return generations.filter(({ checkpoint: { lastStamp } }, i) =>
+    lastStamp === 0 ? i < generations.length - 1 : i < needed && lastStamp <= oldest,
+  );
+}
+
+/** Cuts a log back to its checkpoint. Returns false if the log is missing, or shorter than that. */
+export async function cutTornTail({ path, checkpoint: { logBytes } }: Generation): Promise<boolean> {
+  const log = join(path, LOG_FILE);
+  const found = await stat(log).catch(unlessMissing);
+  if (found === undefined || found.size < logBytes) return false;
+  if (found.size > logBytes) await truncate(log, logBytes);
+  return true;
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+}

@@ -1,0 +1,84 @@
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { leaveReserve } from '../../execution/backup/index.js';
+import type { LoggedCommand } from '../../services/rdb/index.js';
+import { pipelineBytes } from '../operator/index.js';
+import { type Checkpoint, type Generation, LOG_FILE, writeCheckpoint } from './generation.js';
+import { cutTornTail } from './history-folder.js';
+import { secondText } from './second-text.js';
+
+/** A checkpoint follows each timestamp, and also this many bytes, so that the source can release them. */
+const CHECKPOINT_BYTES = 4 << 20;
+
+/** Appends the stream of one connection to a generation's log, which must end at its checkpoint. */
+export class LogAppender {
+  /** The next checkpoint: the end of the last whole command or transaction that is written. */
+  private whole: Checkpoint;
+  private bytes: number;
+  private isInTransaction = false;
+
+  private constructor(
+    private readonly generation: Generation,
+    private readonly file: FileHandle,
+    private readonly say: (line: string) => void,
+  ) {
+    this.whole = generation.checkpoint;
+    this.bytes = this.whole.logBytes;
+  }
+
+  static async open(generation: Generation, say: (line: string) => void): Promise<LogAppender> {
+    return new LogAppender(generation, await open(join(generation.path, LOG_FILE), 'a', 0o600), say);
+  }
+
+  /** After a rejection, only `close` may be called. */
+  async append(commands: readonly LoggedCommand[]): Promise<void> {
+    const whole = { ...this.whole };
+    const parts: Buffer[] = [];
+    const add = (part: Buffer): void => {
+      parts.push(part);
+      this.bytes += part.length;
+    };
+    for (const { argv, end } of commands) {
+      const name = argv[0].toUpperCase();
+      const stamp = name === 'PING' ? Math.floor(Number(argv[1]) / 1000) : 0;
+      // Timestamps only rise, even if the leader's clock is set back.
+      if (stamp > whole.lastStamp) {
+        add(Buffer.from(`#TS:${stamp}\r\n`));
+        whole.firstStamp ||= stamp;
+        whole.lastStamp = stamp;
+      }
+      if (name !== 'PING' && name !== 'REPLCONF') pipelineBytes([argv]).forEach(add);
+      if (name === 'MULTI' || name === 'EXEC') this.isInTransaction = name === 'MULTI';
+      if ((name === 'FLUSHALL' || name === 'FLUSHDB') && whole.lastStamp > 0)
+        this.say(`${name} was run: the second before it is ${secondText(whole.lastStamp - 1)}`);
+      if (!this.isInTransaction) [whole.offset, whole.logBytes] = [end, this.bytes];
+    }
+    await this.file.writeFile(Buffer.concat(parts));
+    this.whole = whole;
+    const { path, checkpoint } = this.generation;
+    if (whole.lastStamp === checkpoint.lastStamp && whole.logBytes < checkpoint.logBytes + CHECKPOINT_BYTES)
+      return;
+    await this.sync();
+    await leaveReserve(path, 0);
+  }
+
+  /** Keeps all whole transactions if the disk allows it, and cuts off the rest. */
+  async close(): Promise<void> {
+    try {
+      await this.sync();
+    } finally {
+      await this.file.close();
+      await cutTornTail(this.generation);
+    }
+  }
+
+  private async sync(): Promise<void> {
+    const { generation, whole } = this;
+    if (whole === generation.checkpoint) return;
+    // A failed sync must not be repeated: the second one may succeed although the bytes are lost.
+    this.whole = generation.checkpoint;
+    await this.file.datasync();
+    await writeCheckpoint(generation.path, whole);
+    [generation.checkpoint, this.whole] = [whole, whole];
+  }
+}

@@ -1,0 +1,109 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { leaveReserve } from '../../execution/backup/index.js';
+import { readCommands } from '../../services/rdb/index.js';
+import type { PsyncLink } from '../follow/index.js';
+import { Unreachable } from '../operator/index.js';
+import { type Generation, spanOf } from './generation.js';
+import { cutTornTail } from './history-folder.js';
+import { LogAppender } from './log-appender.js';
+import { secondText } from './second-text.js';
+import type { Connection, SourceNodes } from './source-nodes.js';
+
+const ACKNOWLEDGE_EVERY_MS = 250;
+const RETRY_AFTER_MS = 500;
+/** A node sends its time every second. After this much silence, another node is asked. */
+const SILENCE_MS = 10_000;
+
+/** Keeps one generation's log up to date, across broken connections and failed writes. */
+export class LogFollower {
+  hasEnded = false;
+  private isStopped = false;
+  private link: PsyncLink | undefined;
+  private copying: Promise<void> | undefined;
+
+  constructor(
+    readonly generation: Generation,
+    private readonly source: SourceNodes,
+    private readonly say: (line: string) => void,
+  ) {}
+
+  /**
+   * Runs until it is stopped, or the log cannot be continued. `opened` is the connection that brought the
+   * snapshot. It never rejects.
+   */
+  async run(opened: Connection | undefined): Promise<void> {
+    for (let connection = opened; !this.isStopped; connection = undefined) {
+      try {
+        connection ??= await this.resume();
+        if (connection === undefined || this.isStopped) break;
+        this.copying = this.copy(connection);
+        await this.copying;
+      } catch (error) {
+        if (this.isStopped) break;
+        if (connection !== undefined && error instanceof Unreachable) this.source.avoid(connection.node);
+        this.say(`recording is interrupted, and will be retried: ${(error as Error).message}`);
+      } finally {
+        connection?.link.close();
+      }
+      await wait(RETRY_AFTER_MS);
+    }
+    this.hasEnded = true;
+  }
+
+  /** Resolves when the log is synced and closed. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    this.link?.close();
+    await this.copying?.catch(() => {});
+  }
+
+  private async resume(): Promise<Connection | undefined> {
+    const { generation } = this;
+    const { path, checkpoint } = generation;
+    if (!(await cutTornTail(generation)))
+      return void this.say(`the log in ${path} has lost bytes, and cannot be continued`);
+    await leaveReserve(path, 0);
+    const connection = await this.source.connect(checkpoint);
+    if (!connection.granted.isFull) return connection;
+    connection.link.close();
+    const span = spanOf(generation);
+    if (span !== undefined)
+      this.say(
+        `a gap begins after ${secondText(span.to)}: the cluster cannot resume its stream after a failover, a restart or a long break`,
+      );
+    return undefined;
+  }
+
+  private async copy({ node, link }: Connection): Promise<void> {
+    const { generation } = this;
+    const { offset, lastStamp } = generation.checkpoint;
+    this.link = link;
+    const log = await LogAppender.open(generation, this.say);
+    // The source keeps its stream from the acknowledged offset on, which is where a restart resumes.
+    const acknowledge = (): void => link.acknowledge(generation.checkpoint.offset);
+    const timer = setInterval(acknowledge, ACKNOWLEDGE_EVERY_MS);
+    let isAnnounced = false;
+    try {
+      acknowledge();
+      for await (const commands of readCommands(chunksOf(link), { offset })) {
+        await log.append(commands);
+        const span = spanOf(generation);
+        if (isAnnounced || span === undefined || span.to < lastStamp) continue;
+        isAnnounced = true;
+        this.say(
+          `recording ${node} into ${generation.path}, which has every second from ${secondText(span.from)} to ${secondText(span.to)} so far`,
+        );
+      }
+    } finally {
+      clearInterval(timer);
+      await log.close();
+    }
+  }
+}
+
+async function* chunksOf(link: PsyncLink): AsyncGenerator<Buffer, never> {
+  for (;;) {
+    const timer = setTimeout(() => link.close(), SILENCE_MS);
+    yield await link.next().finally(() => clearTimeout(timer));
+  }
+}

@@ -1,0 +1,102 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Granted, nameOf, PsyncLink, type StreamPlace } from '../follow/index.js';
+import {
+  addressOfMember,
+  isPassing,
+  type NodeAddress,
+  NodeLink,
+  ringView,
+  Unreachable,
+} from '../operator/index.js';
+import { writeWhole } from './generation.js';
+
+const MEMBERS_FILE = '.ringkv-members.json';
+
+export interface Connection {
+  readonly node: string;
+  readonly link: PsyncLink;
+  readonly granted: Granted;
+}
+
+/**
+ * Connects to any node of the recorded cluster. The members are noted in the folder, so that a restart also
+ * works while the node that the user named is dead.
+ */
+export class SourceNodes {
+  /** True once a node has accepted PSYNC. */
+  hasServed = false;
+  /** The `host:port` of each node, beginning with the one that the user named. */
+  private nodes: readonly string[];
+  private current: string;
+  private readonly path: string;
+
+  constructor(
+    private readonly given: NodeAddress,
+    dir: string,
+    private readonly say: (line: string) => void,
+  ) {
+    this.path = join(dir, MEMBERS_FILE);
+    this.current = nameOf(given);
+    const noted = notedIn(this.path);
+    this.nodes = noted[0] === this.current ? noted : [this.current];
+  }
+
+  /** Asks one node for the stream after `from`, or for a snapshot. A failure moves on to the next node. */
+  async connect(from: StreamPlace | undefined): Promise<Connection> {
+    const node = this.current;
+    let link: PsyncLink | undefined;
+    try {
+      await this.learnMembers();
+      link = new PsyncLink(addressOfMember(this.given, node));
+      const granted = await link.handshake(from, false);
+      this.hasServed = true;
+      return { node, link, granted };
+    } catch (error) {
+      link?.close();
+      this.avoid(node);
+      throw error;
+    }
+  }
+
+  avoid(node: string): void {
+    const { nodes } = this;
+    if (node === this.current) this.current = nodes[(nodes.indexOf(node) + 1) % nodes.length];
+  }
+
+  /** Rejects if the current node cannot be reached, refuses the login, or cannot be recorded. */
+  async learnMembers(): Promise<void> {
+    const node = this.current;
+    const link = await NodeLink.open(addressOfMember(this.given, node));
+    const [offset, ring] = await link.pipeline([['KV.OFFSET'], ['KV.RING']]);
+    link.close();
+    if (offset instanceof Error && offset.message.startsWith('ERR unknown command'))
+      throw new Error(`${node} sends no stream with times: --follow needs RingKV 0.27.0 or later`);
+    if (ring instanceof Unreachable) throw new Unreachable(`${node}: ${ring.message}`);
+    if (ring instanceof Error) {
+      if (ring.message.startsWith('NOAUTH')) throw new Error(`${node} needs a password: set REDISCLI_AUTH`);
+      if (!this.hasServed && !isPassing(ring))
+        this.say(`no other node can take over from ${node}, which refuses KV.RING: ${ring.message}`);
+      return;
+    }
+    const { mode, members } = ringView(ring);
+    if (members.length < 2) return;
+    if (mode === 'sharded')
+      throw new Error(
+        'a sharded cluster has no single stream of changes: schedule backups with backup-interval',
+      );
+    const nodes = [
+      ...new Set([nameOf(this.given), ...members.map(({ address }) => address).filter(Boolean)]),
+    ];
+    this.nodes = nodes;
+    if (String(nodes) !== String(notedIn(this.path))) await writeWhole(this.path, JSON.stringify(nodes));
+  }
+}
+
+function notedIn(path: string): readonly string[] {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')).map(String);
+  } catch {
+    return [];
+  }
+}
