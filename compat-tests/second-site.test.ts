@@ -174,7 +174,7 @@ it(
 );
 
 it('a write that exceeds the memory of the site arrives in parts', SLOW, async () => {
-  const [small] = stopped(await RingCluster.start(1, { 'max-command-memory': '8mb' })).nodes;
+  const [small] = stopped(await RingCluster.start(1, { 'memory-limit': '384mb' })).nodes;
   await send(site, 'ACL SETUSER copier on >secret +psync +replconf +kv.follow|describe');
   const importer = await stopped(new Move(`redis://copier:secret@127.0.0.1:${site.port}`, small)).follow();
   await send(site, ['EVAL', "for i = 1, 400 do redis.call('SET', i, string.rep('x', 1e5)) end", '0']);
