@@ -22,7 +22,6 @@ import {
 } from './execution/node/index.js';
 import { ReplicaLinks } from './execution/psync/index.js';
 import { DenialLog, usersOf } from './services/acl/index.js';
-import { Aggregator } from './services/aggregate/index.js';
 import {
   FollowedImport,
   Origin,
@@ -39,8 +38,9 @@ import { askReports, Stats } from './services/observe/index.js';
 import type { ConflictPolicies } from './services/policies/index.js';
 import { Subscribers } from './services/pubsub/index.js';
 import { LIBRARIES, LibraryStore, Scripts, YES } from './services/scripts/index.js';
-import { ClusterSearch } from './services/search-catalog/index.js';
-import { SearchIndexes } from './services/search-index/index.js';
+import { Aggregator } from './services/search/aggregate/index.js';
+import { ClusterSearch } from './services/search/catalog/index.js';
+import { SearchIndexes } from './services/search/indexes/index.js';
 import { CrossSlotWatch } from './services/sharding/index.js';
 import { Tracking } from './services/tracking/index.js';
 import { commandBytes, luaLimits, searchBytes } from './settings/config/index.js';

@@ -10,8 +10,8 @@ const under = (folder: string, names: string): string[] =>
 const FLOORS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
-  services: `table/ streams/ json/ bloom/ search/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ aggregate/ search-index/ search-catalog/ call/ info/ notifications/ migration/`,
+  services: `table/ streams/ json/ bloom/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+    sharding/ search/aggregate/ search/indexes/ search/catalog/ call/ info/ notifications/ migration/`,
   commands: '',
   execution: 'node/ exec/ backup/ psync/',
   connections: 'net/ sentinel/',

@@ -44,7 +44,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^compat-tests\/sim\//, /^(compat-tests\/sim\/|cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^server\/services\/json\/pattern\.ts$/, /^(server\/|re2js$|node:module$)/],
-  [/^server\/services\/search\/languages\.ts$/, /^(server\/|porter2$|node:module$)/],
+  [/^server\/services\/search\/query\/languages\.ts$/, /^(server\/|porter2$|node:module$)/],
   [/^server\/protocol\/resp\//, /^(server\/protocol\/resp\/|node:buffer$)/],
   [
     /^server\/commands\//,

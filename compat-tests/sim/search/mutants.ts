@@ -3,9 +3,9 @@ import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrie
 import { FactVoter } from '../../../cluster/facts/fact-voter.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
 import { AutoSharding } from '../../../cluster/rebalance/auto-sharding.js';
-import { Bitmap } from '../../../server/services/search-index/cache/bitmap.js';
-import { CachedIndex } from '../../../server/services/search-index/cache/cached-index.js';
-import { DocumentTable } from '../../../server/services/search-index/cache/document-table.js';
+import { Bitmap } from '../../../server/services/search/indexes/cache/bitmap.js';
+import { CachedIndex } from '../../../server/services/search/indexes/cache/cached-index.js';
+import { DocumentTable } from '../../../server/services/search/indexes/cache/document-table.js';
 import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
 import {
   cachedSearches,

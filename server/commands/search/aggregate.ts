@@ -1,6 +1,6 @@
-import { AggregateRequest, NO_CURSOR } from '../../services/aggregate/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { shown } from '../../services/search/index.js';
+import { AggregateRequest, NO_CURSOR } from '../../services/search/aggregate/index.js';
+import { shown } from '../../services/search/query/index.js';
 import { indexRead } from './index-read.js';
 import { SEARCH_ROW } from './search-row.js';
 

@@ -3,7 +3,7 @@
 import { Refusal } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
-import { coversKey, type IndexDefinition, parseCreate } from '../../services/search/index.js';
+import { coversKey, type IndexDefinition, parseCreate } from '../../services/search/query/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import { creatingCommands, creationObjection, skipsScan } from './definitions.js';
 import { deletesDocuments } from './drop.js';

@@ -13,9 +13,9 @@ import {
 } from '../../protocol/resp/index.js';
 import { rightsFrom } from '../../services/acl/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
-import type { IndexDefinition } from '../../services/search/index.js';
-import { Turn } from '../../services/search-catalog/index.js';
-import type { SearchIndex } from '../../services/search-index/index.js';
+import { ReadTurn } from '../../services/search/catalog/index.js';
+import type { SearchIndex } from '../../services/search/indexes/index.js';
+import type { IndexDefinition } from '../../services/search/query/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 import { askWithRoom, bytesOfSize, OUTGROWN, type Size, type Told } from './read-sizes.js';
 import { checkRights, replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
@@ -156,7 +156,7 @@ class RunningRead implements IndexRead {
   readonly mostBytes: number;
   index!: SearchIndex;
   private hasEnded = false;
-  private turn: Turn | undefined;
+  private turn: ReadTurn | undefined;
   private timeoutMs: number | undefined;
   private cancelTimer: (() => void) | undefined;
   private isLate = false;
@@ -218,7 +218,7 @@ class RunningRead implements IndexRead {
       return this.index.afterWait(this.resume);
     }
     if (this.turn !== undefined) return spec.answer(this);
-    this.turn = new Turn(search.places, this.resume);
+    this.turn = new ReadTurn(search.places, this.resume);
     this.turn.join(listed.id, this.size !== 'small');
   }
 

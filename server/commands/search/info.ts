@@ -1,6 +1,6 @@
 import type { ReplyWriter } from '../../protocol/resp/index.js';
-import type { Field, IndexDefinition } from '../../services/search/index.js';
-import type { IndexStatistics } from '../../services/search-index/index.js';
+import type { IndexStatistics } from '../../services/search/indexes/index.js';
+import type { Field, IndexDefinition } from '../../services/search/query/index.js';
 import { indexRead, type ReadingSpec } from './index-read.js';
 import { UNKNOWN_INDEX } from './search-row.js';
 

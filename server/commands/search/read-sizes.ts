@@ -3,7 +3,7 @@
 import { lengthOfParts } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerCall } from '../../services/call/index.js';
-import { READS_AT_ONCE } from '../../services/search-catalog/index.js';
+import { READS_AT_ONCE } from '../../services/search/catalog/index.js';
 import { commandBytes, heapRoomBytes, requestBytes } from '../../settings/config/index.js';
 import { statusReply } from './search-row.js';
 

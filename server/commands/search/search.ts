@@ -1,7 +1,7 @@
 import { CommandError, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/index.js';
-import type { Found } from '../../services/search-index/index.js';
+import type { Found } from '../../services/search/indexes/index.js';
+import { fieldNamed, parseSearch, writeSearchReply } from '../../services/search/query/index.js';
 import { aggregateCommands } from './aggregate.js';
 import { configCommand } from './config.js';
 import { alteringCommands, creatingCommands } from './definitions.js';

@@ -5,7 +5,7 @@ import { BEFORE_ALL_EXPIRIES } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
-import { copyArguments } from '../../services/search/index.js';
+import { copyArguments } from '../../services/search/query/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 import { KeyWriter } from './key-writer.js';

@@ -17,14 +17,14 @@ import type {
 import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import type { DenialLog, Rights, Users } from '../acl/index.js';
-import type { Aggregator } from '../aggregate/index.js';
 import type { Census, ClientState } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
 import type { Scripts } from '../scripts/index.js';
-import type { ClusterSearch } from '../search-catalog/index.js';
+import type { Aggregator } from '../search/aggregate/index.js';
+import type { ClusterSearch } from '../search/catalog/index.js';
 import type { CrossSlotWatch } from '../sharding/index.js';
 import type { Call, CommandRow, CommandSpec, CommandTable, Elements } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';

@@ -25,7 +25,7 @@ import {
   positionMark,
 } from './import-progress.js';
 import { refuseOwnStream } from './loops.js';
-import { lacksStream, Replica, type ReplicaWorld } from './replica.js';
+import { lacksStream, type ReplicaWorld, SourceReplica } from './replica.js';
 import { type Shard, slotsOf } from './source.js';
 import { asking } from './source-link.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
@@ -46,7 +46,7 @@ export interface FollowSessionWorld extends ReplicaWorld {
  * It ends at the first fault that reconnecting cannot fix.
  */
 export class FollowSession {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly SourceReplica[];
   /** The ids of the source's nodes when the session began. A Redis has none. */
   readonly nodeIds: readonly string[];
   phase: 'asking' | 'receiving' | 'loading' | 'following' = 'asking';
@@ -68,7 +68,7 @@ export class FollowSession {
     readonly shards: readonly Shard[],
     private readonly world: FollowSessionWorld,
   ) {
-    this.replicas = shards.map((shard) => new Replica(shard, world));
+    this.replicas = shards.map((shard) => new SourceReplica(shard, world));
     this.nodeIds = world.source.ring?.facts.nodes.map(({ id }) => id) ?? [];
     this.contexts = shards.map(() => ({ db: 0, scripts: [] }));
     this.failed = new Promise((_, reject) => {

@@ -2,12 +2,12 @@
 
 import { passes, type Target } from '../import/index.js';
 import { patiently, Unreachable } from '../operator/index.js';
-import type { Replica } from './replica.js';
+import type { SourceReplica } from './replica.js';
 import type { Source } from './source.js';
 import { nameOf } from './source-address.js';
 
 /** Rejects if the stream is the target's own. All its nodes and Redis replicas give the same id. */
-export async function refuseOwnStream({ id, shard }: Replica, target: Target): Promise<void> {
+export async function refuseOwnStream({ id, shard }: SourceReplica, target: Target): Promise<void> {
   const own = await patiently(async () => {
     const [answer] = await target.send(0, [['KV.OFFSET']]);
     if (answer instanceof Error && passes(answer)) throw answer;

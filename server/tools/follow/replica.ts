@@ -21,7 +21,7 @@ export interface ReplicaWorld {
  * Acts as a replica of one source shard. It buffers the full copy and the replication stream in temporary
  * files, and reconnects if the stream is interrupted.
  */
-export class Replica {
+export class SourceReplica {
   readonly copy = new Spool();
   readonly stream = new Spool();
   /** The source's answer to PSYNC, which says where the stream begins. Set by `open`. */

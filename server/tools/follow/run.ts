@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { withoutPasswords } from '../../protocol/formats/index.js';
-import { type NodeAddress, Progress } from '../operator/index.js';
+import { type NodeAddress, ProgressLine } from '../operator/index.js';
 import { Follow } from './follow.js';
 import { promote } from './promote.js';
 import { type SourceGiven, sourceAddress } from './source-address.js';
@@ -22,7 +22,7 @@ export interface SwitchGiven {
   readonly deadSource?: true;
 }
 
-const progress = new Progress(process.stderr);
+const progress = new ProgressLine(process.stderr);
 
 /** Runs `ringkv import --follow`, and ends the process. */
 export function runFollow(

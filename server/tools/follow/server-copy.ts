@@ -1,7 +1,7 @@
 import { size } from '../../protocol/formats/index.js';
 import { readRdb, type SavedData } from '../../services/rdb/index.js';
-import type { Progress } from '../operator/index.js';
-import { Replica } from './replica.js';
+import type { ProgressLine } from '../operator/index.js';
+import { SourceReplica } from './replica.js';
 import { Source } from './source.js';
 import { nameOf, type SourceGiven, sourceAddress } from './source-address.js';
 
@@ -11,7 +11,11 @@ const SHOW_EVERY_MS = 100;
  * Receives a full copy of a server, or of each master of a cluster, into temporary files. The result is read
  * like a saved RDB file.
  */
-export async function copyOfServer(url: string, given: SourceGiven, progress: Progress): Promise<SavedData> {
+export async function copyOfServer(
+  url: string,
+  given: SourceGiven,
+  progress: ProgressLine,
+): Promise<SavedData> {
   const address = sourceAddress(url, given);
   const source = new Source(address);
   const shards = await source.shards();
@@ -22,7 +26,7 @@ export async function copyOfServer(url: string, given: SourceGiven, progress: Pr
       );
   };
   await mustBeSettled();
-  const replicas = shards.map((shard) => new Replica(shard, { source, notice: () => {} }));
+  const replicas = shards.map((shard) => new SourceReplica(shard, { source, notice: () => {} }));
   const received = (): number => replicas.reduce((sum, { copy }) => sum + copy.length, 0);
   const timer = setInterval(
     () => progress.show(`receiving the full copy: ${size(received())}`),

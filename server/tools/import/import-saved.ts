@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
 import { size, withoutPasswords } from '../../protocol/formats/index.js';
 import { openSaved, type SavedData } from '../../services/rdb/index.js';
-import { type NodeAddress, Progress } from '../operator/index.js';
+import { type NodeAddress, ProgressLine } from '../operator/index.js';
 import { empty, emptyingCommands } from './emptying.js';
 import { Evictions } from './evictions.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
@@ -26,7 +26,7 @@ export interface ImportOptions {
    * The path of a file or folder, `-` for standard input, or a function that fetches the data and shows its
    * progress.
    */
-  readonly source: string | ((progress: Progress) => Promise<SavedData>);
+  readonly source: string | ((progress: ProgressLine) => Promise<SavedData>);
   readonly address: NodeAddress;
   /**
    * Whether the target's existing data is deleted first or merged with. Undefined if the user gave neither
@@ -55,7 +55,7 @@ export async function importSaved(options: ImportOptions): Promise<never> {
 }
 
 class SavedImport {
-  private readonly progress = new Progress(process.stderr);
+  private readonly progress = new ProgressLine(process.stderr);
   private input: Input | undefined;
   /** Tells the user what state the target is left in if the import fails at this point. */
   private state = 'nothing was written';

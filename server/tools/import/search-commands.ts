@@ -2,9 +2,9 @@
 
 import { shownKey } from '../../protocol/formats/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
-import { filterOf } from '../../services/aggregate/index.js';
 import type { SavedIndex } from '../../services/rdb/index.js';
-import { parseCreate } from '../../services/search/index.js';
+import { filterOf } from '../../services/search/aggregate/index.js';
+import { parseCreate } from '../../services/search/query/index.js';
 import { patiently } from '../operator/index.js';
 import { type Argv, type Limits, passes, type Target } from './target.js';
 

@@ -4,7 +4,7 @@ import { WholeFile } from '../../../storage/folder/index.js';
 import { size } from '../../protocol/formats/index.js';
 import { crc64 } from '../../services/rdb/index.js';
 import { type Answer, type NodeAddress, NodeLink } from './node-link.js';
-import { Progress } from './progress.js';
+import { ProgressLine } from './progress.js';
 
 const CHECKSUM_BYTES = 8;
 /** The signals that abort a backup, each with the exit code that shells use for it (128 + signal number). */
@@ -37,7 +37,7 @@ export async function backUp(
   for (const [signal, code] of Object.entries(SIGNALS))
     process.once(signal, () => void opening.then((one) => one.discard()).finally(() => process.exit(code)));
   const target = await opening;
-  const progress = new Progress(process.stderr);
+  const progress = new ProgressLine(process.stderr);
   try {
     const [bytes, keys, notes] = await copy(link, target, progress);
     await target.commit();
@@ -62,7 +62,7 @@ export async function backUp(
 async function copy(
   link: NodeLink,
   target: Target,
-  progress: Progress,
+  progress: ProgressLine,
 ): Promise<[bytes: number, keys: number, notes: readonly string[]]> {
   const ask = (): Promise<readonly Answer[]> => link.pipeline([['KV.BACKUP', 'NEXT']]);
   let checksum: Buffer | undefined;

@@ -24,7 +24,7 @@ export {
   portOf,
   withImagePassword,
 } from './port-options.js';
-export { Progress } from './progress.js';
+export { ProgressLine } from './progress.js';
 export { isFit, type SeenMember } from './readiness.js';
 export type { RetentionGiven } from './retention-options.js';
 export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';

@@ -3,7 +3,7 @@ const TERMINAL_EVERY_MS = 200;
 const LINE_EVERY_MS = 5000;
 
 /** Prints rate-limited progress: one overwritten line on a terminal, or successive lines elsewhere. */
-export class Progress {
+export class ProgressLine {
   private shownMs = performance.now();
 
   constructor(private readonly out: NodeJS.WriteStream) {}

@@ -2,7 +2,7 @@
 // JavaScript values, in which 1.0 is 1.
 
 import { type JsonValue, jsonFloat, jsonInteger } from '../../json/index.js';
-import { ELEMENTS } from '../../search/index.js';
+import { ELEMENTS } from '../../search/query/index.js';
 import { Damage } from '../reader.js';
 import type { JsonOutput } from './json-output.js';
 

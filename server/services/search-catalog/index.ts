@@ -1,5 +1,0 @@
-// The search indexes of the whole cluster: their definitions and aliases, and the turns that reads take.
-
-export type { Catalog, ListedIndex } from './catalog.js';
-export { ClusterSearch } from './cluster-search.js';
-export { READS_AT_ONCE, Turn } from './read-turns.js';

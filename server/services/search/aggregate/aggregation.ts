@@ -1,0 +1,71 @@
+import type { Hit, RowSink } from '../query/index.js';
+import { RowBudget } from './budget.js';
+import { Plan } from './plan.js';
+import type { AggregateRequest } from './request.js';
+import { Result } from './result.js';
+import { HIDDEN, type Row, shownName, type Value } from './values.js';
+
+/** One run of a pipeline: `add` each hit, run `finish` to its end, and read the `result`. */
+export class Aggregation {
+  readonly result = new Result();
+  private readonly budget: RowBudget;
+  private readonly plan: Plan;
+
+  constructor(
+    private readonly request: AggregateRequest,
+    mostBytes: number,
+    random: () => number,
+  ) {
+    this.budget = new RowBudget(mostBytes);
+    this.plan = new Plan(request, this.budget, random);
+  }
+
+  /** Takes the hits that an index has cached. It is undefined if the order of the hits selects the rows. */
+  get sink(): RowSink | undefined {
+    const {
+      loader,
+      dependsOnOrder,
+      stages: [first],
+    } = this.plan;
+    if (dependsOnOrder) return undefined;
+    return {
+      columns: loader.columns,
+      takesTallies: first?.takesTallies === true && !loader.readsKey,
+      add: (key, cells, count) => {
+        this.budget.nextRow();
+        const row = loader.rowOfCells(key, cells);
+        if (count === 1) this.feed(row, 0);
+        else first.push(row, count);
+      },
+    };
+  }
+
+  /** Returns false if further hits would change nothing. */
+  add(hit: Hit): boolean {
+    this.budget.nextRow();
+    this.feed(this.plan.loader.rowOf(hit), 0);
+    return this.request.countsAll || !this.plan.stages.some(({ isFull }) => isFull);
+  }
+
+  /** Empties the stages that keep rows. The caller may pause after each row. */
+  *finish(): Generator<void> {
+    const { stages, grouped } = this.plan;
+    for (const [at, stage] of stages.entries())
+      for (const row of stage.drain?.() ?? []) {
+        this.budget.nextRow();
+        if (row !== undefined) this.feed(row, at + 1);
+        yield;
+      }
+    for (const { cut = 0 } of stages.slice(grouped)) this.result.total += cut;
+  }
+
+  private feed(row: Row, from: number): void {
+    const { stages, columns } = this.plan;
+    for (let at = from; at < stages.length; at++) if (!stages[at].push(row)) return;
+    const pairs: Value[] = [];
+    for (const name of columns)
+      if (row.has(name)) pairs.push(name, row.get(shownName(name)) ?? row.get(name)!);
+    for (const [name, value] of row) if (!columns.has(name) && name[0] !== HIDDEN) pairs.push(name, value);
+    this.budget.keep(this.result.add(pairs));
+  }
+}

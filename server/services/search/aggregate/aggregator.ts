@@ -1,0 +1,116 @@
+import type { Clock, Random } from '../../../../cluster/environment.js';
+import { LongWork } from '../../../../cluster/long-work.js';
+import { CommandError, type ReplyWriter } from '../../../protocol/resp/index.js';
+import { type Hit, type IndexDefinition, type RowSink, type Selection, Words } from '../query/index.js';
+import { Aggregation } from './aggregation.js';
+import { Cursors } from './cursors.js';
+import { AggregateRequest } from './request.js';
+import { writePage } from './result.js';
+
+/** An aggregation may keep this part of a read's memory. The rest is for the index and the reply. */
+const ROWS_SHARE = 1 / 2;
+/** All cursors together may keep this part of `max-command-memory`. */
+const CURSORS_SHARE = 1 / 8;
+/** Neither share exceeds this many bytes, so that any page fits into one message between nodes. */
+const MAX_KEPT_BYTES = 256 << 20;
+
+interface HitSource {
+  readonly id: string;
+  readonly definition: IndexDefinition;
+  each(
+    selection: Selection,
+    mostBytes: number,
+    visit: (hit: Hit) => boolean,
+    done: (error: Error | null) => void,
+    sink?: RowSink,
+  ): void;
+}
+
+/** A command whose user has the rights to the index. It ends with `done`, `fail` or an exception. */
+export interface AggregateCall {
+  readonly argv: readonly string[];
+  readonly index: HitSource;
+  readonly reply: ReplyWriter;
+  readonly mostBytes: number;
+  readonly isAbandoned?: () => boolean;
+  done(): void;
+  fail(error: Error): void;
+}
+
+/** Answers a node's FT.AGGREGATE and FT.CURSOR, in slices that let other clients in. */
+export class Aggregator {
+  readonly cursors: Cursors;
+  private readonly work: LongWork;
+
+  constructor(
+    clock: Clock,
+    private readonly random: Random,
+    commandBytes: () => number,
+  ) {
+    this.work = new LongWork(clock);
+    this.cursors = new Cursors(clock, random, () => shareOf(commandBytes(), CURSORS_SHARE));
+  }
+
+  aggregate(call: AggregateCall): void {
+    const { index, argv, mostBytes } = call;
+    const request = new AggregateRequest(index.definition, argv);
+    const kept = shareOf(mostBytes, ROWS_SHARE);
+    const aggregation = new Aggregation(request, kept, () => this.random.next());
+    index.each(
+      request.selection,
+      mostBytes - kept,
+      (hit) => aggregation.add(hit),
+      (error) =>
+        error === null ? this.inSlices(call, this.finish(call, request, aggregation)) : call.fail(error),
+      aggregation.sink,
+    );
+  }
+
+  readCursor(call: AggregateCall): void {
+    const { index, argv, reply } = call;
+    this.inSlices(call, writePage(reply, this.cursors.next(index.id, cursorId(argv), new Words(argv, 4))));
+  }
+
+  deleteCursor(call: AggregateCall): void {
+    this.cursors.delete(call.index.id, cursorId(call.argv));
+    call.reply.ok();
+    call.done();
+  }
+
+  private *finish(
+    { index, reply, isAbandoned }: AggregateCall,
+    { cursor }: AggregateRequest,
+    aggregation: Aggregation,
+  ): Generator<void> {
+    for (const _ of aggregation.finish()) {
+      yield;
+      if (isAbandoned?.()) throw new CommandError('ERR the aggregation was abandoned');
+    }
+    const { result } = aggregation;
+    yield* writePage(
+      reply,
+      cursor === undefined ? result.take(Infinity) : this.cursors.first(index.id, result, cursor),
+    );
+  }
+
+  private inSlices(call: AggregateCall, slices: Generator<void>): void {
+    const next = (): void => {
+      try {
+        if (!slices.next().done) return this.work.soon(next);
+      } catch (thrown) {
+        return call.fail(thrown as Error);
+      }
+      call.done();
+    };
+    next();
+  }
+}
+
+function shareOf(bytes: number, share: number): number {
+  return Math.min(MAX_KEPT_BYTES, Math.floor(bytes * share));
+}
+
+function cursorId(argv: readonly string[]): number {
+  if (!/^-?\d{1,19}$/.test(argv[3])) throw new CommandError('Bad cursor ID');
+  return Number(argv[3]);
+}

@@ -1,0 +1,196 @@
+import { strtod } from '../../../protocol/formats/index.js';
+import { CommandError } from '../../../protocol/resp/index.js';
+import { badArguments, unsupported } from '../query/index.js';
+import type { RowBudget } from './budget.js';
+import { identityOf, numberIn, type Row, sizeOf, sortOrder, VALUE_BYTES, type Value } from './values.js';
+
+/** A larger RANDOM_SAMPLE is refused. */
+const MAX_SAMPLE = 1000;
+/** A number in a growing array, and in its sorted copy. */
+const NUMBER_BYTES = 24;
+
+/** The state of one reducer in one group. */
+export interface Accumulator {
+  /** `count` equal rows come as one only if no reducer reads a property. */
+  add(row: Row, count: number): void;
+  result(): Value;
+}
+
+export type Reducer = () => Accumulator;
+
+export interface ReducerScope {
+  readonly budget: RowBudget;
+  /** Returns a number from 0 up to, but not including, 1. */
+  random(): number;
+  /** Returns the property that an argument names, or throws. */
+  property(argument: string): string;
+}
+
+type Maker = (property: string, scope: ReducerScope) => Accumulator;
+
+function count(): Accumulator {
+  let rows = 0;
+  return {
+    add: (_, more) => {
+      rows += more;
+    },
+    result: () => rows,
+  };
+}
+
+/** Visits the property's value, or each item if it is a list. */
+function eachValue(property: string, visit: (value: Value) => void): Accumulator['add'] {
+  return (row) => {
+    const value = row.get(property) ?? null;
+    if (Array.isArray(value)) value.forEach(visit);
+    else if (value !== null) visit(value);
+  };
+}
+
+function eachNumber(property: string, visit: (x: number) => void): Accumulator['add'] {
+  return eachValue(property, (value) => {
+    const x = numberIn(value);
+    if (x !== undefined) visit(x);
+  });
+}
+
+function fold(
+  start: number,
+  step: (sofar: number, x: number) => number,
+  end = (all: number, _count: number): number => all,
+): Maker {
+  return (property) => {
+    let [sofar, seen] = [start, 0];
+    const add = eachNumber(property, (x) => {
+      sofar = step(sofar, x);
+      seen++;
+    });
+    return { add, result: () => end(sofar, seen) };
+  };
+}
+
+/** The deviation of a sample, by Welford's method. */
+function deviation(property: string): Accumulator {
+  let [seen, mean, squares] = [0, 0, 0];
+  const add = eachNumber(property, (x) => {
+    const distance = x - mean;
+    mean += distance / ++seen;
+    squares += distance * (x - mean);
+  });
+  return { add, result: () => (seen < 2 ? 0 : Math.sqrt(squares / (seen - 1))) };
+}
+
+function distinct(end: (values: Map<string, Value>) => Value): Maker {
+  return (property, { budget }) => {
+    const values = new Map<string, Value>();
+    const add = eachValue(property, (value) => {
+      const identity = identityOf(value);
+      if (values.has(identity)) return;
+      budget.keep(sizeOf(identity) + sizeOf(value));
+      values.set(identity, value);
+    });
+    return { add, result: () => end(values) };
+  };
+}
+
+function quantile(share: number): Maker {
+  return (property, { budget }) => {
+    const numbers: number[] = [];
+    const add = eachNumber(property, (x) => {
+      budget.keep(NUMBER_BYTES);
+      numbers.push(x);
+    });
+    return {
+      add,
+      result: () =>
+        new Float64Array(numbers).sort()[Math.max(0, Math.ceil(share * numbers.length) - 1)] ?? NaN,
+    };
+  };
+}
+
+/** Reservoir sampling. */
+function sample(size: number): Maker {
+  return (property, { budget, random }) => {
+    const chosen: Value[] = [];
+    let seen = 0;
+    const add = eachValue(property, (value) => {
+      const at = ++seen <= size ? chosen.length : Math.floor(random() * seen);
+      if (at >= size) return;
+      budget.keep(sizeOf(value) - (at < chosen.length ? sizeOf(chosen[at]) : 0));
+      chosen[at] = value;
+    });
+    return { add, result: () => chosen };
+  };
+}
+
+function first(by: string | undefined, isDescending: boolean): Maker {
+  return (property, { budget }) => {
+    let best: Value[] = [];
+    budget.keep(VALUE_BYTES);
+    return {
+      add(row) {
+        const rank = by === undefined ? null : (row.get(by) ?? null);
+        if (best.length > 0 && sortOrder(rank, best[1], isDescending) >= 0) return;
+        budget.keep(-sizeOf(best));
+        best = [row.get(property) ?? null, rank];
+        budget.keep(sizeOf(best));
+      },
+      result: () => best[0],
+    };
+  };
+}
+
+const plus = (a: number, b: number): number => a + b;
+
+const OF_ONE_PROPERTY: ReadonlyMap<string, Maker> = new Map([
+  ['SUM', fold(0, plus, (sum, seen) => (seen === 0 ? NaN : sum))],
+  ['AVG', fold(0, plus, (sum, seen) => sum / seen)],
+  ['MIN', fold(Infinity, Math.min)],
+  ['MAX', fold(-Infinity, Math.max)],
+  ['STDDEV', deviation],
+  ['COUNT_DISTINCT', distinct((values) => values.size)],
+  ['COUNT_DISTINCTISH', distinct((values) => values.size)],
+  ['TOLIST', distinct((values) => [...values.values()])],
+]);
+
+function makerOf(name: string, args: readonly string[], scope: ReducerScope): Maker {
+  const expect = (holds: boolean, what: string): void => {
+    if (!holds) throw badArguments(name, `Expected ${what}`);
+  };
+  const number = args.length === 2 ? (strtod(args[1]) ?? NaN) : NaN;
+  if (name === 'QUANTILE') {
+    expect(number >= 0 && number <= 1, 'a property and a number from 0 to 1');
+    return quantile(number);
+  }
+  if (name === 'RANDOM_SAMPLE') {
+    expect(
+      Number.isInteger(number) && number >= 0 && number <= MAX_SAMPLE,
+      `a property and a size of at most ${MAX_SAMPLE}`,
+    );
+    return sample(number);
+  }
+  if (name === 'FIRST_VALUE') {
+    if (args.length === 1) return first(undefined, false);
+    const [, by, , direction = 'ASC'] = args.map((word) => word.toUpperCase());
+    expect(
+      [3, 4].includes(args.length) && by === 'BY' && ['ASC', 'DESC'].includes(direction),
+      'property [BY property [ASC|DESC]]',
+    );
+    return first(scope.property(args[2]), direction === 'DESC');
+  }
+  const maker = OF_ONE_PROPERTY.get(name);
+  if (maker === undefined) throw unsupported(`REDUCE ${name}`);
+  expect(args.length === 1, 'one property');
+  return maker;
+}
+
+/** `name` is in upper case. */
+export function reducerOf(name: string, args: readonly string[], scope: ReducerScope): Reducer {
+  if (name === 'COUNT') {
+    if (args.length > 0) throw new CommandError('Count accepts 0 values only');
+    return count;
+  }
+  const maker = makerOf(name, args, scope);
+  const property = scope.property(args[0]);
+  return () => maker(property, scope);
+}

@@ -1,0 +1,153 @@
+// The stages of a pipeline that count or keep rows.
+import { Best } from '../query/index.js';
+import type { RowBudget } from './budget.js';
+import type { Accumulator, Reducer } from './reducers.js';
+import { identityOf, ORIGIN, type Row, sizeOf, sizeOfRow, type Value } from './values.js';
+
+/** The estimated memory of a group, and again of each of its accumulators. */
+const GROUP_BYTES = 400;
+
+export interface Stage {
+  /** Returns true if the row goes on to the next stage. */
+  push(row: Row, count?: number): boolean;
+  /** True if `push` takes a count of equal rows. None of them goes on. */
+  readonly takesTallies?: boolean;
+  /** Gives out the kept rows after the last push. An undefined only offers a pause. */
+  drain?(): Iterable<Row | undefined>;
+  /** The number of rows that a limit has left out. */
+  readonly cut?: number;
+  /** True if no further row can pass. */
+  readonly isFull?: boolean;
+}
+
+export class Limit implements Stage {
+  cut = 0;
+  isFull = false;
+  private seen = 0;
+
+  constructor(
+    private readonly offset: number,
+    private readonly end: number,
+  ) {}
+
+  get takesTallies(): boolean {
+    return this.end === this.offset;
+  }
+
+  push(_: Row, count = 1): boolean {
+    this.seen += count;
+    const passes = this.seen > this.offset && this.seen <= this.end;
+    if (!passes) this.cut += count;
+    this.isFull = this.seen >= this.end;
+    return passes;
+  }
+}
+
+interface Ranked {
+  readonly row: Row;
+  /** Breaks ties, so that the order of an earlier sort is kept. */
+  readonly arrival: number;
+}
+
+/** Keeps the first `count` rows of an order. */
+export class Sort implements Stage {
+  cut = 0;
+  private seen = 0;
+  private readonly best: Best<Ranked>;
+
+  constructor(
+    order: (a: Row, b: Row) => number,
+    count: number,
+    private readonly budget: RowBudget,
+  ) {
+    this.best = new Best(count, (a, b) => order(a.row, b.row) || a.arrival - b.arrival);
+  }
+
+  push(row: Row): boolean {
+    const dropped = this.best.add({ row, arrival: this.seen++ });
+    if (dropped !== undefined) this.cut++;
+    this.budget.keep(sizeOfRow(row) - (dropped === undefined ? 0 : sizeOfRow(dropped.row)));
+    return false;
+  }
+
+  *drain(): Iterable<Row | undefined> {
+    const backwards: Row[] = [];
+    for (let last = this.best.takeWorst(); last !== undefined; last = this.best.takeWorst()) {
+      backwards.push(last.row);
+      yield;
+    }
+    for (let row = backwards.pop(); row !== undefined; row = backwards.pop()) {
+      this.budget.keep(-sizeOfRow(row));
+      yield row;
+    }
+  }
+}
+
+interface Group {
+  readonly values: Value[];
+  readonly accumulators: readonly Accumulator[];
+}
+
+export class Grouping implements Stage {
+  private readonly groups = new Map<string, Group>();
+
+  /** The reducers read the `inputs`. `columns` names the properties and then the results of the reducers. */
+  constructor(
+    private readonly properties: readonly string[],
+    private readonly reducers: readonly Reducer[],
+    private readonly inputs: readonly string[],
+    private readonly columns: readonly string[],
+    private readonly budget: RowBudget,
+  ) {}
+
+  get takesTallies(): boolean {
+    return this.inputs.length === 0;
+  }
+
+  push(row: Row, count = 1): boolean {
+    this.spread(row, [], count);
+    return false;
+  }
+
+  *drain(): Iterable<Row> {
+    for (const [identity, { values, accumulators }] of this.groups) {
+      this.groups.delete(identity);
+      this.budget.keep(-this.bytesOf(values));
+      const all = [...values, ...accumulators.map((each) => each.result())];
+      yield new Map(this.columns.map((name, i) => [name, all[i]])).set(ORIGIN, identity);
+    }
+  }
+
+  /** A row with lists belongs to one group for each combination of their items. */
+  private spread(row: Row, chosen: Value[], count: number): void {
+    if (chosen.length === this.properties.length) {
+      this.budget.work(
+        this.inputs.reduce((sum, name) => sum + sizeOf(row.get(name) ?? null), this.bytesOf(chosen)),
+      );
+      for (const accumulator of this.groupOf(chosen).accumulators) accumulator.add(row, count);
+      return;
+    }
+    const value = row.get(this.properties[chosen.length]) ?? null;
+    const items = Array.isArray(value) ? value : [value];
+    for (const item of items.length > 0 ? items : [null]) {
+      chosen.push(item);
+      this.spread(row, chosen, count);
+      chosen.pop();
+    }
+  }
+
+  private groupOf(values: Value[]): Group {
+    const identity = identityOf(values);
+    let group = this.groups.get(identity);
+    if (group === undefined) {
+      this.budget.keep(this.bytesOf(values));
+      group = { values: [...values], accumulators: this.reducers.map((start) => start()) };
+      this.groups.set(identity, group);
+    }
+    return group;
+  }
+
+  private bytesOf(values: Value[]): number {
+    return 2 * sizeOf(values) + GROUP_BYTES * (1 + this.reducers.length);
+  }
+}

@@ -1,0 +1,143 @@
+import {
+  Best,
+  type ColumnReader,
+  type Corpus,
+  NO_DISTANCES,
+  nodesOf,
+  type Rank,
+  type RowSink,
+  ScoreFormula,
+  type Selection,
+  sortColumn,
+} from '../../query/index.js';
+import { READING, type Reading } from '../reading.js';
+import { inSteps, type Steps } from '../task.js';
+import { Bitmap } from './bitmap.js';
+import type { DocumentTable } from './document-table.js';
+import { Matches } from './matches.js';
+import type { Postings } from './postings.js';
+import { Scores } from './scores.js';
+import * as specs from './specs.js';
+
+/** A selection's hits in a table at the moment of a search: those that it knows, and keys that it doubts. */
+export class CachedHits {
+  private known = new Bitmap();
+  private readonly matches: Matches;
+  private readonly words: Postings | undefined;
+  /** The documents that count for the rarity of a word. As among the rows, expired ones do too. */
+  private readonly counted: Bitmap;
+  private readonly doubted: Bitmap;
+  private readonly stale: Bitmap;
+  private readonly replaced: readonly string[];
+
+  constructor(
+    private readonly table: DocumentTable,
+    { old, now }: Reading,
+    private readonly selection: Selection,
+  ) {
+    const live = table.live.copy();
+    this.counted = table.latest();
+    this.stale = table.stale.copy();
+    // The table may have later values of these keys than the search must see.
+    this.replaced = old.keys();
+    for (const id of this.replaced.map((key) => table.keys.find(key)))
+      if (id >= 0 && !this.stale.delete(id) && table.numberOf(id) >= 0) live.delete(table.numberOf(id));
+    this.doubted = table.takeExpired(live, now);
+    this.matches = new Matches(selection.definition, new Map(table.projections), live);
+    this.words = this.matches.projection(specs.words(selection.definition));
+  }
+
+  /** Finds the hits whose score, sort value and `columns` are cached. Without `columns`, none is known. */
+  *evaluate(columns: readonly ColumnReader[] | undefined): Steps<void> {
+    const { matches, selection } = this;
+    const { query, scorer } = selection;
+    const { sure, possible } = yield* matches.of(query.root);
+    if (columns !== undefined) {
+      this.known = sure.copy();
+      for (const spec of [...specs.specsOf(selection), ...columns.map(specs.column)])
+        this.known.deleteAll(matches.projection(spec).unknown);
+      for (const node of scorer === undefined ? [] : nodesOf(query.root)) {
+        const part = yield* matches.of(node);
+        this.known.deleteAll(part.possible.copy().deleteAll(part.sure));
+      }
+    }
+    this.doubted.addAll(possible).deleteAll(this.known);
+  }
+
+  get knownCount(): number {
+    return this.known.count();
+  }
+
+  /** Gives, in batches, the keys whose documents must be loaded and judged. */
+  *doubtedKeys(): Iterable<readonly string[]> {
+    const { table, replaced } = this;
+    for (let at = 0; at < replaced.length; at += READING.rows) yield replaced.slice(at, at + READING.rows);
+    yield* keysOf(this.stale, (id) => table.keys.at(id));
+    yield* keysOf(this.doubted, (number) => table.keyOf(number));
+  }
+
+  /** Counts the cached documents that have a word of the query. */
+  readonly documentsWith = (term: string): number => {
+    const id = this.words!.terms.find(term);
+    if (id < 0) return 0;
+    let [count, last] = [0, -1];
+    for (const entries = this.words!.entriesOf(id); entries.next(); last = entries.number)
+      if (entries.number !== last && this.counted.has(entries.number)) count++;
+    return count;
+  };
+
+  /** Visits the first `count` known hits in the order of the reply, from the last to the first. */
+  *best(count: number, corpus: Corpus, visit: (rank: Rank) => void): Steps<void> {
+    const { table, matches } = this;
+    const { query, scorer, sortBy } = this.selection;
+    const listed = this.known.list();
+    if (listed.length === 0) return;
+    const scores =
+      scorer && (yield* new Scores(matches, new ScoreFormula(scorer, corpus), listed).of(query.root));
+    const values = sortBy && matches.projection(specs.column(sortColumn(sortBy.field!)));
+    const sign = sortBy?.isDescending ? -1 : 1;
+    const best = new Best<number>(count, (a, b) => {
+      const first = values ? values.compare(listed[a], listed[b], sign) : scores ? scores[b] - scores[a] : 0;
+      return first || sign * table.compareKeys(listed[a], listed[b]);
+    });
+    // Later documents tend to have higher values, and the heap is quickest if the best come first.
+    yield* inSteps(listed.length, (from, to) => {
+      for (let i = from; i < to; i++) best.add(sign > 0 ? i : listed.length - 1 - i);
+    });
+    for (let place = best.takeWorst(); place !== undefined; place = best.takeWorst()) {
+      const sortValue = values?.at(listed[place]) as Rank['sortValue'];
+      visit({
+        key: table.keyOf(listed[place]),
+        score: scores?.[place] ?? 0,
+        sortValue,
+        distances: NO_DISTANCES,
+      });
+      yield;
+    }
+  }
+
+  /** Gives the sink the cells of all known hits. */
+  *rows(sink: RowSink): Steps<void> {
+    const listed = this.known.list();
+    if (listed.length === 0) return;
+    const columns = sink.columns!.map((reader) => this.matches.projection(specs.column(reader)));
+    if (sink.takesTallies && columns.length === 0) return sink.add('', [], listed.length);
+    const counts = sink.takesTallies && columns.length === 1 ? yield* columns[0].tally(listed) : undefined;
+    for (let place = 0; place < listed.length; place++) {
+      if (counts?.[place] === 0) continue;
+      const number = listed[place];
+      const cells = columns.map((column) => column.at(number));
+      sink.add(this.table.keyOf(number), cells, counts?.[place] ?? 1);
+      yield;
+    }
+  }
+}
+
+function* keysOf(numbers: Bitmap, keyOf: (number: number) => string): Iterable<readonly string[]> {
+  for (let from = 0; ; ) {
+    const some = numbers.list(from, READING.rows);
+    if (some.length === 0) return;
+    yield Array.from(some, keyOf);
+    from = some.at(-1)! + 1;
+  }
+}

@@ -1,0 +1,138 @@
+import {
+  nodesOf,
+  type PatternNode,
+  type QueryNode,
+  type ScoreFormula,
+  type TagNode,
+  type TermNode,
+  weightOf,
+} from '../../query/index.js';
+import { inSteps, type Steps } from '../task.js';
+import { Bitmap } from './bitmap.js';
+import type { Column } from './column.js';
+import type { Matches } from './matches.js';
+import type { Entries } from './postings.js';
+import * as specs from './specs.js';
+
+/** Scores cached documents, term by term, with the same arithmetic as for a loaded document. */
+export class Scores {
+  /** By number: the document's place in `listed` plus 1. */
+  private readonly places: Int32Array;
+
+  /** The projections must decide each node of the query for the `listed` documents. */
+  constructor(
+    private readonly matches: Matches,
+    private readonly formula: ScoreFormula,
+    private readonly listed: Int32Array,
+  ) {
+    this.places = placesOf(listed);
+  }
+
+  /** Returns the score of each listed document. */
+  *of(root: QueryNode): Steps<Float64Array> {
+    const { matches, listed, formula } = this;
+    const matched = new Map<QueryNode, Bitmap>();
+    const sums = new Map<QueryNode, Float64Array>();
+    for (const node of nodesOf(root)) {
+      matched.set(node, (yield* matches.of(node)).sure);
+      if ('fields' in node) sums.set(node, yield* this.ofWords(node));
+      else if (node.kind === 'tag') sums.set(node, yield* this.ofTags(node));
+    }
+    const sumAt = formula.ofTree<number>(root, {
+      condition: (node) => {
+        const sure = matched.get(node)!;
+        return (place) => sure.has(listed[place]);
+      },
+      terms: (node) => {
+        const [sure, own] = [matched.get(node)!, sums.get(node)!];
+        return (place) => (sure.has(listed[place]) ? own[place] : undefined);
+      },
+    });
+    const { score, scoreField } = matches.definition;
+    const factors = scoreField === undefined ? undefined : matches.projection(specs.SCORES);
+    const scores = new Float64Array(listed.length);
+    yield* inSteps(
+      listed.length,
+      (from, to) => {
+        for (let place = from; place < to; place++)
+          scores[place] = formula.ofSum(sumAt(place), (factors?.at(listed[place]) as number) ?? score) || 0;
+      },
+      matched.size,
+    );
+    return scores;
+  }
+
+  private placeOf(number: number): number {
+    return number < this.places.length ? this.places[number] - 1 : -1;
+  }
+
+  /** Each named tag scores, and one other that fits a pattern. */
+  private *ofTags({ field, tags, patterns }: TagNode): Steps<Float64Array> {
+    const postings = this.matches.projection(specs.tags(field));
+    const sums = new Float64Array(this.listed.length);
+    const named = new Set(tags);
+    const withOther = new Bitmap();
+    for (const id of yield* this.matches.idsOf(postings, tags, patterns)) {
+      this.addTag(sums, postings.entriesOf(id), named.has(postings.terms.at(id)) ? undefined : withOther);
+      yield;
+    }
+    return sums;
+  }
+
+  private addTag(sums: Float64Array, entries: Entries, scored: Bitmap | undefined): void {
+    while (entries.next()) {
+      const place = this.placeOf(entries.number);
+      if (place < 0 || scored?.has(place)) continue;
+      scored?.add(place);
+      sums[place] = this.formula.either(sums[place], 1);
+    }
+  }
+
+  private *ofWords(node: TermNode | PatternNode): Steps<Float64Array> {
+    const { matches } = this;
+    const words = matches.projection(specs.words(matches.definition));
+    const lengths = matches.projection(specs.LENGTHS);
+    const [fields, isWanted] = [specs.textFields(matches.definition), matches.fieldsOf(node)];
+    const sums = new Float64Array(this.listed.length);
+    for (const id of yield* words.terms.sorted(yield* matches.wordsOf(node))) {
+      const term = words.terms.at(id);
+      const weights = fields.map((field, place) => (isWanted[place] ? weightOf(field, term) : undefined));
+      this.addWord(sums, words.entriesOf(id), this.formula.rarityOf(term), weights, lengths);
+      yield;
+    }
+    return sums;
+  }
+
+  private addWord(
+    sums: Float64Array,
+    entries: Entries,
+    rarity: number,
+    weights: readonly (number | undefined)[],
+    lengths: Column,
+  ): void {
+    const { formula } = this;
+    for (let hasMore = entries.next(); hasMore; ) {
+      const { number } = entries;
+      let frequency = 0;
+      let isFound = false;
+      for (; hasMore && entries.number === number; hasMore = entries.next()) {
+        const weight = weights[entries.payload % weights.length];
+        if (weight === undefined) continue;
+        frequency += weight * Math.floor(entries.payload / weights.length);
+        isFound = true;
+      }
+      const place = this.placeOf(number);
+      if (place < 0 || !isFound) continue;
+      sums[place] = formula.either(
+        sums[place],
+        formula.ofTerm(rarity, frequency, lengths.at(number) as number),
+      );
+    }
+  }
+}
+
+function placesOf(listed: Int32Array): Int32Array {
+  const places = new Int32Array((listed.at(-1) ?? -1) + 1);
+  for (let place = 0; place < listed.length; place++) places[listed[place]] = place + 1;
+  return places;
+}

@@ -1,0 +1,113 @@
+// The projections that searches ask for.
+
+import {
+  type ColumnReader,
+  type Document,
+  type Field,
+  type GeoField,
+  type IndexDefinition,
+  type NumericField,
+  nodesOf,
+  type Selection,
+  sortColumn,
+  type TagField,
+  type TextField,
+} from '../../query/index.js';
+import { Column } from './column.js';
+import { Coordinates } from './coordinates.js';
+import { Postings } from './postings.js';
+import type { ProjectionSpec } from './projection.js';
+
+/** A new cache makes likely projections of so many fields. */
+const GUESSED_FIELDS = 16;
+/** A word that one field has more often does not fit into a payload. */
+const MOST_PAYLOAD = 2 ** 31 - 1;
+
+export function textFields({ fields }: IndexDefinition): TextField[] {
+  return fields.filter((field) => field.type === 'TEXT').filter(({ isIndexed }) => isIndexed);
+}
+
+/** A payload is the term's count in a field times the number of `textFields`, plus the field's place. */
+export function words(definition: IndexDefinition): ProjectionSpec<Postings> {
+  const fields = textFields(definition);
+  const make = (): Postings =>
+    new Postings((document, give) => {
+      if (fields.some((field) => isOversized(document, field))) return false;
+      for (const [place, field] of fields.entries())
+        for (const [term, { length }] of document.terms(field)) {
+          const payload = length * fields.length + place;
+          if (payload > MOST_PAYLOAD) return false;
+          give(term, payload);
+        }
+      return true;
+    });
+  return { name: 'words', make };
+}
+
+export function tags(field: TagField): ProjectionSpec<Postings> {
+  const make = (): Postings =>
+    new Postings((document, give) => {
+      if (isOversized(document, field)) return false;
+      for (const tag of document.tags(field)) give(tag, 0);
+      return true;
+    });
+  return { name: `tags ${field.id}`, make };
+}
+
+/** Its only term is the empty one. */
+export function missing(field: Field): ProjectionSpec<Postings> {
+  const make = (): Postings =>
+    new Postings((document, give) => {
+      if (document.isMissing(field)) give('', 0);
+      return true;
+    });
+  return { name: `missing ${field.id}`, make };
+}
+
+/** A point is its latitude and its longitude. */
+export function coordinates(field: NumericField | GeoField): ProjectionSpec<Coordinates> {
+  const make = (): Coordinates =>
+    new Coordinates(field.type === 'GEO' ? 2 : 1, (document) => {
+      if (isOversized(document, field)) return undefined;
+      if (field.type === 'NUMERIC') return document.numbers(field);
+      return document.points(field).flatMap(({ latitude, longitude }) => [latitude, longitude]);
+    });
+  return { name: `coordinates ${field.id}`, make };
+}
+
+export function column({ name, read }: ColumnReader): ProjectionSpec<Column> {
+  return { name: `column ${name}`, make: () => new Column(read) };
+}
+
+export const LENGTHS = column({ name: 'length', read: (document) => document.length });
+export const SCORES = column({ name: 'score', read: (document) => document.score });
+
+/** Returns the projections that match, score and sort the selection's hits. */
+export function specsOf({ definition, query, scorer, sortBy }: Selection): ProjectionSpec[] {
+  const nodes = nodesOf(query.root);
+  const specs: ProjectionSpec[] = nodes.some((node) => 'fields' in node) ? [words(definition), LENGTHS] : [];
+  for (const node of nodes) {
+    if (node.kind === 'tag') specs.push(tags(node.field));
+    else if (node.kind === 'missing') specs.push(missing(node.field));
+    else if (node.kind === 'range' || node.kind === 'geo') specs.push(coordinates(node.field));
+  }
+  if (scorer !== undefined && definition.scoreField !== undefined) specs.push(SCORES);
+  if (sortBy?.field !== undefined) specs.push(column(sortColumn(sortBy.field)));
+  return [...new Map(specs.map((spec) => [spec.name, spec])).values()];
+}
+
+/** Returns small projections that later searches probably need. Each would cost them a pass of its own. */
+export function likelySpecs({ fields }: IndexDefinition): ProjectionSpec[] {
+  const specs: ProjectionSpec[] = [];
+  for (const field of fields.slice(0, GUESSED_FIELDS)) {
+    if (field.isSortable) specs.push(column(sortColumn(field)));
+    if (field.isIndexed && field.type === 'TAG') specs.push(tags(field));
+    if (field.isIndexed && field.type === 'NUMERIC') specs.push(coordinates(field));
+  }
+  return specs;
+}
+
+/** Compares by id, because each change of the catalog may make new objects of the same fields. */
+function isOversized({ oversized }: Document, { id }: Field): boolean {
+  return oversized.size > 0 && [...oversized.keys()].some((field) => field.id === id);
+}

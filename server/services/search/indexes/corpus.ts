@@ -1,0 +1,81 @@
+import type { DerivedSet, RowWatcher } from '../../../../storage/records/index.js';
+import type { Corpus } from '../query/index.js';
+import { COUNTS } from './document-rows.js';
+import { Cursor, KEY_OVERHEAD, READING, type Reading } from './reading.js';
+import { spanOf, termName, WORDS } from './row-names.js';
+import type { Task } from './task.js';
+
+/** The count of a term with more documents than this is kept for later searches. */
+const COMMON_DOCUMENTS = 1000;
+/** The most kept counts of one index. The oldest one goes. */
+const MOST_COMMON_TERMS = 2000;
+/** A kept count is used until this share of the term's rows has changed. */
+const DRIFT = 0.05;
+
+/** The counts of an index's common terms, which would cost more than the rest of a selective search. */
+class CommonTerms implements RowWatcher {
+  readonly counts = new Map<string, { readonly documents: number; changes: number }>();
+
+  static of({ watchers }: DerivedSet): CommonTerms | undefined {
+    return [...watchers].find((watcher) => watcher instanceof CommonTerms);
+  }
+
+  changed(name: string): void {
+    const count = this.counts.get(name);
+    if (count !== undefined && ++count.changes > count.documents * DRIFT) this.counts.delete(name);
+  }
+
+  broke(): void {}
+}
+
+/** The statistics for the scores of one search. */
+export class IndexCorpus implements Corpus {
+  readonly documents: number;
+  readonly averageLength: number;
+  /** A score cannot wait for the disk. If it has asked for these terms, it must be repeated after `count`. */
+  readonly uncounted = new Set<string>();
+  private readonly counted = new Map<string, number>();
+
+  /** With `countCached`, no rows are counted. */
+  constructor(
+    private readonly reading: Reading,
+    private readonly countCached?: Corpus['documentsWith'],
+  ) {
+    this.documents = Math.max(1, reading.set.sum(COUNTS.documents));
+    this.averageLength = reading.set.sum(COUNTS.words) / this.documents || 1;
+  }
+
+  documentsWith(term: string): number {
+    if (this.countCached !== undefined) return Math.min(this.documents, this.countCached(term));
+    const count = this.counted.get(term);
+    if (count === undefined) this.uncounted.add(term);
+    return count ?? 1;
+  }
+
+  *count(): Task<void> {
+    for (const term of this.uncounted) yield* this.countTerm(term);
+    this.uncounted.clear();
+  }
+
+  private *countTerm(term: string): Task<void> {
+    const name = termName(WORDS, term);
+    const count =
+      CommonTerms.of(this.reading.set)?.counts.get(name)?.documents ?? (yield* this.countRows(name));
+    this.counted.set(term, Math.max(1, Math.min(this.documents, count)));
+    this.reading.bytes += term.length + KEY_OVERHEAD;
+  }
+
+  private *countRows(name: string): Task<number> {
+    const { reading } = this;
+    let documents = 0;
+    for (const cursor = new Cursor(spanOf(name)); !cursor.isDone; )
+      documents += (yield* reading.rows(cursor, READING.rows)).length;
+    if (documents > COMMON_DOCUMENTS) {
+      const common = CommonTerms.of(reading.set) ?? new CommonTerms();
+      reading.set.watchers.add(common);
+      common.counts.set(name, { documents, changes: 0 });
+      if (common.counts.size > MOST_COMMON_TERMS) common.counts.delete(common.counts.keys().next().value!);
+    }
+    return documents;
+  }
+}

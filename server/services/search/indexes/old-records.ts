@@ -1,0 +1,97 @@
+import {
+  type DataKey,
+  type DerivedSet,
+  largeSiblings,
+  type RecordStore,
+  SetView,
+  type ViewedRecords,
+} from '../../../../storage/records/index.js';
+import { fnv1a, type KeyRecord, memoryOf, UNKNOWN } from '../../../../storage/values/index.js';
+
+/** The memory of a kept record, beyond its key and values. */
+const RECORD_OVERHEAD = 250;
+/** Keys share this many marks. A shared mark costs only a needless read of the snapshot. */
+const MARKS = 1 << 16;
+
+/**
+ * The records that writes have replaced since a search began. The search judges by these, and so sees no half
+ * of a script or transaction.
+ *
+ * They are kept in memory until one does not fit. Then a snapshot of the disk is taken. A key that is not
+ * kept has not changed until then, so the snapshot has its old record.
+ */
+export class OldRecords {
+  /** The kept keys that a walk through all documents has yet to give. Their manifests may be gone. */
+  readonly unvisited = new Set<string>();
+  view: SetView | undefined;
+  private readonly byKey = new Map<string, KeyRecord | null>();
+  /** Marks the hashes of the keys that were replaced after the snapshot. */
+  private marks: Uint8Array | undefined;
+  /** Until this commit ends, the disk lacks earlier puts. Meanwhile records are kept even without room. */
+  private readonly firstSeq: number;
+  private releasePages: (() => void) | undefined;
+  private lastPassed: string | undefined;
+
+  constructor(
+    private readonly store: RecordStore,
+    private readonly set: DerivedSet,
+    private room: number,
+  ) {
+    this.firstSeq = set.changedSeq;
+  }
+
+  get(key: string): KeyRecord | null | undefined {
+    return this.byKey.get(key);
+  }
+
+  keys(): string[] {
+    return [...this.byKey.keys()];
+  }
+
+  /** Whether the key's record must be read from `view`. */
+  isInView(key: string): boolean {
+    return this.marks?.[fnv1a(key) % MARKS] === 1 && !this.byKey.has(key);
+  }
+
+  /** Reads the first replaced keys from `view`, and the very next keys, which may be replaced meanwhile. */
+  readAhead(keys: readonly Omit<DataKey, 'hash'>[], done: (records: ViewedRecords) => void): void {
+    const view = this.view!;
+    const due = keys.filter(
+      ({ key }, i) => this.isInView(key) || (i < view.room / 2 && !this.byKey.has(key)),
+    );
+    view.read(due.slice(0, view.room), done);
+  }
+
+  keep(key: string, record: KeyRecord | null): void {
+    // The repair of a damaged record brings the old record back.
+    if (record === UNKNOWN || this.byKey.has(key)) return;
+    const { store } = this;
+    this.room -= RECORD_OVERHEAD + key.length;
+    for (const version of record?.siblings ?? []) this.room -= memoryOf(version);
+    if (this.room < 0 || largeSiblings(record) !== undefined)
+      this.releasePages ??= store.bodies.reclaimer.hold();
+    if (this.room < 0 && store.committedSeq >= this.firstSeq) {
+      this.view ??= new SetView(store, this.set);
+      this.marks ??= new Uint8Array(MARKS);
+      this.marks[fnv1a(key) % MARKS] = 1;
+      return;
+    }
+    this.byKey.set(key, record);
+    if (record && (this.lastPassed === undefined || key > this.lastPassed)) this.unvisited.add(key);
+  }
+
+  /** Takes the next keys of a walk through all documents, in ascending order, and adds the deleted ones. */
+  pass(keys: readonly string[]): readonly string[] {
+    const last = keys.at(-1);
+    if (last === undefined) return keys;
+    this.lastPassed = last;
+    const due = [...this.unvisited].filter((key) => key <= last);
+    for (const key of due) this.unvisited.delete(key);
+    return due.length === 0 ? keys : [...new Set([...keys, ...due])].sort();
+  }
+
+  close(): void {
+    this.view?.close();
+    this.releasePages?.();
+  }
+}

@@ -1,0 +1,327 @@
+import type { Clock } from '../../../../cluster/environment.js';
+import type { LongWork } from '../../../../cluster/long-work.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { isClosed, isCorruption, type RowsRead } from '../../../../storage/engine/index.js';
+import {
+  behindAll,
+  DERIVED_PREFIX_BYTES,
+  type DerivedSet,
+  type RecordEntry,
+  type RecordStore,
+  type RowWatcher,
+  SUMS,
+  UNSURE,
+  type ViewedRecords,
+  visitRecords,
+} from '../../../../storage/records/index.js';
+import type { KeyRecord } from '../../../../storage/values/index.js';
+import { CommandError, Refusal } from '../../../protocol/resp/index.js';
+import {
+  type Document,
+  type Field,
+  type IndexDefinition,
+  IndexingFailure,
+  type QueryNode,
+  Sieve,
+  shown,
+  Unjudged,
+  Unsifted,
+} from '../query/index.js';
+import { COUNTS } from './document-rows.js';
+import { OldRecords } from './old-records.js';
+import type { Span } from './row-names.js';
+import { storedDocument } from './stored-source.js';
+import { type Task, wait } from './task.js';
+
+/** Tests lower these limits. */
+export const READING = {
+  /** The most rows in one read. */
+  rows: 1024,
+  /** A search that has checked more keys stops remembering them, and goes through all documents. */
+  seenKeys: 400_000,
+  /** The rows that each clause of a conjunction reads first, and the most before one of them is chosen. */
+  firstRows: 32,
+  racedRows: 65_536,
+  /** A search for vectors checks the nearest documents so far when it has this many candidates. */
+  nearKeys: 8192,
+  /** The part of a request's memory that replaced records may take. */
+  oldShare: 1 / 4,
+};
+/** A search lets other work run after it has checked documents for so long. */
+export const SLICE_MS = 6;
+export const LOADS_AT_ONCE = 256;
+/** The documents of a usual page come in one read. */
+export const FIRST_LOADS = 12;
+const USUAL_ROW_BYTES = 24;
+/** The memory of a key in a set, beyond its bytes. */
+export const KEY_OVERHEAD = 100;
+
+export const ABANDONED = 'ERR the search was abandoned';
+export const UNSEARCHABLE = 'cannot be searched';
+const INTERRUPTED = 'TRYAGAIN the index was dropped or begun anew, or the disk failed, during the search';
+
+export interface ReadContext {
+  readonly store: RecordStore;
+  readonly clock: Clock;
+  readonly work: LongWork;
+}
+
+export interface Row {
+  readonly name: string;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** Returns false to stop, or a task after which the same key is visited again. */
+export type Visit = (key: string, document: Document) => boolean | Task<void>;
+
+/** One request's access to the rows and documents of an index. */
+export class Reading implements RowWatcher {
+  /** The memory of the keys, hits and terms that the request holds. */
+  bytes = 0;
+  /** Called for each row that is written or deleted during the request. */
+  onRow: (name: string, key: string) => void = () => {};
+  /** Returns false if the request has no use for a document. It may throw at an unread field. */
+  wants: (key: string, partial: Document) => boolean = () => true;
+  /** Says which terms of oversized fields are kept. */
+  query: QueryNode | undefined;
+  readonly old: OldRecords;
+  /** The number of documents at the start, if the index's counts give it exactly. */
+  total: number | undefined;
+  rowsRead = 0;
+  readonly now: number;
+  private isBroken = false;
+  /** The last commit that holds a record which the request has seen. */
+  private seenSeq = 0;
+  /** The document whose visit is about to be repeated. Splitting its texts again could take seconds. */
+  private postponed: { readonly record: KeyRecord | null; readonly document: Document } | undefined;
+  /** The findings in that document. They stay valid if its record is evicted and loaded again. */
+  private sifted: { readonly key: string; readonly sieve: Sieve } | undefined;
+
+  constructor(
+    private readonly context: ReadContext,
+    readonly set: DerivedSet,
+    readonly definition: IndexDefinition,
+    readonly mostBytes: number,
+    private readonly isAbandoned: () => boolean,
+  ) {
+    this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
+    this.now = context.clock.now();
+  }
+
+  replacing(key: string, record: KeyRecord | null): void {
+    this.old.keep(key, record);
+  }
+
+  changed(name: string, key: string): void {
+    this.onRow(name, key);
+  }
+
+  broke(): void {
+    this.isBroken = true;
+  }
+
+  /** False for a field that FT.ALTER has added, until the fill ends. */
+  hasRows({ id }: Field): boolean {
+    return id + 1 < this.set.filledParts;
+  }
+
+  /** Waits until the rows of all earlier puts can be read. */
+  *begin(): Task<void> {
+    const { set } = this;
+    yield* whenCommitted(this.context.store, set.changedSeq);
+    const doubtful = set.sum(COUNTS.expiring) + set.sum(COUNTS.unread) + set.sum(SUMS.unsure);
+    if (set.isComplete && doubtful === 0) this.total = set.sum(COUNTS.documents);
+  }
+
+  /** Waits until the records that the request has seen are in the log. */
+  *end(): Task<void> {
+    yield* whenCommitted(this.context.store, this.seenSeq);
+    this.expectIntact();
+  }
+
+  /** Lets other work run. */
+  *pause(): Task<void> {
+    yield* wait((resume) => this.context.work.soon(resume));
+    if (this.isAbandoned()) throw new CommandError(ABANDONED);
+    this.expectIntact();
+  }
+
+  private expectIntact(): void {
+    if (this.isBroken || this.set.isDropped) throw new CommandError(INTERRUPTED);
+  }
+
+  /** Reads about `count` rows at the cursor, and moves it behind them. */
+  *rows(cursor: Cursor, count: number, rowBytes = USUAL_ROW_BYTES): Task<Row[]> {
+    if (cursor.isDone) return [];
+    const { store } = this.context;
+    const { to, nameBytes, needsValues = false } = cursor.span;
+    const most = Math.min(count, READING.rows);
+    const range = { ...this.set.range(cursor.at, to), keysOnly: !needsValues, aheadBytes: most * rowBytes };
+    // Only the snapshot still lists the keys that were deleted after it.
+    const view = cursor.span.from <= UNSURE ? this.old.view : undefined;
+    const read = (resume: (result: Parameters<RowsRead>) => void): void => {
+      if (view !== undefined) return view.keys.read(range, (...result) => resume(result));
+      const iterator = store.iterate(range);
+      iterator.next(most, (...result) => {
+        iterator.close(() => {});
+        resume(result);
+      });
+    };
+    let [error, entries, finished] = yield* wait(read);
+    // The database ends its iterators when it reopens.
+    if (error !== null && isClosed(error)) [error, entries, finished] = yield* wait(read);
+    if (error !== null && isCorruption(error)) store.derived.damaged(this.set);
+    yield* this.pause();
+    if (error !== null) throw view === undefined ? readFailed(error) : new CommandError(INTERRUPTED);
+    this.rowsRead += entries.length;
+    cursor.at = finished ? to : `${entries.at(-1)!.key.latin1Slice(DERIVED_PREFIX_BYTES)}\x00`;
+    return entries.map(({ key, value }) => {
+      const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
+      const end = nameBytes(row);
+      return { name: row.slice(0, end), key: row.slice(end), value: needsValues ? value.latin1Slice() : '' };
+    });
+  }
+
+  /** Visits the documents of those keys that have one. Returns false if `visit` has stopped. */
+  *documents(keys: readonly string[], visit: Visit): Task<boolean> {
+    const { store, clock } = this.context;
+    const { db } = this.set.definition;
+    let left = keys.map((key) => ({ db, slot: slotOf(key), key }));
+    let viewed: ViewedRecords = new Map();
+    while (left.length > 0) {
+      const slice = {
+        outcome: true as ReturnType<Visit>,
+        error: undefined as unknown,
+        ms: 0,
+        needsView: false,
+      };
+      const visitEntry = (entry: RecordEntry): boolean => {
+        const isReplaced = this.old.isInView(entry.key) && !entry.lost;
+        if (isReplaced && !viewed.has(entry.key)) {
+          slice.needsView = true;
+          return false;
+        }
+        const start = clock.elapsed();
+        try {
+          const record = isReplaced ? viewed.get(entry.key) : this.recordOf(entry);
+          if (record === undefined) throw new CommandError(INTERRUPTED);
+          slice.outcome = this.judge(
+            entry.key,
+            isReplaced && record ? store.admit(db, record) : record,
+            visit,
+          );
+        } catch (error) {
+          slice.error = error;
+          return false;
+        }
+        slice.ms += clock.elapsed() - start;
+        return slice.outcome === true && slice.ms < SLICE_MS;
+      };
+      const visited = yield* wait<number>((resume) =>
+        visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
+      );
+      if (slice.error !== undefined) throw slice.error;
+      if (slice.outcome === false) return false;
+      left = left.slice(slice.outcome === true && !slice.needsView ? visited : visited - 1);
+      if (slice.needsView) viewed = yield* wait<ViewedRecords>((resume) => this.old.readAhead(left, resume));
+      yield* slice.outcome === true ? this.pause() : slice.outcome;
+    }
+    return true;
+  }
+
+  private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {
+    const { writers } = this.context.store;
+    const mayMatch = (partial: Document): boolean => this.mayMatch(key, partial);
+    const known = this.postponed?.record === record ? this.postponed.document : undefined;
+    this.postponed = undefined;
+    try {
+      const document =
+        known ?? storedDocument(this.definition, key, record, this.now, writers, this.mostBytes, mayMatch);
+      if (document === undefined || document instanceof IndexingFailure) return true;
+      if (document.unread.size === 0) {
+        this.postponed = { record, document };
+        const outcome = visit(key, this.withSieve(key, document));
+        if (typeof outcome === 'boolean') this.postponed = this.sifted = document.sieve = undefined;
+        return outcome;
+      }
+      // An unread field may not fit the schema, so no hit is certain.
+      if (mayMatch(document)) throw [...document.unread.values()][0];
+      return true;
+    } catch (error) {
+      if (error instanceof Unsifted) return this.inSlices(error.steps);
+      if (!(error instanceof Unjudged)) throw error;
+      throw new Refusal(`ERR the key '${shown(key)}' ${UNSEARCHABLE}: ${error.reason}`);
+    }
+  }
+
+  private mayMatch(key: string, partial: Document): boolean {
+    try {
+      return this.wants(key, this.withSieve(key, partial));
+    } catch (error) {
+      if (error instanceof Unsifted || !(error instanceof CommandError)) throw error;
+      return true;
+    }
+  }
+
+  private withSieve(key: string, document: Document): Document {
+    if (document.oversized.size === 0) return document;
+    if (this.sifted?.key !== key)
+      this.sifted = { key, sieve: new Sieve(this.query, this.definition, this.mostBytes) };
+    document.sieve = this.sifted.sieve;
+    return document;
+  }
+
+  *inSlices(steps: Iterable<void>): Task<void> {
+    const { clock } = this.context;
+    let end = 0;
+    for (const _ of steps) {
+      if (clock.elapsed() < end) continue;
+      yield* this.pause();
+      end = clock.elapsed() + SLICE_MS;
+    }
+  }
+
+  private recordOf(entry: RecordEntry): KeyRecord | null {
+    const old = this.old.get(entry.key);
+    if (old !== undefined) return old;
+    const record = loadedRecord(entry);
+    if (!entry.lost) this.seenSeq = Math.max(this.seenSeq, entry.dirtySeq);
+    return record;
+  }
+}
+
+export function loadedRecord({ record, lost, loadFailure }: RecordEntry): KeyRecord | null {
+  // A value that no replica has matches nothing. An error would make the whole index useless.
+  if (lost) return null;
+  if (record === undefined)
+    throw new CommandError(loadFailure ?? 'ERR read failed: a document could not be loaded');
+  return record;
+}
+
+/** A position in a span of rows. */
+export class Cursor {
+  constructor(
+    readonly span: Span,
+    public at = span.from,
+  ) {}
+
+  get isDone(): boolean {
+    return this.at >= this.span.to;
+  }
+
+  /** Skips the further rows with the name of the last row. */
+  skip(name: string): void {
+    if (!this.isDone) this.at = behindAll(name);
+  }
+}
+
+export function readFailed({ message }: Error): CommandError {
+  return new CommandError(`ERR read failed: ${message}`);
+}
+
+export function* whenCommitted(store: RecordStore, seq: number): Task<void> {
+  if (seq <= store.committedSeq) return;
+  if (seq === store.currentSeq) store.commit();
+  yield* wait<unknown>((resume) => store.whenOver(seq, resume));
+}

@@ -1,0 +1,214 @@
+import { createHash } from 'node:crypto';
+import type { Log } from '../../../../cluster/environment.js';
+import { type DerivedSet, parseDataKey, SUMS } from '../../../../storage/records/index.js';
+import { SLOTS, UnreadablePage } from '../../../../storage/values/index.js';
+import { CommandError } from '../../../protocol/resp/index.js';
+import {
+  CHINESE,
+  CHINESE_DICTIONARY,
+  type Hit,
+  type IndexDefinition,
+  type RowSink,
+  type SearchRequest,
+  type Selection,
+  type TagField,
+} from '../query/index.js';
+import { IndexCache } from './cache/index-cache.js';
+import { COUNTS, rowsOfRecord } from './document-rows.js';
+import { Hits } from './hits.js';
+import { ABANDONED, type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
+import { ROW_LAYOUT } from './row-names.js';
+import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
+import { tagValues } from './tag-values.js';
+import { runTask, type Task, wait } from './task.js';
+
+/** A request that waits for a fill looks at it at doubling intervals, up to this one. */
+const LONGEST_LOOK_MS = 100;
+/** Statistics wait so long for a fill, so that those of a small index are always complete. */
+const STATISTICS_WAIT_MS = 1000;
+
+interface SearchContext extends ReadContext {
+  readonly log: Log;
+  /** The size of the cache for documents' values and vectors. */
+  readonly memoryBytes: () => number;
+}
+
+interface KnownIndex {
+  readonly definition: IndexDefinition;
+  readonly parts: readonly string[];
+}
+
+/** The search indexes of this node. Each is a set of the store's derived rows. */
+export class SearchIndexes {
+  readonly cache: IndexCache;
+  private byId = new Map<string, KnownIndex>();
+
+  constructor(readonly context: SearchContext) {
+    const { store, log, memoryBytes } = context;
+    this.cache = new IndexCache(context, memoryBytes, (index) =>
+      log.warn(
+        { index },
+        'a search index does not fit into its cache, so broad searches load each match: raise memory-limit if they are too slow',
+      ),
+    );
+    store.derived.onDamage = (id) =>
+      log.warn(
+        { index: this.get(id)?.definition.name },
+        'a search index is damaged on this disk, and is being built anew from its documents: check the disk if this repeats',
+      );
+  }
+
+  /** Makes these the only indexes. New ones are filled in the background. */
+  define(all: readonly DefinedIndex[]): void {
+    const { derived, writers } = this.context.store;
+    const known = ({ id, definition }: DefinedIndex): KnownIndex => {
+      const old = this.byId.get(id);
+      return old?.definition === definition ? old : { definition, parts: partsOf(definition) };
+    };
+    this.byId = new Map(all.map((index) => [index.id, known(index)]));
+    derived.define(
+      all.map(({ id, db, definition }) => [
+        { name: id, db, prefixes: definition.prefixes, parts: this.byId.get(id)!.parts },
+        (record, old, key) => rowsOfRecord(definition, key, record, writers, old),
+      ]),
+    );
+  }
+
+  /** Opens an index for one request, whose reads end early once it `isAbandoned`. */
+  get(id: string, isAbandoned = (): boolean => false): SearchIndex | undefined {
+    const known = this.byId.get(id);
+    return known && new OpenIndex(this, id, known.definition, isAbandoned);
+  }
+}
+
+/** Returns the digests of the index's options, and of each field. */
+function partsOf({ fields, ...options }: IndexDefinition): string[] {
+  const whole: unknown[] = [ROW_LAYOUT, options];
+  if (options.language === CHINESE) whole.push(CHINESE_DICTIONARY);
+  // A field that FT.ALTER adds can change which keys pass the filter, so the old rows cannot stay.
+  if (options.filter !== undefined) whole.push(fields);
+  return [whole, ...fields].map((part) =>
+    createHash('sha256').update(JSON.stringify(part)).digest('base64').slice(0, 12),
+  );
+}
+
+class OpenIndex implements SearchIndex {
+  constructor(
+    private readonly all: SearchIndexes,
+    readonly id: string,
+    readonly definition: IndexDefinition,
+    private readonly isAbandoned: () => boolean,
+  ) {}
+
+  /** A flush or damage replaces the set. It is undefined once the index is dropped. */
+  private get set(): DerivedSet | undefined {
+    return this.all.context.store.derived.sets.get(this.id);
+  }
+
+  private get obstacle(): Error | null {
+    return this.all.context.store.writeError ?? this.set?.fillError ?? null;
+  }
+
+  get mustWait(): boolean {
+    return this.set?.filledParts === 0 && this.obstacle === null;
+  }
+
+  afterWait(done: () => void): void {
+    runTask(this.waitForFill(done));
+  }
+
+  search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void {
+    const read = (reading: Reading): Task<Found> =>
+      new Hits(reading, this.all.cache, request).search(request);
+    runTask(this.answer(read, mostBytes, { total: 0, page: [] }, done));
+  }
+
+  each(
+    selection: Selection,
+    mostBytes: number,
+    visit: (hit: Hit) => boolean,
+    done: Answer<void>,
+    sink?: RowSink,
+  ): void {
+    const read = (reading: Reading): Task<void> =>
+      new Hits(reading, this.all.cache, selection).each(visit, sink);
+    runTask(this.answer(read, mostBytes, undefined, done));
+  }
+
+  tagValues(field: TagField, mostBytes: number, done: Answer<readonly string[]>): void {
+    runTask(this.answer((reading) => tagValues(reading, field), mostBytes, [], done));
+  }
+
+  statistics(done: (statistics: IndexStatistics) => void): void {
+    runTask(this.count(done));
+  }
+
+  private *count(done: (statistics: IndexStatistics) => void): Task<void> {
+    const { store, clock } = this.all.context;
+    const end = clock.elapsed() + STATISTICS_WAIT_MS;
+    yield* this.until(({ isComplete }) => isComplete || clock.elapsed() >= end);
+    yield* whenCommitted(store, this.set?.changedSeq ?? 0);
+    const { set } = this;
+    const sum = (place: number): number => set?.sum(place) ?? 0;
+    const from = set?.fillFrom ?? null;
+    done({
+      documents: sum(COUNTS.documents),
+      failures: sum(COUNTS.failures),
+      rows: sum(SUMS.rows),
+      bytes: sum(SUMS.bytes),
+      isFilling: from !== null,
+      filledShare: from ? parseDataKey(Buffer.from(from, 'latin1')).slot / SLOTS : Number(from === null),
+    });
+  }
+
+  /** Waits for a later turn, and then until the set is ready or dropped. */
+  private *until(isReady: (set: DerivedSet) => boolean): Task<void> {
+    const { clock, work } = this.all.context;
+    yield* wait((resume) => work.soon(resume));
+    for (let ms = 1; this.set !== undefined && !isReady(this.set); ms = Math.min(LONGEST_LOOK_MS, 2 * ms))
+      yield* wait((resume) => clock.setTimer(ms, resume));
+  }
+
+  /** Waits for the first fill. Going through the records instead would repeat its work for each search. */
+  private *waitForFill(done?: () => void): Task<void> {
+    yield* this.until(() => !this.mustWait || this.isAbandoned());
+    done?.();
+  }
+
+  private *filled(): Task<DerivedSet> {
+    yield* this.waitForFill();
+    if (this.isAbandoned()) throw new CommandError(ABANDONED);
+    const { set } = this;
+    if (set === undefined) throw new CommandError(`${this.definition.name}: no such index`);
+    if (set.filledParts > 0) return set;
+    throw new CommandError(`ERR the index cannot be filled at present: ${this.obstacle!.message}`);
+  }
+
+  private *answer<Result>(
+    read: (reading: Reading) => Task<Result>,
+    mostBytes: number,
+    empty: Result,
+    done: Answer<Result>,
+  ): Task<void> {
+    let reading: Reading | undefined;
+    let result: Result;
+    try {
+      reading = new Reading(
+        this.all.context,
+        yield* this.filled(),
+        this.definition,
+        mostBytes,
+        this.isAbandoned,
+      );
+      reading.set.watchers.add(reading);
+      result = yield* read(reading);
+      yield* reading.end();
+    } catch (error) {
+      return done(error instanceof UnreadablePage ? readFailed(error) : (error as Error), empty);
+    } finally {
+      reading?.set.watchers.delete(reading);
+      reading?.old.close();
+    }
+    done(null, result);
+  }
+}
