@@ -71,6 +71,8 @@ export interface Greeting {
   readonly priority?: number | undefined;
   /** True if the sender's data folder is new, and has Redis files that have yet to be loaded. */
   readonly loads?: boolean | undefined;
+  /** True if replicas follow the sender by PSYNC, or did so a moment ago. */
+  readonly isFollowed?: boolean | undefined;
   /** The epoch of the ring that the sender uses; 0 if it has no ring yet. */
   readonly epoch: number;
   /**

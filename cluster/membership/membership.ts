@@ -72,6 +72,7 @@ export class Membership {
   /** This and the next three fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
+  isFollowed = false;
   line: Line = NO_LINE;
   priority = DEFAULT_PRIORITY;
   /**
@@ -274,6 +275,7 @@ export class Membership {
       formed: this.ringNow !== undefined && !this.settling,
       ...(this.stopping ? { stopping: true } : {}),
       ...(this.preferred ? { preferred: true } : {}),
+      ...(this.isFollowed && { isFollowed: true }),
       ...(this.lacks && { lacks: this.lacks }),
       ...(this.line === NO_LINE ? {} : { line: this.line }),
       ...(this.priority !== DEFAULT_PRIORITY && { priority: this.priority }),

@@ -111,6 +111,7 @@ export class RingParts {
       control: this.control,
       uses: this.uses,
       applicants: () => members.applicants,
+      isFollowed: () => membership.members.some(({ name }) => membership.greetingOf(name)?.isFollowed),
       whoWants: (sharding) => {
         const names = [...membership.members, ...members.applicants].map(({ name }) => name);
         return names.filter((name) => membership.greetingOf(name)?.sharding === sharding);

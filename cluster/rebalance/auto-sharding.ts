@@ -38,6 +38,8 @@ export interface AutoShardingWorld {
   readonly log: Log;
   readonly control: Pick<RingControl, 'regroup' | 'cutIntoShards' | 'shardingObjection'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
+  /** Whether replicas follow the cluster by PSYNC. */
+  readonly isFollowed: () => boolean;
   /** Returns the connected nodes that are asking to join. */
   readonly applicants: () => readonly Member[];
   /**
@@ -81,6 +83,8 @@ export class AutoSharding {
       const more = uses.all.length > NAMED_USES ? '; and more' : '';
       return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses that: see ringkv shard --check`;
     }
+    if (this.world.isFollowed())
+      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that: ringkv shard --consensus does so anyway`;
     const against = whoWants('no');
     if (against.length === 0) return null;
     return `setting sharding is no on ${against.join(', ')}, and ${rule}: ringkv shard --consensus overrules the setting`;

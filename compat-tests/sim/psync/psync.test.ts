@@ -247,3 +247,16 @@ it('sharding ends the stream, and a sharded or older cluster refuses PSYNC by na
   const older = new Scene(1, {}, ClusterLevel.Replicas - 1);
   expect(older.ask(older.first, ...psync)).toContain('upgrade all nodes');
 });
+
+it('a followed cluster does not shard itself for a fourth node', async () => {
+  const scene = new Scene(1);
+  const { world, third } = scene;
+  scene.putFirst(third);
+  await scene.run(NOTICED_MS);
+  const fourth = world.addNode({ seeds: [third.address] });
+  fourth.start();
+  await scene.run(NOTICED_MS);
+  expect(scene.ask(fourth, 'GET begun')).toMatch(/^CLUSTERDOWN .* follows the cluster/);
+  scene.ask(third, 'KV.SHARD');
+  expect(world.runUntil(() => fourth.instance!.node.ready, 60_000)).toBe(true);
+});

@@ -15,6 +15,10 @@ const EMPTY_ANSWER_MS = 200;
 const OPENING_MS = 30_000;
 /** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
 const REFUSED_MS = 30_000;
+/**
+ * After a stream's end, the cluster does not shard itself for so long, since replicas may find a new leader.
+ */
+const RETURN_MS = 30_000;
 
 /** The leader's side of all replicas. There is a stream only while a replica follows, or may return. */
 export class Feeds {
@@ -22,6 +26,7 @@ export class Feeds {
   private readonly feeds = new Map<string, Feed>();
   private readonly refusals = new Map<Feature, { readonly error: Error; readonly untilMs: number }>();
   private isStarting = false;
+  private followedUntilMs = -Infinity;
 
   constructor(private readonly host: PsyncHost) {}
 
@@ -41,6 +46,7 @@ export class Feeds {
   }
 
   tick(now: number): void {
+    this.tellIfFollowed(now);
     if (this.feeds.size === 0 && this.stream === undefined) return;
     const patienceMs = Math.min(EMPTY_ANSWER_MS, this.host.settings.values.requestTimeout / 4);
     this.stream?.tick();
@@ -67,6 +73,15 @@ export class Feeds {
   private get mayLead(): boolean {
     const { node, leaderReads, availability } = this.host.cluster;
     return node.ready && leaderReads.jobs.barrier.leader === node.topology.self && !availability.isCutOff;
+  }
+
+  private tellIfFollowed(now: number): void {
+    const { membership, members } = this.host.cluster.node;
+    if (this.stream !== undefined) this.followedUntilMs = now + RETURN_MS;
+    const isFollowed = now < this.followedUntilMs;
+    if (isFollowed === membership.isFollowed) return;
+    membership.isFollowed = isFollowed;
+    members.tellAll();
   }
 
   private open(name: string, request: FeedRequest, reply: FeedReply): void {
