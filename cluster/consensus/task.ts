@@ -111,7 +111,7 @@ export function isStep({ operation }: Task): boolean {
 
 /**
  * Whether the task is a step that is a retry, or whose connection may have other steps in flight. In a
- * sharded cluster, only such steps run in order (`SlotStepBatch`).
+ * slot's own register, only such steps run in order (`SlotStepBatch`).
  */
 export function isInOrder({ operation }: Task): boolean {
   const id = operation.request.step?.id;

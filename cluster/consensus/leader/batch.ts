@@ -38,8 +38,8 @@ export interface BatchWorld extends LeaderWorld {
 /** The leader's state that a batch uses. */
 export interface BatchState {
   /**
-   * The reply logs in memory, by id. An unsharded cluster's leader keeps them between batches, including
-   * replies that are not saved in their keys. In a sharded cluster, each batch starts with an empty map.
+   * The reply logs in memory, by id. The leader of a shard keeps them between batches, including
+   * replies that are not saved in their keys. In a slot's own register, each batch starts with none.
    */
   readonly replyLogs: Map<number, ReplyLog>;
   /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */

@@ -60,7 +60,7 @@ export function addOperatorCommands(
   );
   change(
     'shard',
-    'make the cluster sharded: it can then have more members than replicas, but the keys of a script or transaction must share a slot',
+    'make the cluster sharded: it can then have more members than replicas, but the keys of a script or transaction must share a slot. Without --consensus it gets the weaker guarantees of Dynamo mode',
   )
     .option(
       '--consensus',

@@ -40,7 +40,7 @@ export const CLUSTER = {
   sharding: row(
     oneOf('auto', 'no', 'yes', 'consensus'),
     'auto',
-    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client. consensus = sharded, and each shard keeps the promises of three nodes. yes = sharded, with quorum writes. no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes or consensus.',
+    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client; with more founders than `replicas` it means yes. consensus = sharded, and each shard keeps the promises of three nodes. yes = sharded, with quorum writes (Dynamo mode). no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes or consensus.',
   ),
   vnodes: row(
     integer(1, 4096),

@@ -37,7 +37,7 @@ export const REPLICATION = {
   appendfsync: row(
     oneOf('everysec', 'always', 'no'),
     'everysec',
-    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every quorum write regardless. If it is not set, a cluster that has sharded itself uses always.',
+    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every write at QUORUM regardless. If it is not set, a cluster that has sharded itself uses always.',
     mutable,
   ),
   'request-timeout': row(
