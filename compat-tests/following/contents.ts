@@ -72,6 +72,10 @@ async function wholeValue(ask: Ask, key: string, type: string, abilities: Abilit
     }
     case 'stream':
       return withoutTimes(await ask('XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'), abilities);
+    case 'ReJSON-RL':
+      return ask('JSON.GET', key);
+    case 'MBbloom--':
+      return ask('DUMP', key);
     default: {
       const text = await ask('GET', key);
       return String(text).startsWith('HYLL') ? ask('PFCOUNT', key) : text;

@@ -1,4 +1,4 @@
-/** Something that not every replica can hold. `new-streams` is all that Redis 8.6 and 8.8 added to streams. */
+/** Something that not every replica can hold. `new-streams` stands for those of Redis 8.6 and 8.8. */
 export type Feature = 'json' | 'bloom' | 'search' | 'field-expiries' | 'new-streams' | 'databases';
 
 export interface CommandSink {
@@ -45,7 +45,7 @@ export class KeyCommands {
   }
 }
 
-/** Gathers the items of a variadic command into commands of bounded size. Only `flush` sends the last item. */
+/** Gathers items into variadic commands of bounded size. Only `flush` sends the last item. */
 export class Variadic {
   private argv: string[] | undefined;
   private bytes = 0;

@@ -1,4 +1,4 @@
-// Redis inserts and removes inside a list only by value, and values may repeat. So LSET first puts a *marker*,
+// Redis inserts and removes inside a list only by value, and values may repeat. So LSET puts a *marker*,
 // a random value, at the index, and LINSERT or LREM then names the marker.
 
 import { randomBytes } from 'node:crypto';

@@ -57,7 +57,9 @@ export class GroupEdit {
       if (come === undefined) this.leaving.push([group.name, consumer]);
       return;
     }
-    const done = gone === undefined ? [] : idsIn(name, gone).filter((id) => group.pending(id) === undefined);
+    const held =
+      gone === undefined || this.isLeaving(group.name, deliveryIn(name, gone)) ? [] : idsIn(name, gone);
+    const done = held.filter((id) => group.pending(id) === undefined);
     if (done.length > 0) this.out.send('XACK', group.name, ...done.map(idText));
     if (come !== undefined)
       this.deliver(group.name, this.deliveredBy(name, come).map(idText), deliveryIn(name, come));
@@ -71,6 +73,13 @@ export class GroupEdit {
   writePositions(): void {
     for (const [name, { lastId, read }] of this.moved)
       this.xgroup('SETID', name, idText(lastId), 'ENTRIESREAD', int64Text(read));
+  }
+
+  /** Whether the delivery's consumer is deleted, which also drops its pending entries. */
+  private isLeaving(group: string, { consumer }: Delivery): boolean {
+    if (this.leaving.length === 0 || consumer === undefined) return false;
+    const name = ofGroup(CONSUMER, group) + consumer;
+    return this.before.elements.has(name) && !this.after.elements.has(name);
   }
 
   private writeGroup({ name, gone, come }: ElementChange): void {

@@ -6,7 +6,7 @@ import type { KeyCommands, Steps } from './key-commands.js';
 
 /**
  * Changes the names by which a stream recognises resent entries (`XADD ... IDMP`). A replica forgets old and
- * surplus names by itself. No command removes one name, so any other removal clears all and records them anew.
+ * surplus names by itself. No command removes one name, so other removals clear all and record them anew.
  */
 export class ProducerEdit {
   private readonly recorded: (readonly [element: string, id: string])[] = [];

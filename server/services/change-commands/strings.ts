@@ -8,6 +8,7 @@ const SHORT_BYTES = 256;
 /** Two longer strings are compared in this many places, to tell an edit from a new value. */
 const SAMPLES = 8;
 const SAMPLE_BYTES = 32;
+const SKETCH_MAGIC = 'HYLL';
 /** The offsets of the cached count in a HyperLogLog. */
 const COUNT_START = 8;
 const COUNT_END = 16;
@@ -33,16 +34,18 @@ export function* editString(out: KeyCommands, before: Text | undefined, after: T
   if (after.length < old.length) return false;
   if (before === undefined) out.send('SET', '');
   let { length } = old;
+  let isChanged = false;
   for (const [start, end] of rangesToCompare(old, after)) {
     for (const [offset, bytes] of writesBetween(old.slice(start, end), after.slice(start, end), start)) {
       out.send('SETRANGE', String(offset), bytes);
+      isChanged = true;
       length = Math.max(length, offset + bytes.length);
     }
     if (out.shouldPause(end - start)) yield;
   }
   if (length < after.length) out.send('SETRANGE', String(after.length - 1), '\0');
   // PFCOUNT on a Redis replica caches its result in the replica's own copy, where it would stay valid.
-  if (typeof old === 'string' && old.startsWith('HYLL'))
+  if (isChanged && old.slice(0, SKETCH_MAGIC.length) === SKETCH_MAGIC)
     out.send('SETRANGE', String(COUNT_START), after.slice(COUNT_START, COUNT_END));
   return true;
 }
