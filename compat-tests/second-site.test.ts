@@ -1,6 +1,9 @@
 // A RingKV follows a RingKV: docs/second-site.md.
+
+import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { connect } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { Balancer } from './harness/balancer.js';
 import { leaderFirst } from './harness/cluster-sight.js';
@@ -172,6 +175,28 @@ it(
     );
   },
 );
+
+it('a switch is cancelled if a new copy begins after the comparison', SLOW, async () => {
+  const [source] = stopped(await RingCluster.start(1)).nodes;
+  await stopped(Move.of(source, site)).follow();
+  async function* watched(requests: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const bytes of requests) {
+      // At the switch's last pause, the site gets the command with which an importer begins to load a copy.
+      if (bytes.includes('\n777000\r')) await send(site, 'KV.FOLLOW BEGIN source', 'FLUSHALL');
+      yield bytes;
+    }
+  }
+  const proxy = createServer((client) =>
+    pipeline(client, watched, connect(source.port, '127.0.0.1'), client, () => {}),
+  );
+  onTestFinished(() => void proxy.close());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  await send(source, 'SET kept 1');
+  const move = stopped(Move.of(proxy.address() as AddressInfo, site));
+  expect(await move.ends(1, 'switch', '--pause', '777')).toMatch(
+    /are equal.*new copy.*accepts writes again/s,
+  );
+});
 
 it('a write that exceeds the memory of the site arrives in parts', SLOW, async () => {
   const [small] = stopped(await RingCluster.start(1, { 'memory-limit': '384mb' })).nodes;

@@ -13,7 +13,7 @@ const TRY_AGAIN_AFTER_MS = 100;
 export const COPY_MARK = 'follow copy';
 /** Name of the mark that holds the node ids of the RingKV that was copied last. It is empty for a Redis. */
 export const NODES_MARK = 'follow nodes';
-/** Name of the mark that holds the run which `ringkv switch --dead-source` has decided to end. */
+/** Name of the mark that holds the run which `ringkv switch` has decided to end. */
 export const PROMOTED_MARK = 'follow promoted';
 
 /** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */

@@ -30,10 +30,9 @@ export async function switchBack(options: SwitchOptions): Promise<void> {
       return id !== undefined && /^master_link_status:up/m.test(text) ? [{ id, offset }] : undefined;
     },
     blame: (difference) => Promise.reject(difference),
-    async promote() {
-      // A Redis that has begun another full copy may have dropped the data that was compared.
+    async keepCopy() {
       if ((await this.places()) === undefined) throw new Error(`${name} has lost its link to this cluster`);
-      await redis.ask('REPLICAOF', 'NO', 'ONE');
     },
+    promote: () => redis.ask('REPLICAOF', 'NO', 'ONE'),
   });
 }

@@ -2,7 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare, type Side } from './compare.js';
-import { ImportProgress, importStatus, joinImport } from './import-progress.js';
+import { ImportProgress, importStatus, joinImport, PROMOTED_MARK } from './import-progress.js';
 import type { StreamPlace } from './psync.js';
 import { ringSide } from './sides.js';
 import { Source } from './source.js';
@@ -45,6 +45,8 @@ export interface Successor {
   places(): Promise<readonly StreamPlace[] | undefined>;
   /** Rethrows a difference between the two sides, with its cause if that is known. */
   blame(difference: Error): Promise<never>;
+  /** Rejects if it may have begun another full copy, which drops the data that was compared. */
+  keepCopy(): Promise<void>;
   promote(): Promise<unknown>;
 }
 
@@ -60,10 +62,12 @@ export async function runningImport(target: Target): Promise<number> {
 /** Implements `ringkv switch`, which ends an import. */
 export async function switchOver(options: SwitchOptions): Promise<void> {
   const target = await Target.open(options.target);
-  const progress = new ImportProgress(
-    await joinImport(options.target, await runningImport(target)),
-    () => {},
-  );
+  const run = await runningImport(target);
+  const progress = new ImportProgress(await joinImport(options.target, run), () => {});
+  const explain = async (error: Error): Promise<never> => {
+    if ((await runningImport(target)) === run) throw error;
+    throw new Error('the importer has restarted or begun a new copy: try again when it is following');
+  };
   const source = new Source(options.source);
   const shards = await source.shards();
   const from = await (source.ring ? ringSwitchSource(source.ring) : redisSwitchSource(source, shards));
@@ -71,8 +75,10 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     name: 'RingKV',
     side: ringSide(target),
     advice: '`ringkv import --follow` is running with a small lag',
-    places: () => progress.positions(shards),
+    places: () => progress.positions(shards).catch(explain),
     blame: (difference) => Evictions.ever(target).blame(difference),
+    // A copy needs a new run, which disconnects `progress` and then reads the mark.
+    keepCopy: () => progress.overwrite(PROMOTED_MARK, String(run)).catch(explain),
     promote: () => target.ask(0, 'KV.FOLLOW', 'END'),
   });
 }
@@ -108,6 +114,7 @@ export async function moveWrites(
     await inTime(check());
     await source.mustBeUnchanged();
     await pause.hold(pauseMs);
+    await inTime(successor.keepCopy());
     await successor.promote();
   } catch (error) {
     throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
