@@ -1,7 +1,7 @@
 // A continuous backup is a series of generations. Each is a folder with one multi-part AOF of Redis: a
 // snapshot, and a log of the changes after it. In the log, `#TS:n` precedes the changes of second n.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { WholeFile } from '../../../storage/folder/index.js';
 import type { StreamPlace } from '../follow/index.js';
@@ -40,7 +40,7 @@ export function spanOf({ checkpoint: { firstStamp, lastStamp } }: Generation): S
 
 export function holdsHistory(path: string): boolean {
   try {
-    return numbersIn(path).length > 0;
+    return numbersIn(path).some((number) => existsSync(join(pathOf(path, number), CHECKPOINT_FILE)));
   } catch {
     return false;
   }

@@ -1,10 +1,10 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { RdbWriter, type SavedData } from '../../services/rdb/index.js';
-import { type Generation, LOG_FILE } from './generation.js';
+import { type Generation, holdsHistory, LOG_FILE } from './generation.js';
 import { HistoryFolder, outdated } from './history-folder.js';
 import { LogAppender } from './log-appender.js';
 import { openHistory } from './open-history.js';
@@ -88,4 +88,11 @@ it('a damaged snapshot leaves no files', async () => {
   const adding = folder.add(Readable.from([SNAPSHOT.subarray(1)]), { id: 'a', offset: 0 });
   await expect(adding).rejects.toThrow('checksum');
   expect(readdirSync(folder.dir)).toEqual(['.ringkv-lock']);
+});
+
+it("a user's dated copy of an AOF does not make a folder a continuous backup", async () => {
+  mkdirSync(join(folder.dir, 'aof-20260101'));
+  expect(holdsHistory(folder.dir)).toBe(false);
+  await record('a', 0, 1);
+  expect(holdsHistory(folder.dir)).toBe(true);
 });
