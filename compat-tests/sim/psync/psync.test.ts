@@ -4,6 +4,7 @@ import RedisParser from 'redis-parser';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { GroupEncoder } from '../../../server/execution/psync/change-group.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
 import { readRdb } from '../../../server/services/rdb/file/read-rdb.js';
 import type { SimSocket } from '../commands/sim-socket.js';
@@ -259,4 +260,16 @@ it('a followed cluster does not shard itself for a fourth node', async () => {
   expect(scene.ask(fourth, 'GET begun')).toMatch(/^CLUSTERDOWN .* follows the cluster/);
   scene.ask(third, 'KV.SHARD');
   expect(world.runUntil(() => fourth.instance!.node.ready, 60_000)).toBe(true);
+});
+
+it('a change that cannot be encoded costs a new copy, and nothing else', async () => {
+  const scene = new Scene(1);
+  await scene.run(500);
+  const spy = vi.spyOn(GroupEncoder.prototype, 'command').mockImplementationOnce(() => {
+    throw new RangeError('Invalid string length');
+  });
+  onTestFinished(() => spy.mockRestore());
+  await scene.run(500, () => scene.second);
+  await scene.expectEqual();
+  expect([scene.replica.copies, scene.replica.steps]).toEqual([2, 40]);
 });

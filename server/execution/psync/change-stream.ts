@@ -1,5 +1,4 @@
 import { LongWork } from '../../../cluster/long-work.js';
-import { UnreadablePage } from '../../../storage/values/index.js';
 import type { Feature } from '../../services/change-commands/index.js';
 import { type ChangeGroup, GroupEncoder } from './change-group.js';
 import { CommandBuffer } from './command-buffer.js';
@@ -169,8 +168,8 @@ export class ChangeStream {
     try {
       if (!this.encoding!.next().done) return this.work.soon(this.encodeSome);
     } catch (error) {
-      if (!(error instanceof UnreadablePage)) throw error;
-      return this.end(`a large value cannot be read (${error.message})`);
+      // A page may be unreadable, or a value too long for one string. Clients must not suffer from either.
+      return this.end(`a change cannot be sent (${(error as Error).message})`);
     }
     this.encoding = undefined;
     this.release();
