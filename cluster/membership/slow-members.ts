@@ -71,6 +71,8 @@ export interface SlowMembersOptions extends NodeContext {
    * leader would start a second such request, for which no node has room.
    */
   readonly hasLargeWork: () => boolean;
+  /** Whether replicas follow the peer by PSYNC. */
+  readonly isFollowed: (peer: PeerId) => boolean;
   readonly heartbeatMs: number;
   readonly registers: () => Waiting;
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
@@ -108,7 +110,10 @@ interface Sign {
  * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
  */
 export class SlowMembers implements NodePart {
-  private readonly health = new PeerHealth((peer) => this.isBusy(peer));
+  private readonly health = new PeerHealth(
+    (peer) => this.isBusy(peer),
+    (peer) => this.options.isFollowed(peer),
+  );
   /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */

@@ -185,8 +185,6 @@ async function deposedForAMoment(): Promise<Scene> {
   const { first, second } = scene;
   await scene.run(500, () => first);
   await scene.run(200);
-  // A node that counts as slow could not take the lead back in time.
-  for (const { instance } of scene.world.nodes) instance!.assembly.registers.waitsFor = () => 0;
   const deafness = vi.spyOn(first.instance!.assembly.registers, 'onMessage').mockReturnValue(true);
   scene.putFirst(second);
   await scene.run(500, () => second);
@@ -272,4 +270,18 @@ it('a change that cannot be encoded costs a new copy, and nothing else', async (
   await scene.run(500, () => scene.second);
   await scene.expectEqual();
   expect([scene.replica.copies, scene.replica.steps]).toEqual([2, 40]);
+});
+
+it.each([
+  [2000, 1],
+  [9000, 2],
+])('a leader that answers late for %i ms makes %i copies', async (ms, copies) => {
+  const scene = new Scene(1);
+  const { world, first, second, third } = scene;
+  await scene.run(500);
+  for (const { address } of [second, third]) world.network.lag(first.address, address, 150);
+  await scene.run(ms, () => second);
+  world.network.healAll();
+  await scene.expectEqual();
+  expect(scene.replica.copies).toBe(copies);
 });
