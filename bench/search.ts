@@ -274,6 +274,6 @@ async function onNodes(part: Part): Promise<void> {
 const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, broad, vectors }));
 const names = options.parts.split(',');
 if (!names.every((name) => PARTS.has(name))) throw new Error(`the parts are ${[...PARTS.keys()].join(', ')}`);
-report.head(options.nodes === 1 ? 'one node' : `${options.nodes} nodes`, 'result');
+report.head('load', 'result');
 for (const name of names) await onNodes(PARTS.get(name)!);
 if (!options.dry && names.length === PARTS.size) report.save('search');

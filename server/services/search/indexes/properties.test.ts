@@ -334,7 +334,14 @@ it('scores and their order are those of the plain search', () => {
     play.start();
     for (let round = 0; round < 15; round++) {
       play.some(() => play.write());
-      play.expectPlainResult(...play.one([[], ['WITHSCORES'], ['WITHSCORES', 'SCORER', play.one(SCORERS)]]));
+      play.expectPlainResult(
+        ...play.one([
+          [],
+          ['WITHSCORES'],
+          ['WITHSCORES', ...play.order()],
+          ['WITHSCORES', 'SCORER', play.one(SCORERS)],
+        ]),
+      );
     }
   });
 });

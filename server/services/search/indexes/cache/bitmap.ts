@@ -8,6 +8,9 @@ export function withRoom<T extends Numbers>(array: T, length: number): T {
   return longer;
 }
 
+/** A piece covers so many words of 32 numbers. */
+const PIECE_WORDS = 128;
+
 /** A set of small numbers. */
 export class Bitmap {
   private words: Int32Array;
@@ -51,10 +54,25 @@ export class Bitmap {
 
   /** Returns the lowest numbers that are at least `from`, in ascending order. */
   list(from = 0, most = this.count()): Int32Array {
+    return this.fill(new Int32Array(most), from, this.words.length);
+  }
+
+  /** Gives all numbers in order, in pieces that share one small array. */
+  *pieces(isDescending = false): Iterable<Int32Array> {
+    const room = new Int32Array(32 * PIECE_WORDS);
+    const count = Math.ceil(this.words.length / PIECE_WORDS);
+    for (let i = 0; i < count; i++) {
+      const word = (isDescending ? count - 1 - i : i) * PIECE_WORDS;
+      const piece = this.fill(room, 32 * word, Math.min(this.words.length, word + PIECE_WORDS));
+      if (piece.length > 0) yield isDescending ? piece.reverse() : piece;
+    }
+  }
+
+  private fill(numbers: Int32Array, from: number, endWord: number): Int32Array {
     const { words } = this;
-    const numbers = new Int32Array(most);
+    const most = numbers.length;
     let count = 0;
-    for (let at = from >> 5, mask = -1 << from; at < words.length && count < most; at++, mask = -1)
+    for (let at = from >> 5, mask = -1 << from; at < endWord && count < most; at++, mask = -1)
       for (let word = words[at] & mask; word !== 0 && count < most; word &= word - 1)
         numbers[count++] = (at << 5) + 31 - Math.clz32(word & -word);
     return numbers.subarray(0, count);

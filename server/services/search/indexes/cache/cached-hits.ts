@@ -13,10 +13,11 @@ import {
 import { READING, type Reading } from '../reading.js';
 import { inSteps, type Steps } from '../task.js';
 import { Bitmap } from './bitmap.js';
+import type { Column } from './column.js';
 import type { DocumentTable } from './document-table.js';
 import { Matches } from './matches.js';
 import type { Postings } from './postings.js';
-import { Scores } from './scores.js';
+import { Scores, seek } from './scores.js';
 import * as specs from './specs.js';
 
 /** A selection's hits in a table at the moment of a search: those that it knows, and keys that it doubts. */
@@ -90,47 +91,69 @@ export class CachedHits {
   *best(count: number, corpus: Corpus, visit: (rank: Rank) => void): Steps<void> {
     const { table, matches } = this;
     const { query, scorer, sortBy } = this.selection;
-    const listed = this.known.list();
-    if (listed.length === 0) return;
+    if (this.knownCount === 0) return;
+    const listed = scorer && this.known.list();
     const scores =
-      scorer && (yield* new Scores(matches, new ScoreFormula(scorer, corpus), listed).of(query.root));
+      scorer && (yield* new Scores(matches, new ScoreFormula(scorer, corpus), listed!).of(query.root));
     const values = sortBy && matches.projection(specs.column(sortColumn(sortBy.field!)));
-    const sign = sortBy?.isDescending ? -1 : 1;
-    const best = new Best<number>(count, (a, b) => {
-      const first = values ? values.compare(listed[a], listed[b], sign) : scores ? scores[b] - scores[a] : 0;
-      return first || sign * table.compareKeys(listed[a], listed[b]);
-    });
-    // Later documents tend to have higher values, and the heap is quickest if the best come first.
-    yield* inSteps(listed.length, (from, to) => {
-      for (let i = from; i < to; i++) best.add(sign > 0 ? i : listed.length - 1 - i);
-    });
-    for (let place = best.takeWorst(); place !== undefined; place = best.takeWorst()) {
-      const sortValue = values?.at(listed[place]) as Rank['sortValue'];
-      visit({
-        key: table.keyOf(listed[place]),
-        score: scores?.[place] ?? 0,
-        sortValue,
-        distances: NO_DISTANCES,
-      });
-      yield;
+    const isRanked = scores !== undefined && values === undefined;
+    const best = yield* isRanked
+      ? this.bestPlaces(count, listed!, scores)
+      : this.firstNumbers(count, values, sortBy?.isDescending ? -1 : 1);
+    for (let item = best.takeWorst(); item !== undefined; item = best.takeWorst()) {
+      const number = isRanked ? listed![item] : item;
+      const score = scores?.[seek(listed!, number)] ?? 0;
+      const sortValue = values?.at(number) as Rank['sortValue'];
+      yield visit({ key: table.keyOf(number), score, sortValue, distances: NO_DISTANCES });
     }
+  }
+
+  private *bestPlaces(count: number, listed: Int32Array, scores: Float64Array): Steps<Best<number>> {
+    const { table } = this;
+    const best = new Best<number>(
+      count,
+      (a, b) => scores[b] - scores[a] || table.compareKeys(listed[a], listed[b]),
+    );
+    yield* inSteps(listed.length, (from, to) => {
+      for (let place = from; place < to; place++) best.add(place);
+    });
+    return best;
+  }
+
+  private *firstNumbers(count: number, values: Column | undefined, sign: number): Steps<Best<number>> {
+    const { table } = this;
+    const best = new Best<number>(
+      count,
+      (a, b) => values?.compare(a, b, sign) || sign * table.compareKeys(a, b),
+    );
+    // Later documents tend to have higher values, and the heap is quickest if the best come first.
+    for (const piece of this.known.pieces(sign < 0)) {
+      const { worst } = best;
+      yield addAll(best, worst === undefined ? piece : (values?.notBehind(worst, sign, piece) ?? piece));
+    }
+    return best;
   }
 
   /** Gives the sink the cells of all known hits. */
   *rows(sink: RowSink): Steps<void> {
-    const listed = this.known.list();
-    if (listed.length === 0) return;
+    const { known, knownCount } = this;
+    if (knownCount === 0) return;
     const columns = sink.columns!.map((reader) => this.matches.projection(specs.column(reader)));
-    if (sink.takesTallies && columns.length === 0) return sink.add('', [], listed.length);
-    const counts = sink.takesTallies && columns.length === 1 ? yield* columns[0].tally(listed) : undefined;
-    for (let place = 0; place < listed.length; place++) {
-      if (counts?.[place] === 0) continue;
-      const number = listed[place];
-      const cells = columns.map((column) => column.at(number));
-      sink.add(this.table.keyOf(number), cells, counts?.[place] ?? 1);
-      yield;
+    if (sink.takesTallies && columns.length === 0) return sink.add('', [], knownCount);
+    if (sink.takesTallies && columns.length === 1) {
+      for (const tally of columns[0].tally(known)) yield tally && sink.add('', [tally[0]], tally[1]);
+      return;
     }
+    for (const piece of known.pieces())
+      for (const number of piece) {
+        const cells = columns.map((column) => column.at(number));
+        yield sink.add(this.table.keyOf(number), cells, 1);
+      }
   }
+}
+
+function addAll(best: Best<number>, numbers: Int32Array): void {
+  for (let i = 0; i < numbers.length; i++) best.add(numbers[i]);
 }
 
 function* keysOf(numbers: Bitmap, keyOf: (number: number) => string): Iterable<readonly string[]> {

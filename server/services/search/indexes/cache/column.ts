@@ -1,6 +1,6 @@
 import { type Cell, type ColumnReader, type Document, unlessRefused } from '../../query/index.js';
 import { inSteps, type Steps } from '../task.js';
-import { withRoom } from './bitmap.js';
+import { type Bitmap, withRoom } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';
 
@@ -32,8 +32,7 @@ export class Column extends Projection {
 
   at(number: number): Cell {
     const code = this.codes[number];
-    if (code === NUMBER) return this.numbers[number];
-    return code < NUMBER ? CONSTANTS[code] : this.strings.at(code - STRINGS);
+    return code === NUMBER ? this.numbers[number] : this.cellOf(code);
   }
 
   /** Orders two documents in a column of numbers, or of strings. Missing values come last for each sign. */
@@ -47,25 +46,44 @@ export class Column extends Projection {
     return sign * this.strings.compare(x - STRINGS, y - STRINGS);
   }
 
-  /** Returns for each listed document the number of those with the same value that it stands for. */
-  *tally(listed: Int32Array): Steps<Int32Array> {
-    const counts = new Int32Array(listed.length);
-    const firstWith = new Int32Array(STRINGS + this.strings.size).fill(-1);
-    yield* inSteps(listed.length, (from, to) => {
-      const firstWithNumber = new Map<number, number>();
-      for (let i = from; i < to; i++) {
-        const code = this.codes[listed[i]];
-        if (code === NUMBER) {
-          const value = this.numbers[listed[i]];
-          if (!firstWithNumber.has(value)) firstWithNumber.set(value, i);
-          counts[firstWithNumber.get(value)!]++;
-        } else {
-          if (firstWith[code] < 0) firstWith[code] = i;
-          counts[firstWith[code]]++;
-        }
-      }
-    });
-    return counts;
+  /** In a column of numbers, drops the documents that come behind `last`. This overwrites `listed`. */
+  notBehind(last: number, sign: number, listed: Int32Array): Int32Array {
+    const { codes, numbers } = this;
+    if (codes[last] !== NUMBER) return listed;
+    const limit = sign * numbers[last];
+    let count = 0;
+    for (let i = 0; i < listed.length; i++) {
+      const number = listed[i];
+      if (codes[number] === NUMBER && sign * numbers[number] <= limit) listed[count++] = number;
+    }
+    return listed.subarray(0, count);
+  }
+
+  /** Gives the documents' values with their counts. A value may come again, and undefined offers a pause. */
+  *tally(documents: Bitmap): Iterable<readonly [Cell, number] | undefined> {
+    const counts = new Int32Array(STRINGS + this.strings.size);
+    for (const piece of documents.pieces()) {
+      yield* this.countCodes(piece, counts);
+      yield;
+    }
+    for (let code = 0; code < counts.length; code++)
+      if (counts[code] > 0) yield [this.cellOf(code), counts[code]];
+  }
+
+  /** Returns the counts of the numbers, which have no codes of their own. */
+  private countCodes(listed: Int32Array, counts: Int32Array): Map<number, number> {
+    const { codes, numbers } = this;
+    const byValue = new Map<number, number>();
+    for (let i = 0; i < listed.length; i++) {
+      const number = listed[i];
+      if (codes[number] !== NUMBER) counts[codes[number]]++;
+      else byValue.set(numbers[number], (byValue.get(numbers[number]) ?? 0) + 1);
+    }
+    return byValue;
+  }
+
+  private cellOf(code: number): Cell {
+    return code < NUMBER ? CONSTANTS[code] : this.strings.at(code - STRINGS);
   }
 
   *renumbered(numbers: Int32Array): Steps<Column> {

@@ -230,3 +230,20 @@ it('the cache takes up an added field, and leaves phrases to the matcher', () =>
   bench.define(`${SCHEMA} b TEXT`);
   expect(['-fox', '-"fox red"'].map((query) => bench.search(query).total)).toEqual([300, 301]);
 });
+
+it('sorts and groups span several pieces of a bitmap', () => {
+  const bench = new IndexBench();
+  bench.define('SCHEMA n NUMERIC');
+  const all = Array.from({ length: 9000 }, (_, i) => ({
+    key: `k${10_000 + i}`,
+    n: ((i * 7919) % 500) - 250,
+  }));
+  for (const { key, n } of all) bench.write(key, bench.hash({ n: `${n}` }));
+  bench.rest();
+  const sorted = all.toSorted((a, b) => a.n - b.n).map(({ key }) => key);
+  const first = (way: string) =>
+    bench.search('*', 'SORTBY', 'n', way, 'LIMIT', '0', '25').page.map(({ key }) => key);
+  expect([first('ASC'), first('DESC')]).toEqual([sorted.slice(0, 25), sorted.slice(-25).reverse()]);
+  const groups = bench.aggregate('* GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 1 @n MAX 1'.split(' '));
+  expect(groups).toEqual([500, ['n', -250, 'c', 18]]);
+});

@@ -16,17 +16,12 @@ import * as specs from './specs.js';
 
 /** Scores cached documents, term by term, with the same arithmetic as for a loaded document. */
 export class Scores {
-  /** By number: the document's place in `listed` plus 1. */
-  private readonly places: Int32Array;
-
   /** The projections must decide each node of the query for the `listed` documents. */
   constructor(
     private readonly matches: Matches,
     private readonly formula: ScoreFormula,
     private readonly listed: Int32Array,
-  ) {
-    this.places = placesOf(listed);
-  }
+  ) {}
 
   /** Returns the score of each listed document. */
   *of(root: QueryNode): Steps<Float64Array> {
@@ -62,10 +57,6 @@ export class Scores {
     return scores;
   }
 
-  private placeOf(number: number): number {
-    return number < this.places.length ? this.places[number] - 1 : -1;
-  }
-
   /** Each named tag scores, and one other that fits a pattern. */
   private *ofTags({ field, tags, patterns }: TagNode): Steps<Float64Array> {
     const postings = this.matches.projection(specs.tags(field));
@@ -80,9 +71,9 @@ export class Scores {
   }
 
   private addTag(sums: Float64Array, entries: Entries, scored: Bitmap | undefined): void {
-    while (entries.next()) {
-      const place = this.placeOf(entries.number);
-      if (place < 0 || scored?.has(place)) continue;
+    for (let place = 0; entries.next(); ) {
+      place = seek(this.listed, entries.number, place);
+      if (this.listed[place] !== entries.number || scored?.has(place)) continue;
       scored?.add(place);
       sums[place] = this.formula.either(sums[place], 1);
     }
@@ -111,7 +102,7 @@ export class Scores {
     lengths: Column,
   ): void {
     const { formula } = this;
-    for (let hasMore = entries.next(); hasMore; ) {
+    for (let hasMore = entries.next(), place = 0; hasMore; ) {
       const { number } = entries;
       let frequency = 0;
       let isFound = false;
@@ -121,8 +112,8 @@ export class Scores {
         frequency += weight * Math.floor(entries.payload / weights.length);
         isFound = true;
       }
-      const place = this.placeOf(number);
-      if (place < 0 || !isFound) continue;
+      place = seek(this.listed, number, place);
+      if (this.listed[place] !== number || !isFound) continue;
       sums[place] = formula.either(
         sums[place],
         formula.ofTerm(rarity, frequency, lengths.at(number) as number),
@@ -131,8 +122,12 @@ export class Scores {
   }
 }
 
-function placesOf(listed: Int32Array): Int32Array {
-  const places = new Int32Array((listed.at(-1) ?? -1) + 1);
-  for (let place = 0; place < listed.length; place++) places[listed[place]] = place + 1;
-  return places;
+/** Returns the last place from `from` on whose number is at most this one. Near places are found quickest. */
+export function seek(listed: Int32Array, number: number, from = 0): number {
+  let place = from;
+  let step = 1;
+  for (; place + step < listed.length && listed[place + step] <= number; step *= 2) place += step;
+  for (step >>= 1; step > 0; step >>= 1)
+    if (place + step < listed.length && listed[place + step] <= number) place += step;
+  return place;
 }
