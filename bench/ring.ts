@@ -6,9 +6,9 @@ import { seat } from '../cluster/ring/ring-seats.js';
 import { dueFirsts, dueReplicas } from '../cluster/ring/ring-share.js';
 import { Report, say } from './report.js';
 
-const HELP = `npm run bench -- ring [--most 1000] [--dry]
+const HELP = `npm run bench -- ring [--most 1000]
 Lets a cluster grow one node at a time, and measures at some sizes how long placement takes, how even the shares
-are and what each join moved; then the same with racks and weights. Writes bench/RESULTS.md (not with --dry).`;
+are and what each join moved; then the same with racks and weights.`;
 
 const SHAPE = { replicas: 3, vnodes: 256 };
 const SHOWN = new Set([6, 30, 100, 1000]);
@@ -16,7 +16,6 @@ const SHOWN = new Set([6, 30, 100, 1000]);
 const { values: options } = parseArgs({
   options: {
     most: { type: 'string', default: '1000' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -37,7 +36,6 @@ function main(most: number): void {
   uneven('20 nodes, the last of weight 2', 20, 1, 2);
   uneven('6 nodes in 3 racks', 6, 3, 1);
   uneven('9 nodes in 3 racks, the last of weight 2', 9, 3, 2);
-  if (!options.dry) report.save('ring');
 }
 
 /** Nodes join one at a time. Returns how much of its share each of them moved. */
