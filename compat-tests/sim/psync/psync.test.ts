@@ -100,7 +100,7 @@ class Replica {
       this.judge(before);
       before = this.steps;
     };
-    new RedisParser({ returnReply: run, returnError: expect.unreachable }).execute(
+    new RedisParser({ returnReply: run, returnError: ({ message }) => expect.unreachable(message) }).execute(
       Buffer.from(text, 'latin1'),
     );
     this.offset += text.length;
