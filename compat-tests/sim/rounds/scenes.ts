@@ -1,6 +1,8 @@
 // Directed runs in which the data rows of several rounds wait in the cache. Each returns its violations.
+
 import { ONLY_GROUP } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
+import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 
 const ROUNDS = 8;
@@ -53,7 +55,13 @@ export function changesReplayed(seed: number): readonly string[] {
 
 export function walkOfWaitingRows(seed: number): readonly string[] {
   const scene = new WaitingRows(seed);
-  for (const [i, node] of scene.world.nodes.entries()) {
+  const { nodes } = scene.world;
+  for (const [i, node] of [...nodes, ...nodes].entries()) {
+    // The first walks use the list of names. The others read the disk, as for data beyond the cache.
+    for (const { instance } of i < nodes.length ? [] : nodes) {
+      instance!.store.allOf = () => undefined;
+      instance!.store.names.drop(COMMANDS_DB);
+    }
     scene.ask(scene.first, `SET key${i} 1`);
     scene.expect('the walk', scene.ask(node, `KEYS key${i}*`), `[key${i}]`);
   }
