@@ -241,6 +241,10 @@ describe('a machine that was removed', () => {
       const world = filled('comes up empty', 4);
       const [, node] = world.nodes;
       dies(world, node);
+      // Until the dead machine's connections have timed out, the members refuse a new node at its address.
+      const isConnected = ({ instance }: SimNode): boolean =>
+        instance!.node.members['isConnected'](node.address);
+      expect(world.runUntil(() => !world.nodes.some(isConnected), CHANGE_WITHIN_MS)).toBe(true);
       world.operator.wants({ what: 'remove', node, returns: false });
       expect(world.runUntil(() => world.rings.latest!.phase === phase, CHANGE_WITHIN_MS)).toBe(true);
       node.retired = false;
