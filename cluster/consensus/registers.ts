@@ -263,6 +263,10 @@ export class Registers implements SerialOperations {
     return this.acceptor.remembers(slot);
   }
 
+  rememberedSlots(): Iterable<number> {
+    return this.acceptor.rememberedSlots();
+  }
+
   /**
    * Deletes the Paxos state of a slot that this node no longer replicates, in memory and on disk. That state
    * would be stale if the slot came back. Returns false if the caller must try again later.

@@ -9,6 +9,7 @@ import {
   nextBatch,
   PeerBackoff,
   peerWithMostSlots,
+  slotsIn,
 } from './migration-task.js';
 
 /**
@@ -128,7 +129,10 @@ export class Clearing implements MigrationTask {
     const isClearing = topology.ring.phase === 'clearing';
     // Keep the rows for one request timeout, to answer nodes that do not know the new ring yet.
     const wait = isClearing && !this.scanned ? this.world.requestTimeout() : 0;
-    for (let slot = 0; slot < SLOTS; slot++) {
+    const used = new Uint8Array(SLOTS);
+    this.world.trees.markUsed(used);
+    for (const slot of this.world.registers.rememberedSlots()) used[slot] = 1;
+    for (const slot of slotsIn(used)) {
       if (topology.ownsRows(slot) || this.foreign.has(slot)) continue;
       if (!this.hasRowsToClear(slot) && !this.world.registers.remembers(slot)) continue;
       this.foreign.set(slot, new Foreign(this.elapsedMs + wait));

@@ -27,7 +27,7 @@ export interface MigrationWorld {
   readonly topology: () => Topology;
   readonly streams: Pick<AntiEntropy, 'streamWith' | 'streamed'>;
   readonly voteRecovery: Pick<VoteRecovery, 'takeOver' | 'complete'>;
-  readonly registers: Pick<Registers, 'remembers' | 'forget'>;
+  readonly registers: Pick<Registers, 'remembers' | 'rememberedSlots' | 'forget'>;
   /**
    * The task for the `joint` and `sealed` phases of sharding or unsharding the cluster. Unlike other tasks,
    * it is reused for every such change.

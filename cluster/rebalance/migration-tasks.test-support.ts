@@ -50,6 +50,7 @@ export class MigrationNode extends ReplicaBench {
       streams: this.watched(),
       voteRecovery: this.voteRecovery(),
       registers: {
+        rememberedSlots: () => [...this.registers.keys()],
         remembers: (slot) => this.registers.has(slot),
         forget: (slot) => this.registers.delete(slot),
       },

@@ -446,6 +446,7 @@ export class Topology {
    * quorums, so requests that need them are not refused.
    */
   setSlow(members: ReadonlySet<number>, unable: readonly number[] = []): boolean {
+    if (!this.anySlow && members.size + unable.length + this.unable.length === 0) return false;
     const slow = this.slow.map((_, member) => (members.has(member) ? this.inRing[member] : 0));
     const isSame = (member: number): boolean => unable.includes(member) === this.unable.includes(member);
     const changed = [...slow.keys()].filter((one) => slow[one] !== this.slow[one] || !isSame(one));

@@ -108,6 +108,30 @@ describe('trees', () => {
     },
   );
 
+  it('keep the leaves of all 16,384 slots apart, also when they are saved and subtracted', () => {
+    const [trees, kept] = [1, 2].map(() => new SlotTrees(16384, { a: () => 0, b: () => 0 }));
+    const slots = [0, 63, 64, 65, 8191, 16383];
+    for (const slot of slots) for (const leaf of [0, 15]) trees.add(3, slot, leaf, slot + 1, leaf);
+    kept.restore(trees.save());
+    for (const slot of slots)
+      expect([0, 1, 15].flatMap((leaf) => [kept.leafA(3, slot, leaf), kept.leafB(3, slot, leaf)])).toEqual([
+        slot + 1,
+        0,
+        0,
+        0,
+        slot + 1,
+        15,
+      ]);
+    const usedSlots = () => {
+      const marks = new Uint8Array(16384);
+      kept.markUsed(marks);
+      return [...marks.keys()].filter((slot) => marks[slot] === 1);
+    };
+    expect(usedSlots()).toEqual(slots);
+    kept.addAll(trees, -1);
+    expect(usedSlots()).toEqual([]);
+  });
+
   it('tell one key, database or version from another', () => {
     const sums = new Set<string>();
     for (const [db, key, version] of [

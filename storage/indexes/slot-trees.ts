@@ -23,13 +23,16 @@ export function leafOf(hash: number): number {
   return hash >>> LEAF_SHIFT;
 }
 
+const PAGE_SHIFT = 10;
+const LEAVES_PER_PAGE = 1 << PAGE_SHIFT;
+
 /**
  * The Merkle sums of one database, each as two 32-bit halves. There is one per leaf, and one per slot so that
- * a comparison can start coarse. They take 2.1 MB for 16384 slots.
+ * a comparison can start coarse. They take up to 2.1 MB for 16384 slots.
  */
 interface Sums {
-  readonly leafA: Uint32Array;
-  readonly leafB: Uint32Array;
+  /** The leaves in order, each with its two halves side by side. The first write to a page allocates it. */
+  readonly pages: (Uint32Array | undefined)[];
   readonly slotA: Uint32Array;
   readonly slotB: Uint32Array;
 }
@@ -102,8 +105,10 @@ export class SlotTrees implements RecordObserver {
   add(db: number, slot: number, leaf: number, a: number, b: number): void {
     const sums = this.sumsOf(db);
     const at = slot * LEAVES + leaf;
-    sums.leafA[at] += a;
-    sums.leafB[at] += b;
+    sums.pages[at >> PAGE_SHIFT] ??= new Uint32Array(2 * LEAVES_PER_PAGE);
+    const page = sums.pages[at >> PAGE_SHIFT]!;
+    page[placeInPage(at)] += a;
+    page[placeInPage(at) + 1] += b;
     sums.slotA[slot] += a;
     sums.slotB[slot] += b;
   }
@@ -114,11 +119,13 @@ export class SlotTrees implements RecordObserver {
   }
 
   leafA(db: number, slot: number, leaf: number): number {
-    return this.dbs[db]?.leafA[slot * LEAVES + leaf] ?? 0;
+    const at = slot * LEAVES + leaf;
+    return this.dbs[db]?.pages[at >> PAGE_SHIFT]?.[placeInPage(at)] ?? 0;
   }
 
   leafB(db: number, slot: number, leaf: number): number {
-    return this.dbs[db]?.leafB[slot * LEAVES + leaf] ?? 0;
+    const at = slot * LEAVES + leaf;
+    return this.dbs[db]?.pages[at >> PAGE_SHIFT]?.[placeInPage(at) + 1] ?? 0;
   }
 
   /**
@@ -128,6 +135,12 @@ export class SlotTrees implements RecordObserver {
   isEmpty(db: number, slot: number): boolean {
     const sums = this.dbs[db];
     return sums === undefined || (sums.slotA[slot] === 0 && sums.slotB[slot] === 0);
+  }
+
+  /** Sets the mark of each slot that has records in any database to 1. */
+  markUsed(marks: Uint8Array): void {
+    for (const { slotA, slotB } of this.used)
+      for (let slot = 0; slot < slotA.length; slot++) if ((slotA[slot] | slotB[slot]) !== 0) marks[slot] = 1;
   }
 
   /** Returns the first 32-bit half of a slot's sum over all databases. */
@@ -167,25 +180,27 @@ export class SlotTrees implements RecordObserver {
 
   /** Adds the sums of `from`, or subtracts them if `times` is -1. */
   addAll(from: SlotTrees, times: 1 | -1): void {
-    for (const db of from.databases) addSums(this.sumsOf(db), from.dbs[db]!, times);
+    for (const db of from.databases)
+      forEachLeaf(from.dbs[db]!, (at, a, b) =>
+        this.add(db, Math.floor(at / LEAVES), at % LEAVES, times * a, times * b),
+      );
   }
 
   /** Serialises all non-empty leaves, so that the trees survive a clean shutdown. */
   save(): Buffer {
     const parts = [Buffer.from([FORMAT])];
     for (const db of this.databases) {
-      const { leafA, leafB } = this.dbs[db]!;
+      const sums = this.dbs[db]!;
       let leaves = 0;
-      for (let i = 0; i < leafA.length; i++) if (leafA[i] !== 0 || leafB[i] !== 0) leaves++;
+      forEachLeaf(sums, () => void leaves++);
       const out = Buffer.allocUnsafe(DB_HEADER_BYTES + leaves * ENTRY_BYTES);
       out[0] = db;
       let at = out.writeUInt32BE(leaves, 1);
-      for (let i = 0; i < leafA.length; i++) {
-        if (leafA[i] === 0 && leafB[i] === 0) continue;
-        at = out.writeUInt32BE(i, at);
-        at = out.writeUInt32BE(leafA[i], at);
-        at = out.writeUInt32BE(leafB[i], at);
-      }
+      forEachLeaf(sums, (leaf, a, b) => {
+        at = out.writeUInt32BE(leaf, at);
+        at = out.writeUInt32BE(a, at);
+        at = out.writeUInt32BE(b, at);
+      });
       parts.push(out);
     }
     return Buffer.concat(parts);
@@ -219,8 +234,7 @@ export class SlotTrees implements RecordObserver {
     let sums = this.dbs[db];
     if (sums === undefined) {
       sums = {
-        leafA: new Uint32Array(this.slotCount * LEAVES),
-        leafB: new Uint32Array(this.slotCount * LEAVES),
+        pages: Array.from({ length: Math.ceil((this.slotCount * LEAVES) / LEAVES_PER_PAGE) }),
         slotA: new Uint32Array(this.slotCount),
         slotB: new Uint32Array(this.slotCount),
       };
@@ -231,11 +245,16 @@ export class SlotTrees implements RecordObserver {
   }
 }
 
-function addSums(to: Sums, from: Sums, times: 1 | -1): void {
-  for (const part of ['leafA', 'leafB', 'slotA', 'slotB'] as const) {
-    const target = to[part];
-    const source = from[part];
-    for (let i = 0; i < source.length; i++) if (source[i] !== 0) target[i] += times * source[i];
+function placeInPage(leaf: number): number {
+  return 2 * (leaf & (LEAVES_PER_PAGE - 1));
+}
+
+/** Visits the leaves whose sum is not zero, in order. A leaf's number counts through all slots. */
+function forEachLeaf({ pages }: Sums, visit: (leaf: number, a: number, b: number) => void): void {
+  for (const [index, page] of pages.entries()) {
+    if (page === undefined) continue;
+    for (let i = 0; i < page.length; i += 2)
+      if (page[i] !== 0 || page[i + 1] !== 0) visit(index * LEAVES_PER_PAGE + i / 2, page[i], page[i + 1]);
   }
 }
 

@@ -285,6 +285,12 @@ export class Acceptor {
     return this.promises.has(slot) || this.held.of(slot).length > 0;
   }
 
+  rememberedSlots(): ReadonlySet<number> {
+    const slots = new Set(this.promises.keys());
+    this.held.forEach(({ proposal }) => void slots.add(proposal.slot));
+    return slots;
+  }
+
   /**
    * Deletes the promise and proposals of a slot that this node no longer replicates. Returns false if writes
    * for the slot are still in flight, and the caller must try again.

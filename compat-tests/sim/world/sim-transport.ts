@@ -28,6 +28,10 @@ interface Target {
   dialling: boolean;
 }
 
+function copyOf(slice: Buffer | string): Buffer {
+  return typeof slice === 'string' ? Buffer.from(slice, 'latin1') : Buffer.from(slice);
+}
+
 /** One process's transport on the simulated network. See `transport.ts` for its guarantees. */
 export class SimTransport implements Transport, Endpoint {
   dead = false;
@@ -87,13 +91,11 @@ export class SimTransport implements Transport, Endpoint {
       if (link.end.closed || link.out.length === 0) return;
       const inserts = link.out.takeInserts();
       const taken = link.out.take();
-      const slices = Array.from(slicesOf(taken, inserts), (one) =>
-        typeof one === 'string' ? Buffer.from(one, 'latin1') : Buffer.from(one),
-      );
-      this.network.send(link.connection, link.end, {
-        kind: 'frame',
-        bytes: slices.length === 1 ? slices[0] : Buffer.concat(slices),
-      });
+      const bytes =
+        inserts.length === 0
+          ? Buffer.from(taken)
+          : Buffer.concat(Array.from(slicesOf(taken, inserts), copyOf));
+      this.network.send(link.connection, link.end, { kind: 'frame', bytes });
       link.out.giveBack(taken);
     });
   }

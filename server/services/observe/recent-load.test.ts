@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { DEFAULT } from '../../../cluster/ring/levels.js';
 import { listCommands } from '../../commands/lists/lists.js';
 import { stringCommands } from '../../commands/strings/strings.js';
-import { bucketOf } from '../table/latency-histogram.js';
 import { CommandTable } from '../table/table.js';
 import { percentilesMs, RecentLoad } from './recent-load.js';
 
@@ -11,7 +10,7 @@ const table = new CommandTable([...stringCommands, ...listCommands]);
 function called(name: string, times: number, usec: number): void {
   const row = table.lookup(name)!;
   for (let i = 0; i < times; i++) row.ran.add(DEFAULT, false);
-  row.histogram[bucketOf(usec)] += times;
+  for (let i = 0; i < times; i++) row.countDuration(usec);
 }
 
 it('reports recent requests, and forgets older ones', () => {

@@ -91,7 +91,7 @@ function sampled(table: CommandTable, at: number): Sample {
     if (row.calls === 0 || !isTimed(row)) continue;
     const kind = kindOf(row);
     const sum = histograms[kind];
-    for (let bucket = 0; bucket < sum.length; bucket++) {
+    for (let bucket = 0; bucket < row.histogram.length; bucket++) {
       sum[bucket] += row.histogram[bucket];
       calls[kind] += row.histogram[bucket];
     }

@@ -2,7 +2,7 @@ import type { Level } from '../../../cluster/ring/index.js';
 import { isError, type ReplyBytes } from '../../protocol/resp/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 import type { ClientState, QueuedCommand } from '../client/index.js';
-import { bucketOf, type CommandRow, type CommandTable, type Levels, levelOf } from '../table/index.js';
+import { type CommandRow, type CommandTable, type Levels, levelOf } from '../table/index.js';
 import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
@@ -216,7 +216,7 @@ export class Stats {
   private count(row: CommandRow, level: Level, usec: number, failed: boolean): void {
     row.ran.add(level, failed);
     row.usec += usec;
-    row.histogram[bucketOf(usec)]++;
+    row.countDuration(usec);
   }
 
   private mayBeSlow(usec: number): boolean {

@@ -14,7 +14,7 @@ export class CallCounts {
    */
   all = 0;
   /** Two counters per level: the successful calls, and then the failed ones. */
-  private readonly counts = new Float64Array(2 * COUNTED_LEVELS.length);
+  private readonly counts = new Array<number>(2 * COUNTED_LEVELS.length).fill(0);
 
   /** Counts calls. This is on the hot path. */
   add(level: Level, failed: boolean, count = 1): void {
@@ -29,7 +29,7 @@ export class CallCounts {
   /** Yields the counts of each level that has been used. */
   *byLevel(): Generator<[level: string, ok: number, failed: number]> {
     for (const [i, level] of COUNTED_LEVELS.entries()) {
-      const [ok, failed] = this.counts.subarray(2 * i);
+      const [ok, failed] = this.counts.slice(2 * i);
       if (ok + failed > 0) yield [level, ok, failed];
     }
   }

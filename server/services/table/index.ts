@@ -21,7 +21,6 @@ export {
 } from './elements.js';
 export { flagsIn, type KeySpec, keySpecsOf, keysAt } from './key-specs.js';
 export {
-  bucketOf,
   type LatencyHistogram,
   latencyHistogram,
   percentile,

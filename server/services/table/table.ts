@@ -3,7 +3,7 @@ import type { Rename } from '../../settings/config/index.js';
 import { CallCounts } from './call-counts.js';
 import { CommandNames } from './command-names.js';
 import { countedKeys } from './counted-keys.js';
-import { latencyHistogram } from './latency-histogram.js';
+import { bucketOf, type LatencyHistogram, latencyHistogram } from './latency-histogram.js';
 import type { CommandSpec, KeyRef } from './spec.js';
 import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
@@ -38,6 +38,7 @@ const INDEPENDENT = new Set(['ping', 'echo', 'time']);
  * case on each lookup.
  */
 const MAX_SPELLINGS = 4096;
+const NO_CALLS: LatencyHistogram = new Float64Array(0);
 
 /** A command or subcommand in the table, with the properties that the hot path needs computed in advance. */
 export class CommandRow {
@@ -86,8 +87,8 @@ export class CommandRow {
   rejectedCalls = 0;
   /** The total time of all calls, in microseconds. */
   usec = 0;
-  /** Counts the calls by their duration. */
-  readonly histogram = latencyHistogram();
+  /** Counts the calls by their duration. It has no buckets until the first call: most commands get none. */
+  histogram = NO_CALLS;
 
   constructor(
     readonly spec: RowSpec,
@@ -144,11 +145,17 @@ export class CommandRow {
     return (!this.isWrite || this.reaches) && !hasShortReply;
   }
 
+  /** Counts the duration of one call. This is on the hot path. */
+  countDuration(usec: number): void {
+    if (this.histogram === NO_CALLS) this.histogram = latencyHistogram();
+    this.histogram[bucketOf(usec)]++;
+  }
+
   resetStats(): void {
     this.ran.reset();
     this.rejectedCalls = 0;
     this.usec = 0;
-    this.histogram.fill(0);
+    this.histogram = NO_CALLS;
   }
 
   arityFits(length: number): boolean {

@@ -118,6 +118,8 @@ function grow(memory: WebAssembly.Memory, wanted: number, maxBytes: number): boo
 }
 
 const I32 = 0x7f;
+/** The compiled wrappers, by the type of their function. */
+const WRAPPERS = new Map<string, WebAssembly.Module>();
 
 /**
  * Wraps a JavaScript function so that it can be put into a WebAssembly table. The function takes `args`
@@ -125,6 +127,12 @@ const I32 = 0x7f;
  */
 export function asWasm(run: (...args: number[]) => unknown, args: number, hasResult: boolean): unknown {
   const type = [0x60, args, ...Array<number>(args).fill(I32), ...(hasResult ? [1, I32] : [0])];
+  const wrapper = WRAPPERS.get(type.join()) ?? compileWrapper(type);
+  WRAPPERS.set(type.join(), wrapper);
+  return new WebAssembly.Instance(wrapper, { e: { f: run } }).exports['f'];
+}
+
+function compileWrapper(type: readonly number[]): WebAssembly.Module {
   const bytes = new Uint8Array([
     ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
     ...[1, type.length + 1, 1, ...type],
@@ -132,5 +140,5 @@ export function asWasm(run: (...args: number[]) => unknown, args: number, hasRes
     ...[2, 7, 1, 1, 0x65, 1, 0x66, 0, 0],
     ...[7, 5, 1, 1, 0x66, 0, 0],
   ]);
-  return new WebAssembly.Instance(new WebAssembly.Module(bytes), { e: { f: run } }).exports['f'];
+  return new WebAssembly.Module(bytes);
 }

@@ -62,7 +62,7 @@ export const CLUSTER = {
   databases: row(
     integer(1, MAX_DATABASES),
     '16',
-    'Number of databases for SELECT. Each one that holds keys takes about 2 MB of memory.',
+    'Number of databases for SELECT. Each one that holds keys takes up to 2 MB of memory.',
     { shared: true },
   ),
   'cluster-redirects': row(
