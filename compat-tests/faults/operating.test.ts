@@ -330,7 +330,7 @@ withCluster(
       busy.close();
     });
 
-    procedure(['Shards'], 'a cluster with quorum writes gets them', async () => {
+    procedure(['Shards'], 'a cluster in Dynamo mode gets them', async () => {
       await machines.run(FIRST, `ringkv shard --consensus --host ${FIRST}`);
       expect(await machines.command(FIRST, 'INFO', 'ring')).toContain('ring_shards:8\r\n');
     });

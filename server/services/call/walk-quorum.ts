@@ -26,7 +26,7 @@ export function walksOf(call: ServerCall): Walks {
 
 /**
  * Returns the error for a walk of one slot or of all, or null if enough replicas are up. No level needs more
- * than a majority. A cluster with quorum writes needs one replica, as does a READONLY client.
+ * than a majority. A cluster in Dynamo mode needs one replica, as does a READONLY client.
  */
 function refusalOf({ server, client, readLevel }: ServerCall, onlySlot?: number): string | null {
   const topology = server.topology();

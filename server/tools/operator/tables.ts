@@ -75,7 +75,7 @@ function leadersText(view: RingView): string {
   return view.leader ? `leader ${view.leader}` : 'each slot has its own leader';
 }
 
-/** A cluster with quorum writes gets no advice, because its operator has chosen them. */
+/** A cluster in Dynamo mode gets no advice, because its operator has chosen that mode. */
 function shardAdvice({ shards, shardsToBe, serialWrites }: RingView): string[] {
   if (shards !== 0 || shardsToBe === 1) return [];
   if (shardsToBe)
