@@ -79,6 +79,8 @@ export const ClusterLevel = {
   ScanTexts: 17,
   /** From this level, the leader feeds the replicas that follow any node by PSYNC. */
   Replicas: 17,
+  /** From this level, a script that declares no key is sent to a shard with its first key, as a step. */
+  FirstKeys: 18,
 } as const;
 
 /**

@@ -106,7 +106,10 @@ const options = new Command('simulate')
   .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
-  .option('--shards', 'the same, while three nodes grow to twelve and shrink again: dear seeds')
+  .option(
+    '--shards',
+    'the same, while three nodes grow to twelve and shrink again: dear seeds; with --service, that check on shards',
+  )
   .option('--power', 'only steps without pauses, while three nodes lose power: cheap seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
   .option('--racks', 'no seeds: counts the messages of --nodes nodes in three racks, loses one, adds a node')

@@ -2,6 +2,7 @@ import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { powerPlan } from './rounds/power-plan.js';
+import { shardServicePlan } from './service/service-plan.js';
 import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
@@ -35,7 +36,7 @@ export interface RunOptions extends SwarmOptions {
   readonly leases?: true;
   /** The same for `grownPlan`. */
   readonly growth?: true;
-  /** The same for `swingingPlan`. */
+  /** The same for `swingingPlan`. Together with `service` it chooses `shardServicePlan`. */
   readonly shards?: true;
   /** The same for `powerPlan`. */
   readonly power?: true;
@@ -112,7 +113,7 @@ function runGrowth(seed: number): SeedResult {
 
 function planOf(options: RunOptions): Plan {
   if (options.power) return powerPlan(options.seed);
-  if (options.shards) return swingingPlan(options.seed);
+  if (options.shards) return options.service ? shardServicePlan(options) : swingingPlan(options.seed);
   return options.growth ? grownPlan(options.seed) : swarmPlan(options);
 }
 

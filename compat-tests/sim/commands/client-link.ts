@@ -112,7 +112,7 @@ export class ClientLink {
       isPlain:
         text.includes('KV.AT ONE') ||
         (shards === 0 && level !== 'SERIAL') ||
-        (!unsharded && commands.some(lacksReplyLog)),
+        (!unsharded && commands.some((command) => lacksReplyLog(command, shards))),
       mayBlock: BLOCKING.test(text),
     });
   }
@@ -131,10 +131,10 @@ export class ClientLink {
 
 /**
  * Returns true for commands whose replies a sharded cluster does not log for retries: those with their own
- * level (`KV.AT`), and scripts that name no key.
+ * level (`KV.AT`), and without shards the scripts that name no key.
  */
-function lacksReplyLog([name, , keyCount]: Command): boolean {
-  return name === 'KV.AT' || (name === 'EVAL' && keyCount === '0');
+function lacksReplyLog([name, , keyCount]: Command, shards: number): boolean {
+  return name === 'KV.AT' || (shards === 0 && name === 'EVAL' && keyCount === '0');
 }
 
 /** Returns the first error in a reply or its nested replies, or undefined if there is none. */

@@ -7,6 +7,7 @@ import { POP_NAMES } from './pop-kinds.js';
 import type { PopPlan } from './pop-workload.js';
 
 const FAULT_CHANCE = 0.5;
+const STEP_LEVELS: PopPlan['levels'] = ['QUORUM', 'QUORUM', 'SERIAL'];
 const LOG = { longBytes: 20_000, turnEveryMs: 500 };
 
 /**
@@ -44,7 +45,7 @@ export function servicePlan(options: SwarmOptions): Plan {
     },
     ringChanges: { leastMembers: nodes, mostMembers: unsharded ? replicas : nodes + 1, racks: 0 },
     service: { thinkMs, heavyEveryMs: random.pick([undefined, 4000, 10_000]) },
-    pops: popPlan(random, thinkMs, unsharded ? ['QUORUM', 'QUORUM', 'SERIAL'] : ['SERIAL']),
+    pops: popPlan(random, thinkMs, unsharded ? STEP_LEVELS : ['SERIAL']),
     steps: {
       clients: 2,
       thinkMs: 3 * thinkMs,
@@ -55,6 +56,17 @@ export function servicePlan(options: SwarmOptions): Plan {
     },
     tourEveryMs: random.chance(0.3) ? 8000 : undefined,
     prepare: withoutDelays,
+  };
+}
+
+/** The same check for a cluster with shards, whose clients get all promises of three nodes within a slot. */
+export function shardServicePlan(options: SwarmOptions): Plan {
+  const plan = servicePlan({ ...options, unsharded: false });
+  return {
+    ...plan,
+    settings: { ...plan.settings, sharding: 'consensus', sloppy: 'default' },
+    pops: { ...plan.pops!, levels: STEP_LEVELS },
+    steps: { ...plan.steps!, usages: ['one slot'] },
   };
 }
 

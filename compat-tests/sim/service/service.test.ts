@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { simulate } from '../simulation.js';
 import { POP_NAMES } from './pop-kinds.js';
-import { servicePlan } from './service-plan.js';
+import { servicePlan, shardServicePlan } from './service-plan.js';
 import * as scenes from './service-scenes.js';
 
 describe('a leader is replaced', () => {
@@ -30,6 +30,14 @@ it.each([
 it.each([true, false])('clients of a live majority get no error (unsharded: %s)', (unsharded) => {
   const { violations, popped, world } = simulate(servicePlan({ seed: 2, nodes: 3, minutes: 0.4, unsharded }));
   expect(violations).toEqual([]);
+  expect(popped).toBeGreaterThan(0);
+  expect(world.service.judged).toBeGreaterThan(50);
+});
+
+it('clients of a live majority get no error from a cluster with shards', () => {
+  const { violations, popped, world } = simulate(shardServicePlan({ seed: 8, nodes: 4, minutes: 0.3 }));
+  expect(violations).toEqual([]);
+  expect(world.rings.latest!.shards).toBeGreaterThan(1);
   expect(popped).toBeGreaterThan(0);
   expect(world.service.judged).toBeGreaterThan(50);
 });

@@ -3,9 +3,12 @@ import { AntiEntropy } from '../../../cluster/healing/anti-entropy/anti-entropy.
 import { SlowMembers } from '../../../cluster/membership/slow-members.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
+import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
+import type { Routable } from '../../../server/execution/exec/routable.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
+  keylessAnswerLost,
   lastingBrokenLink,
   leaseOfLaterShard,
   outsiderDies,
@@ -28,6 +31,20 @@ export const shardMutants: readonly Mutant[] = [
             Object.assign(operation.request.step?.id ?? {}, { shards: this.options.topology().shards });
             original.call(this, operation);
           },
+      ),
+  ),
+  inScene(
+    'shards: keyless script',
+    'a script that declares no key gets no reply log',
+    keylessAnswerLost,
+    () =>
+      around<{ isStep: boolean; request: Routable }, [Topology]>(
+        ForwardedRequest.prototype,
+        'followGroups',
+        (self, follow, topology) => {
+          self.isStep = !self.request.isKeyless;
+          follow(topology);
+        },
       ),
   ),
   inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>

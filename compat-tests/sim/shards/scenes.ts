@@ -166,3 +166,22 @@ export function lastingBrokenLink(seed: number): readonly string[] {
   scene.expect('the leaders afterwards', leaders(), a.address);
   return scene.violations;
 }
+
+export const KEYLESS_INCR = `EVAL return(redis.call('INCR','${LAST}')) 0`;
+
+/** The leader applies the lines, which count `LAST` up, and dies before its answer reaches their node. */
+export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2'): readonly string[] {
+  const scene = new Shards(seed, 4);
+  const { world } = scene;
+  const [[leader, second], sender] = [world.replicasOf(LAST), scene.outsiderOf(LAST)];
+  scene.ask(sender, `INCR ${LAST}`);
+  world.network.cut(leader.address, sender.address);
+  const replies = scene.send(sender, ...lines);
+  world.runFor(50);
+  scene.expect('the counter before the death', scene.ask(second, `GET ${LAST}`), '2');
+  leader.crash();
+  scene.expect('the script', replies(), due);
+  world.runFor(NOTICED_MS);
+  scene.expect('the counter', scene.ask(sender, `GET ${LAST}`), '2');
+  return scene.violations;
+}

@@ -1,13 +1,13 @@
 import { NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
-import { CommandError, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
+import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
-import type { ExecRequest, Queue } from './call-codec.js';
+import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
@@ -59,6 +59,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   operation: Operation | null = null;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
+  /** True until an attempt that was sent with a `firstKey` has used any key. */
+  private awaitsFirstKey = false;
 
   constructor(
     readonly executor: ExecHost,
@@ -116,6 +118,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   protected dropEffects(): void {
     this.wanted = NO_KEYS;
     this.keyTimes = undefined;
+    this.awaitsFirstKey = this.input.firstKey !== undefined;
     this.notices = null;
     this.noticesBeforeReply = 0;
     this.traces.length = 0;
@@ -238,6 +241,10 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Returns the indexes of the keys, and adds those that were not declared. See `Whole.placesOf`. */
   placesOf(refs: readonly KeyRef[]): number[] | null {
+    if (this.awaitsFirstKey && refs.length > 0) {
+      if (this.isInOtherSlot(refs[0])) throw new Refusal(STRAYED);
+      this.awaitsFirstKey = false;
+    }
     const places = refs.map((ref) => this.indexOf(ref));
     if (!places.includes(-1)) return places;
     // The first key of a run is added alone, because it decides the slot.

@@ -12,7 +12,7 @@ import {
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
-import type { CommandTable } from '../../services/table/index.js';
+import type { CommandTable, KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import type { Rename } from '../../settings/config/index.js';
 
@@ -83,6 +83,11 @@ export interface ExecRequest {
   readonly queued: Queue;
   readonly watches: readonly WatchedKey[];
   readonly caller?: ScriptCaller | undefined;
+  /**
+   * For a step that declares no key: the key that it used first on its client's node, with its stored
+   * database. It ties every attempt to one shard, and so to one reply log.
+   */
+  readonly firstKey?: KeyRef | undefined;
 }
 
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
@@ -100,11 +105,16 @@ export const GARBLED = Failure.of('ERR received a malformed answer from another 
 export const SCRIPT_TOO_LONG = encodeOutcome(
   Failure.of('ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied'),
 );
+/** The reason for refusing a step that does not begin in the slot of its `firstKey`. */
+export const STRAYED =
+  'TRYAGAIN the script declares no key, and its first key differs between nodes: pass its keys in KEYS';
 
 const COMMAND = 'c';
 const EXEC = 'x';
 /** Message type of an EXEC whose last part is its `ScriptCaller`. */
 const CALLED_EXEC = 's';
+/** Precedes the message of an EXEC, with the database and the name of its `firstKey`. */
+const FIRST_KEY = 'k';
 const WATCH = 'w';
 const VISIT = 'b';
 /** The flags `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
@@ -120,8 +130,9 @@ export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): 
   return packStrings([WATCH, encodeSettings(settings), ...keys]);
 }
 
-export function encodeExec({ settings, watches, queued, caller }: ExecRequest): Payload {
+export function encodeExec({ settings, watches, queued, caller, firstKey }: ExecRequest): Payload {
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
+  if (firstKey !== undefined) parts.unshift(FIRST_KEY, String(firstKey.db), firstKey.key);
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
     parts.push(String(db), String(argv.length));
@@ -138,6 +149,7 @@ export function encodeExec({ settings, watches, queued, caller }: ExecRequest): 
  */
 export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
   const parts = unpackStrings(payload);
+  const firstKey = parts?.[0] === FIRST_KEY ? takeFirstKey(parts) : undefined;
   const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
   if (parts === undefined || settings === undefined) return undefined;
   if (parts[0] === COMMAND && parts.length > 2) return { kind: 'command', settings, argv: parts.slice(2) };
@@ -165,7 +177,12 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     queued.push({ db: Number(parts[at]), argv, row });
     at = end;
   }
-  return { kind: 'exec', settings, watches, queued, caller };
+  return { kind: 'exec', settings, watches, queued, caller, firstKey };
+}
+
+function takeFirstKey(parts: string[]): KeyRef {
+  const [, db, key] = parts.splice(0, 3);
+  return { db: Number(db), key };
 }
 
 function encodeCaller(caller: ScriptCaller): string {

@@ -33,11 +33,13 @@ export abstract class Routable implements Request {
   isReplayed = false;
   /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
   notices: (() => void)[] | null = null;
-  /**
-   * True if the request declares no keys, and discovers them anew on each node. A retry may then land in
-   * another slot, whose reply log does not know the request.
-   */
+  /** True if the request declares no keys, and discovers them anew on each node. */
   isKeyless = false;
+  /**
+   * True once such a request has begun in different slots on two nodes. A retry could land in a shard whose
+   * reply log does not know the request, so it is no step.
+   */
+  hasStrayed = false;
   /** Whether the request may be retried when its outcome is unknown. See `ForwardedRequest`. */
   abstract readonly repeatable: ForwardedRequest['repeatable'];
   /** True if an earlier attempt of the request may have been applied. */
@@ -62,7 +64,7 @@ export abstract class Routable implements Request {
   makeRoom?(done: (isWanted: boolean) => void): void;
   wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
-  abstract encode(): Payload;
+  abstract encode(withFirstKey: boolean): Payload;
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
   abstract answered(answer: string): void;
 

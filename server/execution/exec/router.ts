@@ -1,6 +1,6 @@
 // Takes a request to the node on which it runs.
 
-import { slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
   Failure,
@@ -51,6 +51,17 @@ export function inOneGroup(topology: Topology, keys: readonly string[]): boolean
   return topology.allowsCrossSlot || new Set(keys.map((key) => slotOf(key))).size === 1;
 }
 
+/** Whether every attempt at the request runs in the shard of the keys that it has so far. */
+function staysInShard(topology: Topology, request: Routable): boolean {
+  if (topology.unsharded) return true;
+  // A joint read, or a script that only reads, may go on in another slot.
+  if (request.isJoint) return false;
+  if (!request.isKeyless) return true;
+  return (
+    request.repeatable === 'no' && !request.hasStrayed && topology.clusterLevel >= ClusterLevel.FirstKeys
+  );
+}
+
 /** A request that the forwarder is taking to its coordinator. */
 export class Forwarded extends ForwardedRequest {
   constructor(
@@ -60,9 +71,7 @@ export class Forwarded extends ForwardedRequest {
   ) {
     const { serial, keys, repeatable, wholeAnswer } = request;
     const { topology } = host.node;
-    // In a sharded cluster, a request without declared keys or a joint read may go on in another slot.
-    const staysInShard = topology.unsharded || !(request.isKeyless || request.isJoint);
-    const isStep = serial && topology.hasSteps && staysInShard;
+    const isStep = serial && topology.hasSteps && staysInShard(topology, request);
     super(isStep ? topology.groupOf(keys.slot) : keys.slot, repeatable, serial);
     this.shards = topology.shards;
     this.isOfSlot =
@@ -82,7 +91,7 @@ export class Forwarded extends ForwardedRequest {
   }
 
   payload(): Payload {
-    return this.request.encode();
+    return this.request.encode(this.request.isKeyless && this.isStep && this.shards > 1);
   }
 
   runHere(moved: (bounce?: Bounce) => void, step?: Step): void {

@@ -16,10 +16,11 @@ import {
 } from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
-import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload } from '../call-codec.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload, STRAYED } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint } from '../promotion.js';
 import { argumentBytes } from '../request-memory.js';
+import { route } from '../router.js';
 import { callerToForward, keysOf } from '../scripts/script-caller.js';
 import { modeToForward } from '../tracked-calls.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
@@ -99,6 +100,7 @@ export class ExecRun extends AtomicRun {
     this.addKeys(watches);
     for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
     this.isKeyless = this.keys.count === 0;
+    if (input.firstKey !== undefined) this.addKey(input.firstKey.db, input.firstKey.key);
   }
 
   /** Leaves out the keys of a database that does not exist. Their command reports the bad argument. */
@@ -119,7 +121,7 @@ export class ExecRun extends AtomicRun {
   }
 
   /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
-  encode(): Payload {
+  encode(withFirstKey: boolean): Payload {
     const { settings, watches } = this.input;
     const queued = this.withKeys;
     for (const { row, argv } of queued)
@@ -128,14 +130,16 @@ export class ExecRun extends AtomicRun {
     const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
     const traceMode = modeToForward(this.executor.server, this.traceMode);
     const sent = stage || traceMode ? { ...settings, stage: stage ?? settings.stage, traceMode } : settings;
-    return encodeExec({ settings: sent, watches, queued, caller });
+    const firstKey = withFirstKey ? this.keys.at(0) : undefined;
+    return encodeExec({ settings: sent, watches, queued, caller, firstKey });
   }
 
   answered(text: string): void {
     const { answer, uses } = splitUses(text);
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
-    if (outcome instanceof Failure) return this.finish(outcome);
+    if (outcome instanceof Failure)
+      return outcome.reason === STRAYED && !this.doubtful ? this.sendUntied() : this.finish(outcome);
     if (outcome === null || this.isTrial) return this.done(outcome);
     if (outcome.length !== this.withKeys.length) return this.done(GARBLED);
     // Discard the notifications of any attempt on this node before the request was passed on.
@@ -144,6 +148,13 @@ export class ExecRun extends AtomicRun {
     this.remoteReports = reports;
     this.uses = uses ?? (this.traceMode === 'reads' ? this.reportedReads.map(untracedRead) : undefined);
     this.finish(null);
+  }
+
+  /** Sends a script whose first key differs between nodes once more, without tying it to a shard. */
+  private sendUntied(): void {
+    this.hasStrayed = true;
+    this.leaveRegister();
+    route(this.executor, this);
   }
 
   /** The keys that the run has read on a node that sends no trace. */
