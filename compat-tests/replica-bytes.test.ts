@@ -8,7 +8,7 @@ import { encode } from './harness/connection.js';
 import { startAs } from './harness/layouts.js';
 import { IS_LONG } from './harness/long.js';
 import { RedisServer, type RingCluster, type RingNode } from './harness/servers.js';
-import { until } from './harness/waiting.js';
+import { settles, until } from './harness/waiting.js';
 
 const ELEMENTS = Number(process.env['REPLICA_ELEMENTS'] ?? (IS_LONG ? 200_000 : 5000));
 const FILL = `local names, pairs = {}, {}
@@ -37,11 +37,25 @@ class Listener {
     this.socket.write(encode(['REPLCONF', 'capa', 'eof', 'capa', 'psync2', 'capa', 'ringkv']));
     await until(() => this.heard !== '');
     this.socket.write(encode(['PSYNC', '?', '-1']));
-    await until(() => this.heard.endsWith(/\$EOF:(.{40})\r\n/.exec(this.heard)?.[1] ?? 'no mark'));
-    const [, offset] = /FULLRESYNC \w+ (\d+)/.exec(this.heard)!;
+    const offset = await this.skipSnapshot();
     const timer = setInterval(() => this.socket.write(encode(['REPLCONF', 'ACK', offset])), 100);
     this.socket.on('close', () => clearInterval(timer)).on('error', () => {});
     await this.bytesFor(['PING']);
+  }
+
+  /** Returns the snapshot's offset. Only its tail is kept, because each look at a joined string copies it. */
+  private async skipSnapshot(): Promise<string> {
+    const head = /FULLRESYNC \w+ (\d+)\s+\$EOF:(.{40})\r\n/;
+    const heard = await settles(
+      () => this.heard,
+      (text) => head.test(text),
+    );
+    const [, offset, mark] = head.exec(heard)!;
+    while (!this.heard.endsWith(mark)) {
+      this.heard = this.heard.slice(-mark.length);
+      await until(() => this.heard.length > mark.length);
+    }
+    return offset;
   }
 
   async bytesFor(argv: readonly string[]): Promise<number> {
