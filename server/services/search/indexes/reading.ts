@@ -48,10 +48,10 @@ export const READING = {
   oldShare: 1 / 4,
 };
 /** A search lets other work run after it has checked documents for so long. */
-export const SLICE_MS = 6;
+const SLICE_MS = 6;
 export const LOADS_AT_ONCE = 256;
 /** The documents of a usual page come in one read. */
-export const FIRST_LOADS = 12;
+const FIRST_LOADS = 12;
 const USUAL_ROW_BYTES = 24;
 /** The memory of a key in a set, beyond its bytes. */
 export const KEY_OVERHEAD = 100;
@@ -71,6 +71,8 @@ export interface Row {
   readonly key: string;
   readonly value: string;
 }
+
+type Place = Pick<RecordEntry, 'db' | 'slot' | 'key'>;
 
 /** Returns false to stop, or a task after which the same key is visited again. */
 export type Visit = (key: string, document: Document) => boolean | Task<void>;
@@ -185,49 +187,55 @@ export class Reading implements RowWatcher {
 
   /** Visits the documents of those keys that have one. Returns false if `visit` has stopped. */
   *documents(keys: readonly string[], visit: Visit): Task<boolean> {
-    const { store, clock } = this.context;
+    const { store } = this.context;
     const { db } = this.set.definition;
-    let left = keys.map((key) => ({ db, slot: slotOf(key), key }));
+    let left = this.placesOf(keys);
     let viewed: ViewedRecords = new Map();
     while (left.length > 0) {
-      const slice = {
-        outcome: true as ReturnType<Visit>,
-        error: undefined as unknown,
-        ms: 0,
-        needsView: false,
-      };
-      const visitEntry = (entry: RecordEntry): boolean => {
+      const slice = { outcome: true as ReturnType<Visit>, needsView: false };
+      const visited = yield* this.loadSlice(left, (entry) => {
         const isReplaced = this.old.isInView(entry.key) && !entry.lost;
-        if (isReplaced && !viewed.has(entry.key)) {
-          slice.needsView = true;
-          return false;
-        }
-        const start = clock.elapsed();
-        try {
-          const record = isReplaced ? viewed.get(entry.key) : this.recordOf(entry);
-          if (record === undefined) throw new CommandError(INTERRUPTED);
-          slice.outcome = this.judge(
-            entry.key,
-            isReplaced && record ? store.admit(db, record) : record,
-            visit,
-          );
-        } catch (error) {
-          slice.error = error;
-          return false;
-        }
-        slice.ms += clock.elapsed() - start;
-        return slice.outcome === true && slice.ms < SLICE_MS;
-      };
-      const visited = yield* wait<number>((resume) =>
-        visitRecords(store, left, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
-      );
-      if (slice.error !== undefined) throw slice.error;
+        slice.needsView = isReplaced && !viewed.has(entry.key);
+        if (slice.needsView) return false;
+        const record = isReplaced ? viewed.get(entry.key) : this.recordOf(entry);
+        if (record === undefined) throw new CommandError(INTERRUPTED);
+        slice.outcome = this.judge(entry.key, isReplaced && record ? store.admit(db, record) : record, visit);
+        return slice.outcome === true;
+      });
       if (slice.outcome === false) return false;
       left = left.slice(slice.outcome === true && !slice.needsView ? visited : visited - 1);
       if (slice.needsView) viewed = yield* wait<ViewedRecords>((resume) => this.old.readAhead(left, resume));
       yield* slice.outcome === true ? this.pause() : slice.outcome;
     }
     return true;
+  }
+
+  placesOf(keys: readonly string[]): Place[] {
+    const { db } = this.set.definition;
+    return keys.map((key) => ({ db, slot: slotOf(key), key }));
+  }
+
+  /** Visits the first records for one slice of time, or until `visit` returns false. Returns their number. */
+  *loadSlice(places: readonly Place[], visit: (entry: RecordEntry, i: number) => boolean): Task<number> {
+    const { store, clock } = this.context;
+    let failure: unknown;
+    let ms = 0;
+    const visitEntry = (entry: RecordEntry, i: number): boolean => {
+      const start = clock.elapsed();
+      try {
+        if (!visit(entry, i)) return false;
+      } catch (error) {
+        failure = error;
+        return false;
+      }
+      ms += clock.elapsed() - start;
+      return ms < SLICE_MS;
+    };
+    const visited = yield* wait<number>((resume) =>
+      visitRecords(store, places, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
+    );
+    if (failure !== undefined) throw failure;
+    return visited;
   }
 
   private judge(key: string, record: KeyRecord | null, visit: Visit): ReturnType<Visit> {

@@ -45,12 +45,7 @@ export class SearchIndexes {
 
   constructor(readonly context: SearchContext) {
     const { store, log, memoryBytes } = context;
-    this.cache = new IndexCache(context, memoryBytes, (index) =>
-      log.warn(
-        { index },
-        'a search index does not fit into its cache, so broad searches load each match: raise memory-limit if they are too slow',
-      ),
-    );
+    this.cache = new IndexCache(context, memoryBytes, log);
     store.derived.onDamage = (id) =>
       log.warn(
         { index: this.get(id)?.definition.name },

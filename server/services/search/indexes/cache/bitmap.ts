@@ -1,11 +1,10 @@
+import { grown } from '../../../../../cluster/rpc/index.js';
+
 type Numbers = Uint8Array | Int32Array | Float64Array;
 
-/** Returns the array, or a longer copy if it has fewer than `length` elements. */
-export function withRoom<T extends Numbers>(array: T, length: number): T {
-  if (length <= array.length) return array;
-  const longer = new (array.constructor as new (length: number) => T)(Math.ceil(1.25 * length) + 8);
-  longer.set(array);
-  return longer;
+/** Like `grown`, but by a quarter, because unused elements count against the cache's size. */
+export function grownSparingly<T extends Numbers>(array: T, length: number): T {
+  return length <= array.length ? array : grown(array, length, Math.ceil(1.25 * length) + 8);
 }
 
 /** A piece covers so many words of 32 numbers. */
@@ -30,7 +29,7 @@ export class Bitmap {
 
   add(number: number): void {
     const at = number >> 5;
-    if (at >= this.words.length) this.words = withRoom(this.words, at + 1);
+    if (at >= this.words.length) this.words = grownSparingly(this.words, at + 1);
     this.words[at] |= 1 << number;
   }
 
@@ -87,7 +86,7 @@ export class Bitmap {
   addAll({ words }: Bitmap): this {
     let used = words.length;
     while (used > 0 && words[used - 1] === 0) used--;
-    this.words = withRoom(this.words, used);
+    this.words = grownSparingly(this.words, used);
     for (let at = 0; at < used; at++) this.words[at] |= words[at];
     return this;
   }

@@ -1,12 +1,4 @@
-import { slotOf } from '../../../../../cluster/ring/index.js';
-import {
-  type DerivedSet,
-  MANIFEST,
-  type RecordEntry,
-  type RowWatcher,
-  UNSURE,
-  visitRecords,
-} from '../../../../../storage/records/index.js';
+import { type DerivedSet, MANIFEST, type RowWatcher, UNSURE } from '../../../../../storage/records/index.js';
 import {
   BEFORE_ALL_EXPIRIES,
   expiriesOf,
@@ -15,16 +7,7 @@ import {
 } from '../../../../../storage/values/index.js';
 import { CommandError } from '../../../../protocol/resp/index.js';
 import { type Document, type IndexDefinition, IndexingFailure } from '../../query/index.js';
-import {
-  Cursor,
-  FIRST_LOADS,
-  LOADS_AT_ONCE,
-  loadedRecord,
-  READING,
-  type ReadContext,
-  Reading,
-  SLICE_MS,
-} from '../reading.js';
+import { Cursor, LOADS_AT_ONCE, loadedRecord, READING, type ReadContext, Reading } from '../reading.js';
 import { spanOf } from '../row-names.js';
 import { storedDocument, typeOf } from '../stored-source.js';
 import { runTask, type Task, wait } from '../task.js';
@@ -42,7 +25,7 @@ interface Owner {
   /** Called when the index may take more memory. */
   grew(index: CachedIndex): void;
   drop(index: CachedIndex): void;
-  failed(index: CachedIndex): void;
+  failed(index: CachedIndex, error: Error): void;
 }
 
 /**
@@ -134,7 +117,7 @@ export class CachedIndex implements RowWatcher {
       }
     } catch (error) {
       if (!(error instanceof CommandError || error instanceof UnreadablePage)) throw error;
-      if (!this.isDropped) this.owner.failed(this);
+      if (!this.isDropped) this.owner.failed(this, error);
     }
     this.isWorking = false;
     this.endSlice();
@@ -197,30 +180,14 @@ export class CachedIndex implements RowWatcher {
   }
 
   /** Visits the first keys for one slice of time, and returns their number. */
-  private *load(
+  private load(
     keys: readonly string[],
     visit: (i: number, document: Document | undefined, validity: Validity | undefined) => void,
   ): Task<number> {
-    const { store, clock } = this.context;
-    const { db } = this.set.definition;
-    let failure: unknown;
-    let ms = 0;
-    const visitEntry = (entry: RecordEntry, i: number): boolean => {
-      const start = clock.elapsed();
-      try {
-        visit(i, ...this.contentOf(entry.key, loadedRecord(entry)));
-      } catch (error) {
-        failure = error;
-      }
-      ms += clock.elapsed() - start;
-      return failure === undefined && ms < SLICE_MS;
-    };
-    const places = keys.map((key) => ({ db, slot: slotOf(key), key }));
-    const loaded = yield* wait<number>((resume) =>
-      visitRecords(store, places, visitEntry, resume, true, LOADS_AT_ONCE, FIRST_LOADS),
-    );
-    if (failure !== undefined) throw failure;
-    return loaded;
+    return this.reading.loadSlice(this.reading.placesOf(keys), (entry, i) => {
+      visit(i, ...this.contentOf(entry.key, loadedRecord(entry)));
+      return true;
+    });
   }
 
   private contentOf(key: string, record: KeyRecord | null): [Document | undefined, Validity | undefined] {

@@ -1,6 +1,6 @@
 import { type Cell, type ColumnReader, type Document, unlessRefused } from '../../query/index.js';
 import { inSteps, type Steps } from '../task.js';
-import { type Bitmap, withRoom } from './bitmap.js';
+import { type Bitmap, grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';
 
@@ -95,9 +95,9 @@ export class Column extends Projection {
   }
 
   private set(number: number, cell: Cell): boolean {
-    this.codes = withRoom(this.codes, number + 1);
+    this.codes = grownSparingly(this.codes, number + 1);
     if (typeof cell === 'number') {
-      this.numbers = withRoom(this.numbers, number + 1);
+      this.numbers = grownSparingly(this.numbers, number + 1);
       this.numbers[number] = cell;
       this.codes[number] = NUMBER;
     } else if (typeof cell !== 'string') this.codes[number] = CONSTANTS.indexOf(cell);

@@ -1,6 +1,6 @@
 import type { Document } from '../../query/index.js';
 import { inSteps, type Steps } from '../task.js';
-import { Bitmap, withRoom } from './bitmap.js';
+import { Bitmap, grownSparingly } from './bitmap.js';
 import { Projection } from './projection.js';
 
 /** The numbers or points of a field. A document may have several. */
@@ -52,8 +52,8 @@ export class Coordinates extends Projection {
   private append(number: number, values: ArrayLike<number>, at: number): void {
     const { width, size } = this;
     this.size++;
-    this.owners = withRoom(this.owners, this.size);
-    this.values = withRoom(this.values, this.size * width);
+    this.owners = grownSparingly(this.owners, this.size);
+    this.values = grownSparingly(this.values, this.size * width);
     this.owners[size] = number;
     for (let i = 0; i < width; i++) this.values[size * width + i] = values[at + i];
   }

@@ -1,7 +1,7 @@
 import { fnv1a } from '../../../../../storage/values/index.js';
 import { Best, type Pattern } from '../../query/index.js';
 import type { Steps } from '../task.js';
-import { Bitmap, withRoom } from './bitmap.js';
+import { Bitmap, grownSparingly } from './bitmap.js';
 
 /** A search for a pattern can pause after about so many bytes. */
 const STEP_BYTES = 16 << 10;
@@ -38,9 +38,9 @@ export class Dictionary {
     const end = this.starts[id] + string.length;
     if (end > this.text.length) this.text = Buffer.concat([this.text], Math.ceil(1.25 * end));
     if (string !== '') this.text.latin1Write(string, this.starts[id]);
-    this.starts = withRoom(this.starts, id + 2);
+    this.starts = grownSparingly(this.starts, id + 2);
     this.starts[id + 1] = end;
-    this.hashes = withRoom(this.hashes, id + 1);
+    this.hashes = grownSparingly(this.hashes, id + 1);
     this.hashes[id] = hash;
     this.places[place] = id + 1;
     if (this.size > 0.7 * this.places.length) this.rehash();

@@ -1,6 +1,6 @@
 import type { Document } from '../../query/index.js';
 import { inSteps, type Steps } from '../task.js';
-import { Bitmap, withRoom } from './bitmap.js';
+import { Bitmap, grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import type { Projection } from './projection.js';
 
@@ -75,7 +75,7 @@ export class DocumentTable {
 
   makeStale(key: string): number {
     const id = this.keys.add(key);
-    this.numbers = withRoom(this.numbers, id + 1);
+    this.numbers = grownSparingly(this.numbers, id + 1);
     if (this.numbers[id] > 0 && this.live.delete(this.numberOf(id))) this.liveCount--;
     if (!this.stale.has(id)) this.staleCount++;
     this.stale.add(id);
@@ -90,12 +90,12 @@ export class DocumentTable {
     if (validity === undefined) return;
     const number = this.size++;
     this.numbers[keyId] = this.size;
-    this.keyIds = withRoom(this.keyIds, this.size);
+    this.keyIds = grownSparingly(this.keyIds, this.size);
     this.keyIds[number] = keyId;
     this.live.add(number);
     this.liveCount++;
     if (validity.until === 0) return;
-    this.untils = withRoom(this.untils, this.size);
+    this.untils = grownSparingly(this.untils, this.size);
     this.untils[number] = validity.until;
     this.firstUntil = Math.min(this.firstUntil, validity.until);
     if (validity.vanishes) this.vanishing.add(number);

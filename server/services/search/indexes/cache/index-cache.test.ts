@@ -1,7 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { slotOf } from '../../../../../cluster/ring/index.js';
 import { blobOf, IndexBench } from '../index-bench.test-support.js';
-import { Reading } from '../reading.js';
+import { Reading, readFailed } from '../reading.js';
 import type { Found } from '../search-index.js';
 import { CachedIndex } from './cached-index.js';
 
@@ -149,6 +149,17 @@ it('documents that are written during a search still count for the rarity of the
   };
   rewrite();
   expect(scores(searchDuring(bench, rewrite, ...words))).toEqual(calm);
+});
+
+it('a failed read that turns the cache off is logged once', () => {
+  const bench = behind();
+  const load = vi.spyOn(Reading.prototype, 'loadSlice').mockImplementationOnce(() => {
+    throw readFailed(new Error('IO error'));
+  });
+  cachedOf(bench).catchUp();
+  load.mockRestore();
+  expect([bench.search('-@t:{t1}').total, bench.indexes.cache.bytes]).toEqual([150, 0]);
+  expect(bench.warnings).toEqual([expect.stringContaining('could not be read into its cache')]);
 });
 
 it('an idle table gives way to vectors', () => {

@@ -1,3 +1,4 @@
+import type { Log } from '../../../../../cluster/environment.js';
 import type { DerivedSet } from '../../../../../storage/records/index.js';
 import { COUNTS } from '../document-rows.js';
 import { READING, type ReadContext, type Reading } from '../reading.js';
@@ -29,7 +30,7 @@ export class IndexCache {
   constructor(
     private readonly context: ReadContext,
     private readonly sharedBytes: () => number,
-    private readonly onShortage: (index: string) => void,
+    private readonly log: Log,
   ) {
     this.vectors = new VectorCache(
       () => Math.max(0, sharedBytes() - this.bytes),
@@ -69,8 +70,8 @@ export class IndexCache {
     index.usedAt = now;
     for (const { name } of specs) index.projectionsUsedAt.set(name, now);
     if (set.sum(COUNTS.documents) * LEAST_DOCUMENT_BYTES <= this.mostBytes) return index;
-    this.failed(index);
-    this.onShortage(definition.name);
+    this.giveUp(index);
+    this.warnOfShortage(index);
     return undefined;
   }
 
@@ -86,7 +87,22 @@ export class IndexCache {
     this.count();
   }
 
-  failed(index: CachedIndex): void {
+  failed(index: CachedIndex, { message }: Error): void {
+    this.giveUp(index);
+    this.log.warn(
+      { index: index.definition.name, reason: message },
+      `a search index could not be read into its cache, so broad searches load each match for ${RETRY_MS / 60_000} minutes: check the disk if this repeats`,
+    );
+  }
+
+  private warnOfShortage({ definition }: CachedIndex): void {
+    this.log.warn(
+      { index: definition.name },
+      'a search index does not fit into its cache, so broad searches load each match: raise memory-limit if they are too slow',
+    );
+  }
+
+  private giveUp(index: CachedIndex): void {
     this.drop(index);
     this.refuse(index.set, TABLE);
   }
@@ -128,8 +144,8 @@ export class IndexCache {
     if (isIdle || index.table.hasGarbage(REBUILT_SHARE)) return this.drop(index);
     const { projections } = index.table;
     const [largest] = [...projections].sort(([, a], [, b]) => b.bytes - a.bytes);
-    this.onShortage(index.definition.name);
-    if (largest === undefined) return this.failed(index);
+    this.warnOfShortage(index);
+    if (largest === undefined) return this.giveUp(index);
     projections.delete(largest[0]);
     this.refuse(index.set, largest[0]);
   }

@@ -1,6 +1,6 @@
 import type { Document } from '../../query/index.js';
 import type { Steps } from '../task.js';
-import { withRoom } from './bitmap.js';
+import { grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';
 
@@ -62,7 +62,7 @@ export class Postings extends Projection {
 
   private append(id: number, number: number, payload: number): void {
     const head = id * HEAD;
-    this.heads = withRoom(this.heads, head + HEAD);
+    this.heads = grownSparingly(this.heads, head + HEAD);
     const { heads } = this;
     const gap = number - heads[head + LAST_NUMBER] + 1;
     const bytes = varintBytes(gap) + varintBytes(payload) + LINK_BYTES;
@@ -76,7 +76,7 @@ export class Postings extends Projection {
     const { heads, used } = this;
     const entries = heads[head + ENTRIES];
     this.used += Math.min(LARGEST_BLOCK, leastBytes + 3 * entries);
-    this.blocks = withRoom(this.blocks, this.used);
+    this.blocks = grownSparingly(this.blocks, this.used);
     if (entries === 0) heads[head + FIRST] = used;
     else this.write(this.write(heads[head + END], 0), used);
     heads[head + END] = used;
