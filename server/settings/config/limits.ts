@@ -37,7 +37,7 @@ export const LIMITS = {
       'this part is set aside, and not measured',
     ],
     [
-      '`cache-size`: records, up to a quarter for parsed JSON, and up to a third for the names that `KEYS` and `SCAN` list',
+      '`cache-size`: records, up to a quarter for parsed JSON, and up to a third for the names that `KEYS` and `SCAN` list (`name_cache_bytes` in `INFO memory`)',
       ({ cacheSize }) => cacheSize,
       'unused ones go',
     ],
