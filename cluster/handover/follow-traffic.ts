@@ -50,7 +50,8 @@ export interface FollowSettings {
 }
 
 interface FollowParts extends LeaderCatchUpParts {
-  readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
+  readonly node: HandoverNode &
+    SuccessionNode & { readonly traffic: Traffic; readonly membership: { readonly isFollowed: boolean } };
   readonly registers: { readonly held: { readonly taken: number } };
 }
 
@@ -65,8 +66,6 @@ export class FollowTraffic implements NodePart {
    * because each one would make those clients reconnect.
    */
   doClientsFollow = false;
-  /** True while replicas follow this node by PSYNC. A handover would make them copy all data again. */
-  hasReplicas = false;
   private readonly node: HandoverNode;
   private readonly traffic: Traffic;
   private readonly leaderCatchUp: LeaderCatchUp;
@@ -94,7 +93,7 @@ export class FollowTraffic implements NodePart {
   answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
     if (question === FOLLOWS) return reply(this.succession.answer(peer));
     if (question !== EFFECT) return this.handover.answer(peer, question, reply);
-    if (this.hasReplicas) return reply(VETO);
+    if (this.isFollowed) return reply(VETO);
     const topology = this.context.topology();
     const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
     reply(`${moved} ${saved}`);
@@ -112,12 +111,17 @@ export class FollowTraffic implements NodePart {
     else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(this.context.topology());
   }
 
+  /** A handover would make the replicas that follow by PSYNC copy all data again. */
+  private get isFollowed(): boolean {
+    return this.parts.node.membership.isFollowed;
+  }
+
   private consider(topology: Topology): void {
     // The leads of several shards stay where the ring has dealt them.
     const isFixed = topology.unsharded ? this.doClientsFollow : topology.hasSteps;
     const least = isFixed ? 0 : this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
-    if (topology.alone || this.hasReplicas || (least === 0 && !isPreferred)) return;
+    if (topology.alone || this.isFollowed || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
     if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
       this.streak = 0;

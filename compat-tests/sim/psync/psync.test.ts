@@ -6,6 +6,7 @@ import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrie
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { GroupEncoder } from '../../../server/execution/psync/change-group.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { Recorder } from '../../../server/execution/psync/recorder.js';
 import { readRdb } from '../../../server/services/rdb/file/read-rdb.js';
 import type { SimSocket } from '../commands/sim-socket.js';
 import { replace } from '../mutants/mutant.js';
@@ -15,12 +16,16 @@ import type { SimNode } from '../world/sim-node.js';
 const PAIRS = 40;
 /** Each step raises a counter, and gives two keys its value. */
 const STEP = `EVAL local\tn=redis.call('incr','n')redis.call('mset','a'..n%${PAIRS},n,'b'..n%${PAIRS},n) 1 n`;
+const PSYNC = ['REPLCONF capa eof', 'PSYNC ? -1'];
 const SEEDS = Array.from({ length: Number(process.env['PSYNC_SEEDS'] ?? 3) }, (_, i) => i + 1);
 
 /** A replica of strings. After each transaction its data must be that of exactly `n` steps. */
 class Replica {
   readonly data = new Map<string, string>();
   readonly wrongs: string[] = [];
+  /** The steps at the end of each Unix second that a continuous backup would restore. */
+  readonly stepsBySecond = new Map<number, number>();
+  private second = Infinity;
   copies = 0;
   resumes = 0;
   private id = '?';
@@ -95,6 +100,7 @@ class Replica {
     const run = ([name, key, value]: string[]): void => {
       if (name === 'SET') this.data.set(key, value);
       else if (name === 'MULTI' || name === 'EXEC') isInMulti = name === 'MULTI';
+      else if (name === 'PING' && key !== undefined) this.stamp(Math.floor(Number(key) / 1000), isInMulti);
       else expect(['PING', 'SELECT']).toContain(name);
       if (isInMulti) return;
       this.judge(before);
@@ -104,6 +110,12 @@ class Replica {
       Buffer.from(text, 'latin1'),
     );
     this.offset += text.length;
+  }
+
+  private stamp(second: number, isInMulti: boolean): void {
+    if (!isInMulti)
+      for (let ended = this.second; ended < second; ended++) this.stepsBySecond.set(ended, this.steps);
+    this.second = second;
   }
 
   private judge(before: number): void {
@@ -119,21 +131,26 @@ class Replica {
 class Scene extends ThreeNodes {
   followed = (): SimNode => this.first;
   readonly replica = new Replica(() => this.followed());
+  /** The steps that were sent up to the end of each Unix second. */
+  readonly sentBySecond = new Map<number, number>();
+  sent = 0;
 
   /** Snapshots are written by promises, which need turns of the real event loop. */
   async run(ms: number, writer?: () => SimNode): Promise<void> {
     for (let passed = 0; passed < ms; passed += 25) {
       await this.replica.goOn();
       if (writer !== undefined) this.send(writer(), STEP, STEP);
+      if (writer !== undefined) this.sent += 2;
+      if (this.first.running) this.sentBySecond.set(Math.floor(this.first.clock!.now() / 1000), this.sent);
       this.world.runFor(25);
       await realTurn();
     }
   }
 
-  async expectEqual(): Promise<void> {
+  async expectEqual(node = this.first): Promise<void> {
     await this.run(3 * NOTICED_MS);
     expect(this.replica.wrongs).toEqual([]);
-    expect(`${this.replica.steps}`).toBe(this.ask(this.first, 'GET n'));
+    expect(`${this.replica.steps}`).toBe(this.ask(node, 'GET n'));
   }
 }
 
@@ -184,7 +201,8 @@ async function deposedForAMoment(): Promise<Scene> {
   const scene = new Scene(1, { maxHintsBytes: 0 });
   const { first, second } = scene;
   await scene.run(500, () => first);
-  await scene.run(200);
+  // A second ends in the middle of the other leader's writes.
+  await scene.run(1750 - (first.clock!.now() % 1000));
   const deafness = vi.spyOn(first.instance!.assembly.registers, 'onMessage').mockReturnValue(true);
   scene.putFirst(second);
   await scene.run(500, () => second);
@@ -199,6 +217,16 @@ it('the writes of another leader in between come as one transaction', async () =
   const scene = await deposedForAMoment();
   await scene.expectEqual();
   expect(scene.replica.copies).toBe(1);
+});
+
+it('no second ends in the stream without the writes that another leader made in it', async () => {
+  const scene = await deposedForAMoment();
+  await scene.expectEqual();
+  const { stepsBySecond } = scene.replica;
+  expect(stepsBySecond.size).toBeGreaterThan(2);
+  // The last two steps of a second may be on their way.
+  for (const [second, steps] of stepsBySecond)
+    expect(steps).toBeGreaterThanOrEqual(scene.sentBySecond.get(second)! - 2);
 });
 
 it.each([
@@ -235,16 +263,15 @@ it('a node without replicas records nothing, also once the last one has gone', a
 });
 
 it('sharding ends the stream, and a sharded or older cluster refuses PSYNC by name', async () => {
-  const psync = ['REPLCONF capa eof', 'PSYNC ? -1'];
   const scene = new Scene(1);
   await scene.run(500);
   expect(scene.replica.copies).toBe(1);
   scene.ask(scene.second, 'KV.SHARD');
   await scene.run(NOTICED_MS);
   expect(scene.first.instance!.store.tap).toBeNull();
-  expect(scene.ask(scene.second, ...psync)).toContain('a sharded cluster refuses PSYNC');
+  expect(scene.ask(scene.second, ...PSYNC)).toContain('a sharded cluster refuses PSYNC');
   const older = new Scene(1, {}, ClusterLevel.Replicas - 1);
-  expect(older.ask(older.first, ...psync)).toContain('upgrade all nodes');
+  expect(older.ask(older.first, ...PSYNC)).toContain('upgrade all nodes');
 });
 
 it('a followed cluster does not shard itself for a fourth node', async () => {
@@ -285,3 +312,63 @@ it.each([
   await scene.expectEqual();
   expect(scene.replica.copies).toBe(copies);
 });
+
+it('PSYNC names a disk that refuses the commit of its snapshot', () => {
+  const scene = new Scene(1);
+  const { store } = scene.first.instance!;
+  vi.spyOn(store, 'whenOver').mockImplementation((_, done) => done(new Error('IO error')));
+  expect(scene.ask(scene.second, ...PSYNC)).toMatch(/^OK NOMASTERLINK the disk has refused .*IO error/);
+});
+
+it.each([
+  ['the snapshot has not begun', () => replace(Recorder.prototype, 'snapshot', () => () => {})],
+  ['the leader has not caught up', () => replace(ReadBarrier.prototype, 'confirmTerm', () => () => {})],
+])('PSYNC says after 30 seconds that %s', (cause, stall) => {
+  onTestFinished(stall());
+  const scene = new Scene(1);
+  const replies = scene.send(scene.second, ...PSYNC);
+  scene.world.runFor(30_000);
+  expect(replies()).toContain(`NOMASTERLINK ${cause}`);
+});
+
+it.each(['third', 'first'] as const)(
+  'a replica misses no step while the %s node is replaced, and its successor leaves, and another joins',
+  async (place) => {
+    const scene = new Scene(1);
+    const { world, second, replica } = scene;
+    const copies: number[] = [];
+    const add = (): SimNode => {
+      const node = world.addNode({ seeds: [second.address] });
+      node.start();
+      return node;
+    };
+    const writeUntilMembers = async (...nodes: SimNode[]): Promise<void> => {
+      const isDone = (): boolean => {
+        const { phase, current } = second.instance!.node.topology.ring;
+        const isMember = (node: SimNode): boolean => current.some((one) => one.busAddress === node.address);
+        return phase === 'stable' && current.length === nodes.length && nodes.every(isMember);
+      };
+      for (let round = 0; round < 600 && !isDone(); round++) {
+        await scene.run(25, () => second);
+        await scene.run(75);
+      }
+      expect(isDone()).toBe(true);
+      await scene.run(100, () => second);
+      await scene.expectEqual(second);
+      copies.push(replica.copies);
+    };
+    const staying = world.nodes.filter((node) => node !== scene[place]);
+    scene.followed = () => second;
+    await scene.run(500, () => second);
+    const successor = add();
+    await scene.run(NOTICED_MS);
+    expect(scene.ask(second, `KV.REPLACE ${scene[place].address} ${successor.address}`)).toBe('OK');
+    await writeUntilMembers(...staying, successor);
+    expect(scene.ask(second, `KV.LEAVE ${successor.address}`)).toMatch(/^OK/);
+    await writeUntilMembers(...staying);
+    await writeUntilMembers(...staying, add());
+    // Only the replacement of the leader costs a new copy.
+    expect(copies).toEqual(place === 'first' ? [2, 2, 2] : [1, 1, 1]);
+    expect(replica.steps).toBe(scene.sent);
+  },
+);

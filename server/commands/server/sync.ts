@@ -1,6 +1,6 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { REPLICATION_ID_DIGITS, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { backupError } from './backup.js';
 
@@ -9,7 +9,6 @@ const ONLY_COPIES =
   'ERR SYNC only serves redis-cli --rdb of Redis 6.2 or later. A replica needs PSYNC: if that was refused, its error names the cause';
 const CAPABILITIES: readonly string[] = ['eof', 'rdb-channel-repl', 'ringkv'];
 const LONGEST_HOST = 255;
-const ID_DIGITS = 40;
 
 const COMMON = {
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
@@ -61,10 +60,15 @@ const psync: ServerCommandSpec = {
     const next = parseInt64(argv[2]);
     if (next === undefined) return call.reply.error(Errors.notInteger);
     const { reply, done } = call.later();
-    server.replicas.follow(client, argv[1].slice(0, ID_DIGITS + 1), Number(next) - 1, (failure) => {
-      if (failure !== undefined) reply.error(failure);
-      done();
-    });
+    server.replicas.follow(
+      client,
+      argv[1].slice(0, REPLICATION_ID_DIGITS + 1),
+      Number(next) - 1,
+      (failure) => {
+        if (failure !== undefined) reply.error(failure);
+        done();
+      },
+    );
   },
 };
 

@@ -6,12 +6,12 @@ import {
   type Version,
   visible,
 } from '../../../storage/values/index.js';
+import { CommandBuffer } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { type CommandSink, type Feature, writeChange } from '../../services/change-commands/index.js';
+import { type CommandSink, writeChange } from '../../services/change-commands/index.js';
 import { hasRivals } from '../../services/policies/index.js';
+import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { resolveSiblings } from '../backup/index.js';
-import { CommandBuffer } from './command-buffer.js';
-import { USUAL_DATABASES } from './features.js';
 
 /** The encoder can pause after so many small changes. */
 const CHANGES_AT_ONCE = 32;
@@ -42,6 +42,8 @@ export class ChangeGroup {
   needs: Map<Feature, string> | undefined;
   /** True if the records may have held a part of a step after this group. It then goes with the next one. */
   isPartial = false;
+  /** True if it ends a transaction that may have another leader's writes, whose times are unknown. */
+  endsCatchUp = false;
   /** Set for a group without changes. Gets the stream's offset here, or undefined if it is of no use. */
   onOffset: ((offset: number | undefined) => void) | undefined;
 

@@ -1,10 +1,12 @@
 import { LongWork } from '../../../cluster/long-work.js';
-import type { Feature } from '../../services/change-commands/index.js';
+import { CommandBuffer } from '../../protocol/resp/index.js';
+import { REPLICATION_ID_DIGITS } from '../../services/call/index.js';
+import type { Feature } from '../../settings/config/index.js';
 import { type ChangeGroup, GroupEncoder } from './change-group.js';
-import { CommandBuffer } from './command-buffer.js';
 import type { PsyncHost } from './host.js';
 import { Recorder } from './recorder.js';
 import { ReplicationBacklog } from './replication-backlog.js';
+import { passingFailure } from './wire.js';
 
 /** Groups gather for so long, and then share one confirmation and one write to each replica. */
 const GATHER_MS = 20;
@@ -14,7 +16,6 @@ const PING_MS = 1000;
  */
 const DEPOSED_MS = 2000;
 const UNCONFIRMED_MS = 60_000;
-const ID_DIGITS = 40;
 
 /**
  * The changes of the leader's data, as the bytes that a Redis master sends to its replicas.
@@ -53,7 +54,9 @@ export class ChangeStream {
     private readonly onNews: () => void,
   ) {
     const { cluster, clock, random } = host;
-    this.id = Array.from({ length: ID_DIGITS }, () => Math.floor(random.next() * 16).toString(16)).join('');
+    this.id = Array.from({ length: REPLICATION_ID_DIGITS }, () =>
+      Math.floor(random.next() * 16).toString(16),
+    ).join('');
     this.recorder = new Recorder(host, this);
     this.encoder = new GroupEncoder(host.server(), (bytes) => {
       this.groupBytes += bytes;
@@ -62,12 +65,20 @@ export class ChangeStream {
     this.failedCommits = cluster.store.counters.failedCommits;
     this.sentMs = clock.elapsed();
     cluster.store.tap = this.recorder;
-    cluster.followTraffic.hasReplicas = true;
   }
 
   /** The memory of the changes that are not in the backlog yet. */
   get pendingBytes(): number {
     return this.groupBytes + this.recorder.bytes;
+  }
+
+  /** The error line for a replica of an ended stream, and for a group that has got no offset. */
+  get interruption(): string {
+    return passingFailure(
+      this.ended === undefined
+        ? 'the lead has changed meanwhile'
+        : `the stream has ended, because ${this.ended}`,
+    );
   }
 
   take(group: ChangeGroup): void {
@@ -99,7 +110,6 @@ export class ChangeStream {
     if (this.ended !== undefined) return;
     this.ended = reason;
     this.host.cluster.store.tap = null;
-    this.host.cluster.followTraffic.hasReplicas = false;
     this.recorder.close();
     this.groups.splice(0).forEach(abandon);
     this.onNews();
@@ -150,6 +160,7 @@ export class ChangeStream {
 
   private join(groups: readonly ChangeGroup[]): void {
     for (const group of groups.slice(0, -1)) group.isPartial = true;
+    groups.at(-1)!.endsCatchUp = true;
   }
 
   private *encodeAll(): Generator<void> {
@@ -200,9 +211,11 @@ export class ChangeStream {
 
   /** Writes the groups as one transaction. */
   private write(out: CommandBuffer, groups: readonly ChangeGroup[]): void {
-    const { beganMs } = groups.at(-1)!;
-    if (Math.floor(beganMs / 1000) !== this.stampedSecond) this.stamp(out, beganMs);
-    const isSeveral = groups.reduce((sum, { writes }) => sum + writes, 0) > 1;
+    const { beganMs, endsCatchUp } = groups.at(-1)!;
+    const isNewSecond = Math.floor(beganMs / 1000) !== this.stampedSecond;
+    const spansSeconds = isNewSecond && endsCatchUp;
+    if (isNewSecond && !spansSeconds) this.stamp(out, beganMs);
+    const isSeveral = spansSeconds || groups.reduce((sum, { writes }) => sum + writes, 0) > 1;
     if (isSeveral) out.add(['MULTI']);
     for (const group of groups) {
       out.addAll(group.out);
@@ -210,6 +223,8 @@ export class ChangeStream {
       for (const [feature, name] of group.needs ?? [])
         this.needs.set(feature, { offset: this.backlog.end + out.bytes, name });
     }
+    // A continuous backup refuses to restore the seconds that end within a transaction.
+    if (spansSeconds) this.stamp(out, beganMs);
     if (isSeveral) out.add(['EXEC']);
   }
 

@@ -9,29 +9,18 @@ import {
   STREAM,
   type WriterTable,
 } from '../../../storage/values/index.js';
-import type { Feature } from '../../services/change-commands/index.js';
 import { Producers, Stream } from '../../services/streams/index.js';
 import { CollectionView } from '../../services/table/index.js';
+import { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from '../../settings/config/index.js';
 
-/** The number of databases that a Redis has by default. */
-export const USUAL_DATABASES = 16;
 const SHOWN_NAME_BYTES = 100;
-
-const NEEDED_BY: Readonly<Record<Feature, string>> = {
-  json: 'a JSON document',
-  bloom: 'a Bloom filter',
-  search: 'a search index',
-  'field-expiries': 'a hash with field expiries',
-  'new-streams': 'a stream that needs Redis 8.8',
-  databases: `a database above ${USUAL_DATABASES - 1}`,
-};
 
 /** Returns the features that a replica's `REPLCONF capa` proves, and those of `replica-features`. */
 export function featuresOf(capabilities: ReadonlySet<string>, declared: string): Feature[] {
   const words = declared.split(' ');
   // Only Redis 8 has this capability.
   if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
-  return (Object.keys(NEEDED_BY) as Feature[]).filter(
+  return (Object.keys(REPLICA_FEATURES) as Feature[]).filter(
     (one) => capabilities.has('ringkv') || words.includes(one),
   );
 }
@@ -53,7 +42,7 @@ export class MissingFeature extends Error {
   ) {
     const shown = name === '' ? '' : ` (${JSON.stringify(name.slice(0, SHOWN_NAME_BYTES))})`;
     super(
-      `ERR the replica may be unable to hold ${NEEDED_BY[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
+      `ERR the replica may be unable to hold ${REPLICA_FEATURES[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
     );
   }
 }

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
-import type { Feature } from '../../services/change-commands/index.js';
+import type { Feature } from '../../settings/config/index.js';
 import { Backup, type GivenMoment } from '../backup/index.js';
 import type { ChangeStream } from './change-stream.js';
 import { MissingFeature, neededBy } from './features.js';
 import type { PsyncHost } from './host.js';
-import { type FeedReply, type FeedRequest, type FeedState, NO_LEADER } from './wire.js';
+import { type FeedReply, type FeedRequest, type FeedState, passingFailure } from './wire.js';
 
 /** The most bytes in one answer. */
 const ANSWER_BYTES = 512 << 10;
@@ -106,8 +106,7 @@ export class Feed {
 
   private check(): void {
     const { stream, sent } = this;
-    if (stream?.ended !== undefined)
-      return this.fail(new Error(`NOMASTERLINK the stream has ended, because ${stream.ended}`));
+    if (stream?.ended !== undefined) return this.fail(new Error(stream.interruption));
     if (stream === undefined || sent === undefined) return;
     const { hard, soft, seconds } = this.host.settings.values.clientOutputBufferLimit.slave;
     const [unsent, now] = [stream.backlog.end - sent, this.host.clock.elapsed()];
@@ -137,8 +136,7 @@ export class Feed {
 
   private copy(stream: ChangeStream): void {
     let offset: number | undefined;
-    const goOn = (isFailed: boolean): void => {
-      if (isFailed) this.fail(new Error(NO_LEADER));
+    const goOn = (): void => {
       if (offset === undefined || this.backup === undefined) return;
       this.sent = offset;
       this.endMark = randomBytes(20).toString('hex');
@@ -147,13 +145,20 @@ export class Feed {
     };
     stream.recorder.snapshot(
       (marked) => {
+        if (marked === undefined) return this.fail(new Error(stream.interruption));
         offset = marked;
-        goOn(marked === undefined);
+        goOn();
       },
       (moment) => {
-        if (this.failure !== undefined) return moment?.snapshot.close();
-        this.backup = moment && this.backupOf(moment);
-        goOn(moment === undefined);
+        if (moment instanceof Error)
+          return this.fail(
+            new Error(
+              passingFailure(`the disk has refused the write before the snapshot: ${moment.message}`),
+            ),
+          );
+        if (this.failure !== undefined) return moment.snapshot.close();
+        this.backup = this.backupOf(moment);
+        goOn();
       },
     );
   }

@@ -1,9 +1,9 @@
-import type { Feature } from '../../services/change-commands/index.js';
+import type { Feature } from '../../settings/config/index.js';
 import { ChangeStream } from './change-stream.js';
 import { MissingFeature } from './features.js';
 import { Feed } from './feed.js';
 import type { PsyncHost } from './host.js';
-import { type FeedQuestion, type FeedReply, type FeedRequest, NO_LEADER } from './wire.js';
+import { type FeedQuestion, type FeedReply, type FeedRequest, NO_LEADER, passingFailure } from './wire.js';
 
 /** A further replica is refused. */
 const MOST_REPLICAS = 16;
@@ -16,9 +16,17 @@ const OPENING_MS = 30_000;
 /** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
 const REFUSED_MS = 30_000;
 /**
- * After a stream's end, the cluster does not shard itself for so long, since replicas may find a new leader.
+ * After a stream's end, this node counts as followed for so long, since replicas may find a new leader.
  */
 const RETURN_MS = 30_000;
+
+const FORGOTTEN = passingFailure('the leader has forgotten this replica, after a restart or a break');
+const LATE_LEAD = passingFailure(
+  `the leader has not caught up with a majority within ${OPENING_MS / 1000} seconds`,
+);
+const LATE_SNAPSHOT = passingFailure(
+  `the snapshot has not begun within ${OPENING_MS / 1000} seconds: a long command, the disk or other members hold it up`,
+);
 
 /** The leader's side of all replicas. There is a stream only while a replica follows, or may return. */
 export class Feeds {
@@ -34,13 +42,13 @@ export class Feeds {
     if (question.ask === 'offset') return this.tellOffset(reply);
     if (question.ask === 'open') return this.open(question.name, question, reply);
     const feed = this.feeds.get(question.name);
-    if (feed === undefined) return reply({ failure: NO_LEADER });
+    if (feed === undefined) return reply({ failure: FORGOTTEN });
     feed.askedMs = this.host.clock.elapsed();
     feed.acknowledge(question.acked);
     if (question.ask === 'read') return feed.read(reply);
     if (question.ask === 'close') {
       feed.isDetached = true;
-      if (feed.acked === undefined) feed.fail(new Error(NO_LEADER));
+      if (feed.acked === undefined) feed.fail(new Error(FORGOTTEN));
     }
     reply(feed.state);
   }
@@ -52,7 +60,8 @@ export class Feeds {
     this.stream?.tick();
     for (const [name, feed] of this.feeds) {
       const isLate = feed.sent === undefined && now - feed.openedMs > OPENING_MS;
-      if (isLate || (feed.stream === undefined && !this.mayLead)) feed.fail(new Error(NO_LEADER));
+      if (feed.stream === undefined && !this.mayLead) feed.fail(new Error(NO_LEADER));
+      else if (isLate) feed.fail(new Error(feed.stream === undefined ? LATE_LEAD : LATE_SNAPSHOT));
       feed.answer(now - feed.askedMs >= patienceMs);
       const isOver = feed.isDetached && feed.neededOf(this.stream) === undefined;
       if (isOver || now - feed.askedMs > KEPT_MS) this.forget(name);
@@ -122,7 +131,7 @@ export class Feeds {
   private forget(name: string): void {
     const feed = this.feeds.get(name);
     this.feeds.delete(name);
-    feed?.fail(new Error(NO_LEADER));
+    feed?.fail(new Error(FORGOTTEN));
   }
 
   private startFeeds(): void {
@@ -157,7 +166,7 @@ export class Feeds {
     const { cluster, clock } = this.host;
     if (stream === undefined) return reply(this.mayLead ? {} : { failure: NO_LEADER });
     const tell = (offset: number | undefined): void =>
-      reply(offset === undefined ? { failure: NO_LEADER } : { id: stream.id, offset });
+      reply(offset === undefined ? { failure: stream.interruption } : { id: stream.id, offset });
     const mark = (): void => {
       if (!stream.recorder.addEmpty(tell)) clock.setTimer(EMPTY_ANSWER_MS, mark);
     };

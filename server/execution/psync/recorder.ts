@@ -103,7 +103,7 @@ export class Recorder implements StoreTap {
    * Takes a snapshot of the disk at the end of the gathering commit, so no write has to pause. `onOffset`
    * gets the stream's offset behind the changes of that commit, before or after `done` is called.
    */
-  snapshot(onOffset: ChangeGroup['onOffset'], done: (moment: GivenMoment | undefined) => void): void {
+  snapshot(onOffset: ChangeGroup['onOffset'], done: (moment: GivenMoment | Error) => void): void {
     const { cluster, clock } = this.host;
     const { store, snapshots } = cluster;
     this.betweenLongCommands((goOn) => {
@@ -120,7 +120,7 @@ export class Recorder implements StoreTap {
       store.commit();
       store.whenOver(store.currentSeq, (error) => {
         this.markSnapshots();
-        done(error === null ? open() : undefined);
+        done(error ?? open());
         goOn();
       });
     });

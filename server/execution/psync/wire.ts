@@ -1,6 +1,6 @@
 // What a replica's node asks the leader, and the answers. A leader asks itself in the same way.
 
-import type { Feature } from '../../services/change-commands/index.js';
+import type { Feature } from '../../settings/config/index.js';
 
 export interface FeedRequest {
   readonly id: string;
@@ -28,5 +28,9 @@ export interface FeedState {
 /** `bytes` go to the replica as they are. */
 export type FeedReply = (state: FeedState, bytes?: string) => void;
 
-/** A Redis replica tries again after this error, and keeps its place in the stream. */
-export const NO_LEADER = 'NOMASTERLINK no leader with a majority is reachable at present';
+/** Returns an error line after which a Redis replica tries again, and keeps its place in the stream. */
+export function passingFailure(cause: string): string {
+  return `NOMASTERLINK ${cause}`;
+}
+
+export const NO_LEADER = passingFailure('no leader with a majority is reachable at present');

@@ -21,7 +21,7 @@ export {
 export type { Keyspace, ScanItem } from './keyspace.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
-export type { ReplicaCalls } from './replicas.js';
+export { REPLICATION_ID_DIGITS, type ReplicaCalls } from './replicas.js';
 export { type ListedReplica, plainHost, type Role, Roles, STRANDED } from './roles.js';
 export {
   type Awaited,

@@ -1,5 +1,7 @@
 import type { ClientState } from '../client/index.js';
 
+export const REPLICATION_ID_DIGITS = 40;
+
 /** What commands and INFO use of the replicas that follow by PSYNC (`server/execution/psync`). */
 export interface ReplicaCalls {
   /**

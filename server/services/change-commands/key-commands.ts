@@ -1,5 +1,4 @@
-/** Something that not every replica can hold. `new-streams` stands for those of Redis 8.6 and 8.8. */
-export type Feature = 'json' | 'bloom' | 'search' | 'field-expiries' | 'new-streams' | 'databases';
+import type { Feature } from '../../settings/config/index.js';
 
 export interface CommandSink {
   /** The arguments are latin1 strings. */

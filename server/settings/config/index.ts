@@ -38,6 +38,7 @@ export { isFor, type PolicyRule } from './policy-rules.js';
 export { REDIS_SETTINGS } from './redis-settings.js';
 export { type Rename, renamesOnWire } from './renames.js';
 export { replaceFile } from './replace-file.js';
+export { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from './replica-features.js';
 export { serverMode } from './server-mode.js';
 export { isSecret } from './setting-names.js';
 export type { SettingRow } from './setting-row.js';

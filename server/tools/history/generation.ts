@@ -20,6 +20,8 @@ export interface Checkpoint extends StreamPlace {
   /** The log's first and last timestamp in Unix seconds, by the leader's clock. Both are 0 if it has none. */
   readonly firstStamp: number;
   readonly lastStamp: number;
+  /** The seconds that end within a transaction of the log, oldest first. Their data is unknown. */
+  readonly gaps?: readonly Span[];
 }
 
 export interface Generation {
@@ -33,9 +35,16 @@ export interface Span {
   readonly to: number;
 }
 
-/** Returns the seconds that a generation can restore. Only a later timestamp proves a second complete. */
+/** Returns the seconds of a generation, with its gaps. Only a later timestamp proves a second complete. */
 export function spanOf({ checkpoint: { firstStamp, lastStamp } }: Generation): Span | undefined {
   return lastStamp > firstStamp ? { from: firstStamp, to: lastStamp - 1 } : undefined;
+}
+
+/** Returns the seconds that a generation can restore, oldest first. */
+export function restorableSpans({ checkpoint: { firstStamp, lastStamp, gaps = [] } }: Generation): Span[] {
+  return [firstStamp, ...gaps.map(({ to }) => to + 1)]
+    .map((from, i) => ({ from, to: (gaps[i]?.from ?? lastStamp) - 1 }))
+    .filter(({ from, to }) => from <= to);
 }
 
 export function holdsHistory(path: string): boolean {
@@ -82,6 +91,7 @@ function readCheckpoint(folder: string): Checkpoint {
   const found: Checkpoint = JSON.parse(readFileSync(join(folder, CHECKPOINT_FILE), 'utf8'));
   const { id, offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp } = found;
   const numbers = [offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp];
+  for (const { from, to } of found.gaps ?? []) numbers.push(from, to);
   if (typeof id === 'string' && numbers.every((one) => Number.isSafeInteger(one) && one >= 0)) return found;
   throw new Error('a field is missing or damaged');
 }

@@ -64,6 +64,14 @@ it('a second that is not recorded in full is refused, with the nearest ones', as
   expect(() => at(9)).toThrow(/newest whole second is \S+:08Z/);
 });
 
+it('the seconds that end within a transaction are refused', async () => {
+  await record('a', 1, 'DEL a', 2, 'MULTI', 'DEL b', 4, 'EXEC', 'DEL c', 5, 'MULTI', 7);
+  expect(await deletedIn(at(1))).toEqual(['a']);
+  for (const second of [2, 3]) expect(() => at(second)).toThrow(/gap.*:01Z.* and \S+:04Z/);
+  expect(await deletedIn(at(4))).toEqual(['a', 'b', 'c']);
+  expect(folder.generations[0].checkpoint.lastStamp).toBe(START / 1000 + 5);
+});
+
 it('a log that has lost its end gives only the seconds before that', async () => {
   const log = join((await record('a', 1, 'DEL a', 2, 'DEL b', 3)).path, LOG_FILE);
   truncateSync(log, readFileSync(log).lastIndexOf('*'));

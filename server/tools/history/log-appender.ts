@@ -1,8 +1,8 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { leaveReserve } from '../../execution/backup/index.js';
+import { CommandBuffer } from '../../protocol/resp/index.js';
 import type { LoggedCommand } from '../../services/rdb/index.js';
-import { pipelineBytes } from '../operator/index.js';
 import { type Checkpoint, type Generation, LOG_FILE, writeCheckpoint } from './generation.js';
 import { cutTornTail } from './history-folder.js';
 import { secondText } from './second-text.js';
@@ -10,11 +10,15 @@ import { secondText } from './second-text.js';
 /** A checkpoint follows each timestamp, and also this many bytes, so that the source can release them. */
 const CHECKPOINT_BYTES = 4 << 20;
 
+type Stamps = Pick<Checkpoint, 'firstStamp' | 'lastStamp' | 'gaps'>;
+
 /** Appends the stream of one connection to a generation's log, which must end at its checkpoint. */
 export class LogAppender {
   /** The next checkpoint: the end of the last whole command or transaction that is written. */
   private whole: Checkpoint;
   private bytes: number;
+  /** The timestamps that are written, including those of an unfinished transaction. */
+  private stamps: Stamps;
   private isInTransaction = false;
 
   private constructor(
@@ -22,7 +26,7 @@ export class LogAppender {
     private readonly file: FileHandle,
     private readonly say: (line: string) => void,
   ) {
-    this.whole = generation.checkpoint;
+    this.whole = this.stamps = generation.checkpoint;
     this.bytes = this.whole.logBytes;
   }
 
@@ -32,28 +36,24 @@ export class LogAppender {
 
   /** After a rejection, only `close` may be called. */
   async append(commands: readonly LoggedCommand[]): Promise<void> {
-    const whole = { ...this.whole };
-    const parts: Buffer[] = [];
-    const add = (part: Buffer): void => {
-      parts.push(part);
-      this.bytes += part.length;
-    };
+    const out = new CommandBuffer();
+    let stamps: Stamps = this.whole;
+    let { offset, logBytes } = this.whole;
     for (const { argv, end } of commands) {
       const name = argv[0].toUpperCase();
-      const stamp = name === 'PING' ? Math.floor(Number(argv[1]) / 1000) : 0;
+      const { lastStamp } = this.stamps;
+      const second = name === 'PING' ? Math.floor(Number(argv[1]) / 1000) : 0;
       // Timestamps only rise, even if the leader's clock is set back.
-      if (stamp > whole.lastStamp) {
-        add(Buffer.from(`#TS:${stamp}\r\n`));
-        whole.firstStamp ||= stamp;
-        whole.lastStamp = stamp;
-      }
-      if (name !== 'PING' && name !== 'REPLCONF') pipelineBytes([argv]).forEach(add);
+      if (second > lastStamp) this.stamp(out, second);
+      if (name !== 'PING' && name !== 'REPLCONF') out.add(argv);
       if (name === 'MULTI' || name === 'EXEC') this.isInTransaction = name === 'MULTI';
-      if ((name === 'FLUSHALL' || name === 'FLUSHDB') && whole.lastStamp > 0)
-        this.say(`${name} was run: the second before it is ${secondText(whole.lastStamp - 1)}`);
-      if (!this.isInTransaction) [whole.offset, whole.logBytes] = [end, this.bytes];
+      if ((name === 'FLUSHALL' || name === 'FLUSHDB') && lastStamp > 0)
+        this.say(`${name} was run: the second before it is ${secondText(this.lastRestorable)}`);
+      if (!this.isInTransaction) [stamps, offset, logBytes] = [this.stamps, end, this.bytes + out.bytes];
     }
-    await this.file.writeFile(Buffer.concat(parts));
+    await this.file.writeFile(Buffer.concat(out.end()));
+    this.bytes += out.bytes;
+    const whole = { ...this.whole, ...stamps, offset, logBytes };
     this.whole = whole;
     const { path, checkpoint } = this.generation;
     if (whole.lastStamp === checkpoint.lastStamp && whole.logBytes < checkpoint.logBytes + CHECKPOINT_BYTES)
@@ -70,6 +70,22 @@ export class LogAppender {
       await this.file.close();
       await cutTornTail(this.generation);
     }
+  }
+
+  private get lastRestorable(): number {
+    const { lastStamp, gaps = [] } = this.stamps;
+    return gaps.reduceRight((second, { from, to }) => (second === to ? from - 1 : second), lastStamp - 1);
+  }
+
+  private stamp(out: CommandBuffer, second: number): void {
+    const { firstStamp, lastStamp, gaps = [] } = this.stamps;
+    out.write(`#TS:${second}\r\n`);
+    this.stamps = { ...this.stamps, firstStamp: firstStamp || second, lastStamp: second };
+    if (!this.isInTransaction || lastStamp === 0) return;
+    this.stamps = { ...this.stamps, gaps: [...gaps, { from: lastStamp, to: second - 1 }] };
+    this.say(
+      `a gap lasts from ${secondText(lastStamp)} to ${secondText(second - 1)}: the leader had to win the lead again`,
+    );
   }
 
   private async sync(): Promise<void> {

@@ -3,7 +3,7 @@ import { leaveReserve } from '../../execution/backup/index.js';
 import { readCommands } from '../../services/rdb/index.js';
 import type { PsyncLink } from '../follow/index.js';
 import { Unreachable } from '../operator/index.js';
-import { type Generation, spanOf } from './generation.js';
+import { type Generation, restorableSpans } from './generation.js';
 import { cutTornTail } from './history-folder.js';
 import { LogAppender } from './log-appender.js';
 import { secondText } from './second-text.js';
@@ -66,7 +66,7 @@ export class LogFollower {
     const connection = await this.source.connect(checkpoint);
     if (!connection.granted.isFull) return connection;
     connection.link.close();
-    const span = spanOf(generation);
+    const span = restorableSpans(generation).at(-1);
     if (span !== undefined)
       this.say(
         `a gap begins after ${secondText(span.to)}: the cluster cannot resume its stream after a failover, a restart or a long break`,
@@ -87,7 +87,7 @@ export class LogFollower {
       acknowledge();
       for await (const commands of readCommands(chunksOf(link), { offset })) {
         await log.append(commands);
-        const span = spanOf(generation);
+        const span = restorableSpans(generation).at(-1);
         if (isAnnounced || span === undefined || span.to < lastStamp) continue;
         isAnnounced = true;
         this.say(

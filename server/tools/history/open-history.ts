@@ -7,9 +7,9 @@ import {
   generationsIn,
   holdsHistory,
   LOG_FILE,
+  restorableSpans,
   SNAPSHOT_FILE,
   type Span,
-  spanOf,
 } from './generation.js';
 import { secondText } from './second-text.js';
 import { secondOf } from './typed-time.js';
@@ -26,13 +26,12 @@ export function openHistory(dir: string, until: string | undefined): SavedData {
   const generations = generationsIn(dir, (line) => process.stderr.write(`${line}\n`));
   if (until === undefined) return newestOf(dir, generations);
   const second = secondOf(until, new Date(performance.timeOrigin));
-  const found = generations.findLast((one) => {
-    const span = spanOf(one);
-    return span !== undefined && span.from <= second && second <= span.to;
-  });
+  const found = generations.findLast((one) =>
+    restorableSpans(one).some(({ from, to }) => from <= second && second <= to),
+  );
   if (found !== undefined)
     return new Moment(found, `up to and including the second ${withLocalTime(second)}`, second);
-  const spans = generations.flatMap((one) => spanOf(one) ?? []);
+  const spans = generations.flatMap(restorableSpans);
   throw new Error(`${withLocalTime(second)} cannot be restored: ${nearestTo(second, spans)}`);
 }
 

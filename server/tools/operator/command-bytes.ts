@@ -1,3 +1,5 @@
+import { CommandBuffer } from '../../protocol/resp/command-buffer.js';
+
 /** Encodes a command in RESP, as an array of bulk strings. */
 export function commandBytes(argv: readonly (string | Buffer)[]): Buffer {
   const parts = argv.flatMap((one) => {
@@ -7,26 +9,9 @@ export function commandBytes(argv: readonly (string | Buffer)[]): Buffer {
   return Buffer.concat([Buffer.from(`*${argv.length}\r\n`), ...parts]);
 }
 
-/**
- * The size up to which arguments are joined into one string. Joining without a limit could exceed V8's
- * maximum string length.
- */
-const JOINED_BYTES = 1 << 20;
-
 /** Encodes several commands in RESP, into a few buffers. The arguments are latin1 strings. */
 export function pipelineBytes(commands: readonly (readonly string[])[]): Buffer[] {
-  const buffers: Buffer[] = [];
-  let text = '';
-  for (const argv of commands) {
-    text += `*${argv.length}\r\n`;
-    for (const one of argv) {
-      if (text.length + one.length <= JOINED_BYTES) text += `$${one.length}\r\n${one}\r\n`;
-      else {
-        buffers.push(Buffer.from(`${text}$${one.length}\r\n`, 'latin1'), Buffer.from(one, 'latin1'));
-        text = '\r\n';
-      }
-    }
-  }
-  buffers.push(Buffer.from(text, 'latin1'));
-  return buffers;
+  const out = new CommandBuffer();
+  for (const argv of commands) out.add(argv);
+  return out.end();
 }

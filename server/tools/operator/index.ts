@@ -2,7 +2,7 @@
 // `health`.
 
 export { call, type NodePort } from './call.js';
-export { commandBytes, pipelineBytes } from './command-bytes.js';
+export { commandBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
 export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode } from './local-node.js';
 export { missingCommand } from './missing-command.js';

@@ -1,7 +1,8 @@
 import { integer, oneOf, text } from '../kinds.js';
+import { REPLICA_FEATURES } from '../replica-features.js';
 import { mutable, row } from '../setting-row.js';
 
-const FEATURES = ['json', 'bloom', 'search', 'field-expiries', 'new-streams', 'databases'];
+const FEATURES = Object.keys(REPLICA_FEATURES);
 const YEAR_S = 365 * 86_400;
 
 /**

@@ -1,7 +1,7 @@
 /** Text of this length moves out of the JavaScript heap. */
 const TEXT_BYTES = 64 << 10;
 
-/** Collects commands in RESP. */
+/** Collects commands in RESP. The arguments are latin1 strings. */
 export class CommandBuffer {
   bytes = 0;
   private readonly buffers: Buffer[] = [];
@@ -22,12 +22,13 @@ export class CommandBuffer {
     this.bytes += bytes - text.length;
   }
 
-  end(): readonly Buffer[] {
+  end(): Buffer[] {
     this.flush();
     return this.buffers;
   }
 
-  private write(text: string): void {
+  /** Adds text as it is. */
+  write(text: string): void {
     if (this.text.length + text.length > TEXT_BYTES) this.flush();
     this.text += text;
     this.bytes += text.length;
