@@ -59,7 +59,6 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // All other commands read the table of settings, and most of them do not start a node.
   [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   [/^server\/tools\/operator\//, /^cluster\/transport\/host-names\.ts$/],
-  [/^server\/tools\/operator\//, /^server\/protocol\/resp\/command-buffer\.ts$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],

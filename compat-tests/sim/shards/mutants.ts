@@ -5,7 +5,6 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
 import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
-import type { Routable } from '../../../server/execution/exec/routable.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
   keylessAnswerLost,
@@ -38,7 +37,7 @@ export const shardMutants: readonly Mutant[] = [
     'a script that declares no key gets no reply log',
     keylessAnswerLost,
     () =>
-      around<{ isStep: boolean; request: Routable }, [Topology]>(
+      around<{ isStep: boolean; request: { isKeyless: boolean } }, [Topology]>(
         ForwardedRequest.prototype,
         'followGroups',
         (self, follow, topology) => {

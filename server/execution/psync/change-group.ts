@@ -6,7 +6,7 @@ import {
   type Version,
   visible,
 } from '../../../storage/values/index.js';
-import { CommandBuffer } from '../../protocol/resp/index.js';
+import { CommandBuffer } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type CommandSink, writeChange } from '../../services/change-commands/index.js';
 import { hasRivals } from '../../services/policies/index.js';

@@ -1,5 +1,5 @@
 import { LongWork } from '../../../cluster/long-work.js';
-import { CommandBuffer } from '../../protocol/resp/index.js';
+import { CommandBuffer } from '../../protocol/formats/index.js';
 import { REPLICATION_ID_DIGITS } from '../../services/call/index.js';
 import type { Feature } from '../../settings/config/index.js';
 import { type ChangeGroup, GroupEncoder } from './change-group.js';

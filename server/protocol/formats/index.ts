@@ -1,5 +1,6 @@
 // Small formats that several rooms read and write: numbers, scores, patterns and units.
 
+export { CommandBuffer } from './command-buffer.js';
 export {
   degrees,
   distance,

@@ -1,6 +1,5 @@
 // The Redis protocol: decoding requests, encoding replies, and the error lines that many commands share.
 
-export { CommandBuffer } from './command-buffer.js';
 export { CommandError, isRefusal, Refusal, reasonOf } from './command-error.js';
 export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';

@@ -1,7 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { leaveReserve } from '../../execution/backup/index.js';
-import { CommandBuffer } from '../../protocol/resp/index.js';
+import { CommandBuffer } from '../../protocol/formats/index.js';
 import type { LoggedCommand } from '../../services/rdb/index.js';
 import { type Checkpoint, type Generation, LOG_FILE, writeCheckpoint } from './generation.js';
 import { cutTornTail } from './history-folder.js';
