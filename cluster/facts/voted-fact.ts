@@ -30,7 +30,7 @@ export interface VotedWorld extends ChangeWorld {
   readonly isJoining: () => boolean;
 }
 
-/** Callbacks for the component that uses the fact's text. */
+/** Callbacks for the part that uses the fact's text. */
 export interface FactListener {
   changed(): void;
   /** Called when the node stops waiting for its peers' values, that is, when `isAwaited` becomes false. */

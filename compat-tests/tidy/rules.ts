@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { Faces, importsBackUp } from './rooms.js';
+import { Faces, importsBackUp } from './components.js';
 import { isProgram, type SourceFile } from './sources.js';
 
 /**
@@ -8,15 +8,15 @@ import { isProgram, type SourceFile } from './sources.js';
  */
 const SIMULATOR_PROGRAM = /^compat-tests\/sim\/main\.ts$|^compat-tests\/sim\/cli\//;
 
-/** The protocol's rooms. Their code is driven only by the messages and time that are passed in. */
+/** The protocol's components. Their code is driven only by the messages and time that are passed in. */
 const PROTOCOL =
   'cluster/(change-feed|consensus|handover|healing|keyspace|membership|paxos|rebalance|replication|ring|rpc|versions)/';
 
 /**
- * Import restrictions in addition to the order of `ROOMS`: the packages and files that each room can import.
- * The first matching entry applies.
+ * Import restrictions in addition to the order of `COMPONENTS`: the packages and files that each component
+ * can import. The first matching entry applies.
  */
-const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
+const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   // A closed port is the only way to free a buffer in Node.js 20.
   [/^storage\/values\/free-memory\.ts$/, /^node:worker_threads$/],
   // Code for values must not depend on the disk.
@@ -129,7 +129,7 @@ function crowdedFolders(program: readonly SourceFile[]): string[] {
 }
 
 function wrongImports(file: SourceFile, faces: Faces): string[] {
-  const rule = MAY_IMPORT.find(([room]) => room.test(file.path));
+  const rule = MAY_IMPORT.find(([component]) => component.test(file.path));
   if (rule === undefined) return [];
   return faces
     .knownTo(file)

@@ -30,7 +30,7 @@ describe('each rule reports a file that breaks it', () => {
       'imports back up',
     ],
     ['cluster/ring/bad.ts', "import { Sealing } from '../rebalance/sealing.js';", 'imports back up'],
-    ['server/attic/bad.ts', '', 'has no place in ROOMS'],
+    ['server/attic/bad.ts', '', 'has no place in COMPONENTS'],
     ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {
     expect(breachesOf(path, text).join('\n')).toContain(expected);
@@ -46,18 +46,18 @@ describe('each rule reports a file that breaks it', () => {
     expect(crowded('a.ts')).toEqual(['bench/full/: 31 source files, at most 30']);
   });
 
-  describe("a room's index.ts", () => {
+  describe("a component's index.ts", () => {
     const face = { path: 'storage/records/index.ts', text: "export { A } from './record-store.js';" };
     const found = (path: string, text: string) => breaches([face, { path, text }]).join('\n');
 
-    it('may be bypassed by tests, but not by other rooms', () => {
+    it('may be bypassed by tests, but not by other components', () => {
       const text = "import { A } from '../records/record-store.js';";
       expect(found('storage/indexes/bad.ts', text)).toContain('past storage/records/index.ts');
       expect(found('storage/indexes/good.test.ts', text)).not.toContain('past');
     });
 
-    it('exports only what other rooms use', () => {
-      expect(found('storage/indexes/a.ts', '')).toContain('no other room uses A');
+    it('exports only what other components use', () => {
+      expect(found('storage/indexes/a.ts', '')).toContain('no other component uses A');
       expect(found('storage/indexes/a.ts', "import { A } from '../records/index.js';")).not.toContain(
         'uses A',
       );

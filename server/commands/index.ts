@@ -1,5 +1,5 @@
-// All commands, grouped by family, with one table row each. This room exports the whole table, and the few
-// parsers, checks and messages that other rooms share with the commands.
+// All commands, grouped by family, with one table row each. This component exports the whole table, and the
+// few parsers, checks and messages that other components share with the commands.
 
 export { denialOf, logDenial, refuseByRights } from './acl/checks.js';
 export { commandTable } from './all.js';
@@ -12,6 +12,6 @@ export { isVersionText } from './ringkv/dots.js';
 export { STAGED_VALUE_LOST } from './ringkv/stage.js';
 export { checkSearchInScript, searchRefusalAtExec, searchRefusalInMulti } from './search/enclosed.js';
 export { runIndexRead } from './search/index-read.js';
-export { SEARCH_NEEDS_ROOM } from './search/read-sizes.js';
+export { SEARCH_NEEDS_COMPONENT } from './search/read-sizes.js';
 export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';

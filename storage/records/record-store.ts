@@ -112,7 +112,7 @@ export class RecordStore implements CommitHost {
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
   }
 
-  /** Registers some of the listener's callbacks. Each component of the node registers its own. */
+  /** Registers some of the listener's callbacks. Each part of the node registers its own. */
   attach(part: Partial<StoreListener>): void {
     Object.assign(this.listener, part);
   }

@@ -1,4 +1,4 @@
-// Small formats that several rooms read and write: numbers, scores, patterns and units.
+// Small formats that several components read and write: numbers, scores, patterns and units.
 
 export { CommandBuffer } from './command-buffer.js';
 export {

@@ -6,8 +6,8 @@ const under = (folder: string, names: string): string[] =>
     .split(/\s+/)
     .map((name) => `${folder}/${name}`);
 
-/** The folders of `server/`, from the lowest, each with its rooms. A floor that lists none is one room. */
-const FLOORS: Readonly<Record<string, string>> = {
+/** The layers of `server/` with their components, from the lowest. A layer that lists none is one itself. */
+const LAYERS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
   services: `table/ streams/ json/ bloom/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
@@ -20,10 +20,10 @@ const FLOORS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The rooms (module folders) and the files between them, from the innermost to the outermost. Each can import
+ * The components and the files between them, from the innermost to the outermost. Each can import
  * only those listed before it.
  */
-export const ROOMS: readonly string[] = [
+export const COMPONENTS: readonly string[] = [
   ...under(
     'storage',
     'buffer-latin1.d.ts invariants.ts kill-process.ts values/ engine/ folder/ records/ indexes/',
@@ -35,15 +35,15 @@ export const ROOMS: readonly string[] = [
      rebalance/ handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),
   ...under('server', 'version.ts start-node.ts bundle/'),
-  ...Object.entries(FLOORS).flatMap(([floor, rooms]) => under(`server/${floor}`, rooms)),
+  ...Object.entries(LAYERS).flatMap(([layer, components]) => under(`server/${layer}`, components)),
   // The generator of the references is no part of the program, and also reads its command line.
   'server/tools/docs/',
   ...under('server', 'frontend.ts assembly.ts ringkv.ts run-server.ts run-bundle.ts child-node.ts main.ts'),
 ];
 
 /**
- * The imports that can bypass a room's `index.ts` (its face), because importing the face loads the whole
- * room. `await import` can also bypass it, since its purpose is to load little.
+ * The imports that can bypass a component's `index.ts` (its face), because importing the face loads the whole
+ * component. `await import` can also bypass it, since its purpose is to load little.
  */
 const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // Browsers fetch every file that the page imports, including the ring's, and cannot run code that needs
@@ -68,38 +68,40 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
 ];
 
-/** Returns the entry of `ROOMS` that contains the path, or undefined if there is none. */
-export function roomOf(path: string): string | undefined {
-  return ROOMS.find((room) => path.startsWith(room));
+/** Returns the entry of `COMPONENTS` that contains the path, or undefined if there is none. */
+export function componentOf(path: string): string | undefined {
+  return COMPONENTS.find((component) => path.startsWith(component));
 }
 
-export const faceOf = (room: string): string => `${room}index.ts`;
+export const faceOf = (component: string): string => `${component}index.ts`;
 
 /** Returns the `index.ts` that the import must go through, or undefined if it can name the file directly. */
 export function faceFor(path: string, { target, isLazy }: Import): string | undefined {
-  const [own, room] = [roomOf(path), roomOf(target)];
-  if (own === undefined || room === undefined || room === own || !room.endsWith('/') || isLazy)
+  const [own, component] = [componentOf(path), componentOf(target)];
+  if (own === undefined || component === undefined || component === own || !component.endsWith('/') || isLazy)
     return undefined;
-  return PAST_THE_FACE.some(([from, to]) => from.test(path) && to.test(target)) ? undefined : faceOf(room);
+  return PAST_THE_FACE.some(([from, to]) => from.test(path) && to.test(target))
+    ? undefined
+    : faceOf(component);
 }
 
 export function importsBackUp(file: SourceFile): string[] {
   const { path } = file;
   if (!/^(server|cluster|storage)\//.test(path)) return [];
-  const own = roomOf(path);
-  if (own === undefined) return [`${path}: has no place in ROOMS (compat-tests/tidy/rooms.ts)`];
+  const own = componentOf(path);
+  if (own === undefined) return [`${path}: has no place in COMPONENTS (compat-tests/tidy/components.ts)`];
   return importsIn(file)
-    .filter(({ target }) => ROOMS.indexOf(roomOf(target) ?? '') > ROOMS.indexOf(own))
-    .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in ROOMS`);
+    .filter(({ target }) => COMPONENTS.indexOf(componentOf(target) ?? '') > COMPONENTS.indexOf(own))
+    .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in COMPONENTS`);
 }
 
-/** Maps each name that a room's `index.ts` exports to the file that defines it. */
+/** Maps each name that a component's `index.ts` exports to the file that defines it. */
 export class Faces {
   private readonly shown = new Map<string, ReadonlyMap<string, string>>();
 
   constructor(private readonly program: readonly SourceFile[]) {
     for (const file of program) {
-      if (file.path !== faceOf(roomOf(file.path) ?? '')) continue;
+      if (file.path !== faceOf(componentOf(file.path) ?? '')) continue;
       const pairs = importsIn(file).flatMap(({ target, names }) =>
         names.map((name) => [name, target] as const),
       );
@@ -139,7 +141,7 @@ export class Faces {
     return [...this.shown].flatMap(([face, names]) =>
       [...names.keys()]
         .filter((name) => !used.has(`${face} ${name}`))
-        .map((name) => `${face}: no other room uses ${name}`),
+        .map((name) => `${face}: no other component uses ${name}`),
     );
   }
 }
