@@ -73,7 +73,7 @@ export class SimServer {
       const call = newCall();
       const run = call.run.bind(call);
       call.run = (operation) => {
-        heavy.charge('run', call.argv.at(-1)!);
+        heavy.charge('run', call.command.argv.at(-1)!);
         run(operation);
       };
       return call;

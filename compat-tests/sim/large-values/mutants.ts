@@ -5,6 +5,7 @@ import { ReplyRoom } from '../../../cluster/replication/large/reply-room.js';
 import { NO_DOTS } from '../../../cluster/versions/index.js';
 import { Weight } from '../../../server/connections/net/weights.js';
 import { CommandCall } from '../../../server/execution/exec/command-call.js';
+import { CommandRun } from '../../../server/execution/exec/command-run.js';
 import { KeyAccess } from '../../../server/execution/exec/key-access.js';
 import { Forwarded, ForwardedRead } from '../../../server/execution/exec/router.js';
 import { Bodies } from '../../../storage/records/bodies.js';
@@ -120,12 +121,12 @@ export const valueMutants: readonly Mutant[] = [
     replace(ForwardedRead.prototype, 'answered', () => Forwarded.prototype.answered),
   ),
   inScene('long part forwarded', 'a replica builds any forwarded reply whole', longPartsOfOutsider, () =>
-    replace<CommandCall, [number, Iterator<void>, boolean], void>(
-      CommandCall.prototype,
+    replace<CommandRun, [number, Iterator<void>, boolean], void>(
+      CommandRun.prototype,
       'replyFromText',
       (reply) =>
         function (bytes, slices, isShort) {
-          reply.call(this, bytes, slices, isShort || this.incoming !== undefined);
+          reply.call(this, bytes, slices, isShort || this.call?.incoming !== undefined);
         },
     ),
   ),

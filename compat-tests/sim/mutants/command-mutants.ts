@@ -49,7 +49,7 @@ export const commandMutants: readonly Mutant[] = [
         'startAdmitted',
         (start) =>
           function (call) {
-            const isRefused = call.row.spec.group === 'hash' && this.node.topology.inRing.includes(0);
+            const isRefused = call.command.row.spec.group === 'hash' && this.node.topology.inRing.includes(0);
             if (isRefused) call.fail('ERR a member has yet to agree; nothing was applied');
             else start.call(this, call);
           },

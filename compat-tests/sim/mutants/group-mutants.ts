@@ -253,7 +253,7 @@ export const groupMutants: readonly Mutant[] = [
         'isStep',
         (isStep) =>
           function (call) {
-            return (call.isWrite || call.argv[0] !== 'MGET') && isStep.call(this, call);
+            return (call.isWrite || call.command.argv[0] !== 'MGET') && isStep.call(this, call);
           },
       ),
   ),

@@ -1,17 +1,9 @@
 import type { CollectionType } from '../../../storage/values/index.js';
 import { strtod } from '../../protocol/formats/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
-import type { Awaited, BlockingSpec, ParseAwaited, Reading, ServerCall } from '../../services/call/index.js';
+import type { Awaited, BlockingSpec, ParseAwaited, Reading } from '../../services/call/index.js';
 import type { Call, CommandSpec } from '../../services/table/index.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
-
-/**
- * A run of a blocking command that serves one key, `chosen`, because this client's turn has come in that
- * key's wait queue.
- */
-interface ChosenCall extends ServerCall {
-  readonly chosen: string;
-}
 
 /**
  * Builds a blocking pop or move command. In a transaction it never waits, and takes from the first non-empty
@@ -25,7 +17,7 @@ export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited)
     run(call) {
       const awaited = awaits(call.argv);
       if (typeof awaited === 'string') return call.reply.error(awaited);
-      if ('chosen' in call) return awaited.take(call, (call as ChosenCall).chosen);
+      if (call.chosen !== undefined) return awaited.take(call, call.chosen);
       if (call.keys.count === 0) return call.server.blocking.start(call, awaited);
       const key = awaited.keys.find((one) => call.elements(one, awaited.type).size > 0);
       if (key === undefined) awaited.nothing(call.reply);
@@ -52,7 +44,7 @@ export function readingRow(
     run(call) {
       const reading = parse(call.argv);
       if (typeof reading === 'string') return call.reply.error(reading);
-      if ('chosen' in call) return reading.take(call, (call as ChosenCall).chosen);
+      if (call.chosen !== undefined) return reading.take(call, call.chosen);
       if (call.keys.count === 0) return call.server.blocking.read(call, reading);
       reading.readAll(call);
     },

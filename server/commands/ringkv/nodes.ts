@@ -115,7 +115,7 @@ const wait: ServerCommandSpec = {
  */
 function otherReplicas(call: ServerCall): number {
   const topology = call.server.topology();
-  return topology === null ? 0 : call.server.writeReplicas(call.writeLevel) - 1;
+  return topology === null ? 0 : call.server.writeReplicas(call.whole.writeLevel) - 1;
 }
 
 export const nodeCommands: readonly ServerCommandSpec[] = [nodes, where, wait];

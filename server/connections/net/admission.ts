@@ -35,6 +35,17 @@ export interface Applicant extends Waiter {
   readonly input: ClientBuffer | undefined;
 }
 
+/** The memory that is booked for one call. Only `Admission` sets it. */
+export interface Booking {
+  readonly call: CommandCall;
+  /** It is 0 while the call is not counted. */
+  admittedBytes: number;
+  /** The keys that count as being read, while `admittedBytes` is above 0. */
+  admittedReads: number;
+  /** True if the `admittedBytes` are in the ledger's account of large requests. */
+  isLarge: boolean;
+}
+
 /**
  * Limits the number and the memory of the commands that this node's clients have in progress. At a limit,
  * sessions wait in the ledger's line. A waiting session's socket is not read, which slows its client down.
@@ -103,24 +114,25 @@ export class Admission {
   }
 
   /** Books the memory of a call that has begun, until `release`. */
-  reserve(session: Applicant, call: CommandCall, { bytes, readKeys, isLarge }: Weight): void {
-    call.admittedBytes = bytes;
-    call.admittedReads = readKeys;
-    call.isLarge = isLarge;
-    call.client.largeCalls += Number(isLarge);
+  reserve(session: Applicant, booking: Booking, { bytes, readKeys, isLarge }: Weight): void {
+    booking.admittedBytes = bytes;
+    booking.admittedReads = readKeys;
+    booking.isLarge = isLarge;
+    booking.call.command.client.largeCalls += Number(isLarge);
     if (isLarge) this.ledger.large.bytes += bytes;
     else this.book(session, bytes, readKeys);
-    if (call.done) this.release(session, call);
+    if (booking.call.done) this.release(session, booking);
   }
 
-  release(session: Applicant, call: CommandCall): void {
-    const { server, admittedBytes } = call;
-    call.admittedBytes = 0;
-    call.client.largeCalls -= Number(call.isLarge);
-    if (call.isLarge) return this.ledger.releaseLater(this.ledger.large, admittedBytes);
-    this.book(session, -admittedBytes, 0 - call.admittedReads);
+  release(session: Applicant, booking: Booking): void {
+    const { call, admittedBytes } = booking;
+    const { server, client, startedAt } = call.command;
+    booking.admittedBytes = 0;
+    client.largeCalls -= Number(booking.isLarge);
+    if (booking.isLarge) return this.ledger.releaseLater(this.ledger.large, admittedBytes);
+    this.book(session, -admittedBytes, 0 - booking.admittedReads);
     // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
-    if (server.topology()?.alone === false) this.window.ended(server.preciseNow() - call.startedAt);
+    if (server.topology()?.alone === false) this.window.ended(server.preciseNow() - startedAt);
   }
 
   /** Books an ordinary command that has begun, or with negative numbers one that has ended. */

@@ -1,23 +1,31 @@
 // Decides which commands of one connection may be in progress together.
+
 import { slotOf } from '../../../cluster/ring/index.js';
 import { hasSlotSteps } from '../../../cluster/rpc/index.js';
-import { type CommandCall, type Executor, promoteInSlot } from '../../execution/exec/index.js';
+import {
+  type CommandCall,
+  type CommandRun,
+  type Executor,
+  promoteInSlot,
+} from '../../execution/exec/index.js';
 import { countedKeys } from '../../services/table/index.js';
 import type { Hold, PendingSlots } from './pending-slots.js';
+import type { PipelineEntry } from './pipeline-entry.js';
 
 /**
  * Whether the call may start beside its connection's pending commands. Also decides if it is a slot's step.
  */
-export function mayOverlap(call: CommandCall, slots: PendingSlots, executor: Executor): boolean {
-  const { row, argv, db } = call;
+export function mayOverlap(entry: PipelineEntry, slots: PendingSlots, executor: Executor): boolean {
+  const { call } = entry;
+  const { row, argv, db } = call.command;
   if (isStep(call, executor)) return slots.size === 0;
   if (slots.steps > 0) return !row.hasKeys;
   promoteInSlot(executor, call);
   const slot = slotForSteps(call);
-  call.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
+  entry.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
   if (slots.size === 0) return true;
-  if (row.reaches && mayTouchAnything(call)) return false;
-  const hold = holdOf(call);
+  if (row.reaches && mayTouchAnything(call.command)) return false;
+  const hold = holdOf(entry);
   const isInOrder = !call.isWrite && waitsForReads(call, slots, executor);
   if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold, isInOrder);
   for (const { key } of row.keysOf(argv, db)) if (slots.conflicts(slotOf(key), hold, isInOrder)) return false;
@@ -29,7 +37,7 @@ export function mayOverlap(call: CommandCall, slots: PendingSlots, executor: Exe
  * take different ways, so a later one could show an older state, which three nodes never do.
  */
 function waitsForReads(call: CommandCall, slots: PendingSlots, { node }: Executor): boolean {
-  if (call.row.oneKey && slots.wideReads === 0) return false;
+  if (call.command.row.oneKey && slots.wideReads === 0) return false;
   return node.ready && node.topology.hasSerialWrites && node.coordinator.aboveMajority(call) >= 0;
 }
 
@@ -38,7 +46,7 @@ function waitsForReads(call: CommandCall, slots: PendingSlots, { node }: Executo
  * script, which can read undeclared keys, and for a command that runs alone without blocking, such as EXEC.
  */
 export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | null): boolean {
-  const { row, argv, db } = call;
+  const { row, argv, db } = call.command;
   if (row.spec.flags.includes('blocking'))
     return row.keysOf(argv, db).some(({ key }) => slots?.has(slotOf(key)) ?? true);
   if (slots === null || row.alone || row.isScript) return true;
@@ -51,7 +59,7 @@ export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | nul
  * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster. There
  * only a plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
  */
-export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
+export function mayTouchAnything({ argv, row, server }: CommandRun): boolean {
   if (!row.isScript || countedKeys(2, argv).length === 0) return true;
   return server.topology()?.allowsCrossSlot ?? true;
 }
@@ -60,7 +68,8 @@ export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
  * Returns the slot whose register could run this script or promoted write as a step, or undefined if there is
  * none. This works before the call's keys are added.
  */
-function slotForSteps({ argv, row, serial, isPromoted, server }: CommandCall): number | undefined {
+function slotForSteps({ command, serial, isPromoted }: CommandCall): number | undefined {
+  const { argv, row, server } = command;
   if (!serial || !row.isWrite) return undefined;
   if (row.isScript ? !(Number(argv[2]) > 0) || argv.length < 4 : !isPromoted || !row.oneKey) return undefined;
   const slot = slotOf(argv[row.isScript ? 3 : 1]);
@@ -68,13 +77,13 @@ function slotForSteps({ argv, row, serial, isPromoted, server }: CommandCall): n
   return topology !== null && hasSlotSteps(topology, slot) ? slot : undefined;
 }
 
-export function holdOf(call: CommandCall): Hold {
-  if (call.isSlotStep) return 'slot step';
+export function holdOf({ call, isSlotStep }: PipelineEntry): Hold {
+  if (isSlotStep) return 'slot step';
   // A linearizable command waits in the register's own queue. Hold its slot exclusively, so that it stays in
   // order with the commands before and after it.
   if (call.serial && !call.isJoint) return 'exclusive';
-  if (!call.isWrite) return call.row.reaches ? 'wide read' : 'read';
-  return call.row.oneKey ? 'write' : 'exclusive';
+  if (!call.isWrite) return call.command.row.reaches ? 'wide read' : 'read';
+  return call.command.row.oneKey ? 'write' : 'exclusive';
 }
 
 /**
@@ -82,7 +91,7 @@ export function holdOf(call: CommandCall): Hold {
  * Returns false for a script without declared keys, because such a script starts on this node.
  */
 export function isStep(call: CommandCall, executor: Executor): boolean {
-  const { row, argv, db } = call;
+  const { row, argv, db } = call.command;
   if (!executor.isStep(call)) return false;
   return !row.reaches || (row.isScript ? countedKeys(2, argv) : row.keysOf(argv, db)).length > 0;
 }

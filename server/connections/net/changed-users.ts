@@ -35,8 +35,8 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
   // As in Redis, once the default user needs no password, an unauthenticated client is logged in without
   // reconnecting.
   if (user.name === 'default' && user.isOpen && !isKeptOut(server, host)) client.authenticated = true;
-  const { blockedCall } = session;
-  const error = blockedCall && refuseByRights(server, client, blockedCall.row, blockedCall.argv);
+  const { blockedCommand } = session;
+  const error = blockedCommand && refuseByRights(server, client, blockedCommand.row, blockedCommand.argv);
   if (error) client.blocked?.end({ error });
 }
 

@@ -3,7 +3,7 @@
 // command, transaction or script half-way.
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { denialOf } from '../../commands/index.js';
-import type { CommandCall } from '../../execution/exec/index.js';
+import type { CommandRun } from '../../execution/exec/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { denialLine } from '../../services/acl/index.js';
 import {
@@ -16,11 +16,11 @@ import {
 } from '../../services/call/index.js';
 import { needsMemory } from '../../services/scripts/index.js';
 
-type Command = Pick<CommandCall, 'row' | 'argv'>;
+type Command = Pick<CommandRun, 'row' | 'argv'>;
 
 /** Returns the error line if the client may not run this command in its current state, and otherwise null. */
-export function objectionTo(call: CommandCall): string | null {
-  const { row, argv, client, server } = call;
+export function objectionTo(command: CommandRun): string | null {
+  const { row, argv, client, server } = command;
   if (client.isLoader) return null;
   if (!client.authenticated && !row.noAuth) return Errors.noAuth;
   if (row.noMulti && client.transaction.active) return Errors.notInMulti;
@@ -30,11 +30,11 @@ export function objectionTo(call: CommandCall): string | null {
   if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
     return denialLine(denial, user.name);
   // Check memory here only for a command that is being queued. Other commands are checked when they start.
-  if (client.transaction.takes(row) && isOutOfMemory(call)) return Errors.outOfMemory;
+  if (client.transaction.takes(row) && isOutOfMemory(command)) return Errors.outOfMemory;
   if (client.subscribed && client.resp === 2 && !row.subscribes && !row.spec.whileSubscribed)
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
-  if (lacksReplicas(call)) return NO_REPLICAS;
+  if (lacksReplicas(command)) return NO_REPLICAS;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }
@@ -51,10 +51,10 @@ export function isWebBrowser(command: string): boolean {
  * Whether `maxmemory` refuses the command. It does so as soon as any one node of the cluster is full, because
  * a script or a cross-slot transaction may write to any node.
  */
-export function isOutOfMemory(call: CommandCall): boolean {
-  if (!call.server.memory.isOverBound || call.client.isLoader) return false;
-  return carriedBy(call).some((one) =>
-    one.row.isScript ? needsMemory(flagsOf(one, call.server)) : one.row.spec.flags.includes('denyoom'),
+export function isOutOfMemory(command: CommandRun): boolean {
+  if (!command.server.memory.isOverBound || command.client.isLoader) return false;
+  return carriedBy(command).some((one) =>
+    one.row.isScript ? needsMemory(flagsOf(one, command.server)) : one.row.spec.flags.includes('denyoom'),
   );
 }
 
@@ -62,11 +62,11 @@ export function isOutOfMemory(call: CommandCall): boolean {
  * Whether `min-replicas-to-write` refuses the command. A script without flags may start, and its writes are
  * refused one by one (`ScriptCaller`), unless a member is too old for that.
  */
-function lacksReplicas(call: CommandCall): boolean {
-  const { client, server } = call;
+function lacksReplicas(command: CommandRun): boolean {
+  const { client, server } = command;
   if (!asksForReplicas(server)) return false;
   const hasOlderNodes = hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.Progress;
-  const commands = carriedBy(call);
+  const commands = carriedBy(command);
   const isWrite = (one: Command): boolean =>
     mayWrite(one, server) && (!one.row.isScript || hasOlderNodes || flagsOf(one, server) !== null);
   if (!commands.some(isWrite)) return false;
@@ -75,19 +75,19 @@ function lacksReplicas(call: CommandCall): boolean {
 }
 
 /** Whether CLIENT PAUSE WRITE holds the command. */
-export function mayReplicate(call: CommandCall): boolean {
-  return carriedBy(call).some(
-    (one) => mayWrite(one, call.server) || one.row.spec.publishes || one.row.spec.pausesAsWrite,
+export function mayReplicate(command: CommandRun): boolean {
+  return carriedBy(command).some(
+    (one) => mayWrite(one, command.server) || one.row.spec.publishes || one.row.spec.pausesAsWrite,
   );
 }
 
 /** Returns the commands inside an EXEC or KV.AT, or else the command itself. */
-export function carriedBy(call: CommandCall): readonly Command[] {
-  const { carries } = call.row.spec;
-  if (carries === 'queue') return call.client.transaction.commands;
-  if (carries === undefined) return [call];
-  const argv = call.argv.slice(2);
-  const row = call.server.table.find(argv);
+export function carriedBy(command: CommandRun): readonly Command[] {
+  const { carries } = command.row.spec;
+  if (carries === 'queue') return command.client.transaction.commands;
+  if (carries === undefined) return [command];
+  const argv = command.argv.slice(2);
+  const row = command.server.table.find(argv);
   return row?.arityFits(argv.length) ? [{ row, argv }] : [];
 }
 
@@ -100,7 +100,7 @@ function flagsOf({ row, argv }: Command, { scripts }: ServerContext): ReadonlySe
 }
 
 /** Whether the command may write, including through the commands inside an EXEC or KV.AT. */
-export function hasWrites(call: CommandCall): boolean {
-  if (!call.row.alone || call.row.spec.carries === undefined) return call.row.isWrite;
-  return carriedBy(call).some(({ row }) => row.isWrite);
+export function hasWrites(command: CommandRun): boolean {
+  if (!command.row.alone || command.row.spec.carries === undefined) return command.row.isWrite;
+  return carriedBy(command).some(({ row }) => row.isWrite);
 }

@@ -77,7 +77,7 @@ describe('a client that closes its sending side', () => {
     bench.settings.maxPipeline = 1;
     connection.take(Buffer.from('SET k a\r\nSET k b\r\n'));
     unread = 2 << 20;
-    bench.started[0].reply.ok();
+    bench.started[0].command.reply.ok();
     bench.started[0].finish(null);
     connection.inputEnded();
     turn();
@@ -135,7 +135,7 @@ it('whoever watches a connection can end it with a reply that nothing is behind'
   connection.take(Buffer.from('SET k a\r\nSET k b\r\nSET k'));
   const answer = (): void => {
     for (const call of bench.started.splice(0)) {
-      call.reply.ok();
+      call.command.reply.ok();
       call.finish(null);
     }
     turn();
@@ -168,9 +168,9 @@ describe('a long reply that waits for its client', () => {
     bench.session.isAheadOfClient = false;
     connection.take(Buffer.from('SET k a\r\n'));
     const call = bench.started.pop()!;
-    const next = () => ({ done: false, value: call.reply.raw('slice') });
-    if (isLong) call.restOfReply = { slices: { next }, records: [], bytes };
-    else call.reply.raw('x'.repeat(bytes));
+    const next = () => ({ done: false, value: call.command.reply.raw('slice') });
+    if (isLong) call.command.restOfReply = { slices: { next }, records: [], bytes };
+    else call.command.reply.raw('x'.repeat(bytes));
     call.finish(null);
   }
 

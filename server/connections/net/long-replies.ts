@@ -1,4 +1,4 @@
-import type { CommandCall, Executor } from '../../execution/exec/index.js';
+import type { CommandRun, Executor } from '../../execution/exec/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 
 /** The part of a connection that long replies are written to. */
@@ -17,8 +17,8 @@ export interface Outlet {
 export class LongReplies {
   /** Set once by the connection, before the first command. */
   outlet!: Outlet;
-  /** For each call with an unfinished reply, the functions that release the pages of its values. */
-  private readonly releases = new Map<CommandCall, (() => void)[]>();
+  /** For each command with an unfinished reply, the functions that release the pages of its values. */
+  private readonly releases = new Map<CommandRun, (() => void)[]>();
   /** True while a long reply is partly sent. Nothing else may be written until it ends. */
   isSending = false;
   /** The bytes of that reply that have been written. */
@@ -43,11 +43,11 @@ export class LongReplies {
     return Math.max(0, bytes - this.sentBytes) + this.heldBytes;
   }
 
-  /** Notes a finished call. If its reply is long, the pages of its value stay on disk until it is sent. */
-  finished(call: CommandCall): void {
-    const releases = call.restOfReply?.records.map((record) => this.executor.coordinator.hold(record));
-    if (releases !== undefined) this.releases.set(call, releases);
-    else if (this.releases.size > 0) this.heldBytes += call.reply.length;
+  /** Notes a finished command. If its reply is long, the pages of its value stay on disk until it is sent. */
+  finished(command: CommandRun): void {
+    const releases = command.restOfReply?.records.map((record) => this.executor.coordinator.hold(record));
+    if (releases !== undefined) this.releases.set(command, releases);
+    else if (this.releases.size > 0) this.heldBytes += command.reply.length;
   }
 
   /** Notes that a whole reply of this length no longer waits. */
@@ -55,12 +55,12 @@ export class LongReplies {
     this.heldBytes = Math.max(0, this.heldBytes - bytes);
   }
 
-  /** Starts sending the call's reply, and calls `sent` at its end. All earlier replies must be complete. */
-  start(call: CommandCall): void {
+  /** Starts sending a long reply, and calls `sent` at its end. All earlier replies must be complete. */
+  start(command: CommandRun): void {
     if (this.isSending) return;
     this.isSending = true;
     this.sentBytes = 0;
-    this.scheduleSlice(call);
+    this.scheduleSlice(command);
   }
 
   close(): void {
@@ -68,25 +68,25 @@ export class LongReplies {
     this.releases.clear();
   }
 
-  private scheduleSlice(call: CommandCall): void {
-    this.executor.work.soon(() => this.sendSlice(call));
+  private scheduleSlice(command: CommandRun): void {
+    this.executor.work.soon(() => this.sendSlice(command));
   }
 
-  private sendSlice(call: CommandCall): void {
-    if (!this.releases.has(call)) return;
+  private sendSlice(command: CommandRun): void {
+    if (!this.releases.has(command)) return;
     try {
-      if (call.client.replyMode === 'on' && !call.restOfReply!.slices.next().done) {
-        this.sentBytes += call.reply.length;
-        if (call.reply.empty) return this.scheduleSlice(call);
-        return this.outlet.sendPart(call.reply.take(), () => this.scheduleSlice(call));
+      if (command.client.replyMode === 'on' && !command.restOfReply!.slices.next().done) {
+        this.sentBytes += command.reply.length;
+        if (command.reply.empty) return this.scheduleSlice(command);
+        return this.outlet.sendPart(command.reply.take(), () => this.scheduleSlice(command));
       }
     } catch (error) {
-      call.server.failed(call.row.spec.name, error as Error);
-      return call.client.kill();
+      command.server.failed(command.row.spec.name, error as Error);
+      return command.client.kill();
     }
-    for (const release of this.releases.get(call)!) release();
-    this.releases.delete(call);
-    call.restOfReply = null;
+    for (const release of this.releases.get(command)!) release();
+    this.releases.delete(command);
+    command.restOfReply = null;
     this.isSending = false;
     this.sent();
   }

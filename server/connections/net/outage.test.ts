@@ -18,7 +18,7 @@ function ask(...failures: (string | null)[]): string {
   decoder.push(Buffer.from('SET k v\r\n'.repeat(failures.length)));
   session.pump();
   for (const [i, call] of started.splice(0).entries()) {
-    call.reply.ok();
+    call.command.reply.ok();
     call.finish(failures[i] === null ? null : Failure.parse(failures[i]));
   }
   return written();

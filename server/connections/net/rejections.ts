@@ -7,12 +7,12 @@ import { isRefusal } from '../../protocol/resp/index.js';
  * transaction as failed, and a pending WATCH still uses that transaction.
  */
 export function reject(call: CommandCall, objection: string): void {
-  const { client } = call;
-  if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
+  const { server, client, row, argv } = call.command;
+  if (objection.startsWith('NOPERM')) refuseByRights(server, client, row, argv);
   client.transaction.spoil();
-  call.row.rejectedCalls++;
+  row.rejectedCalls++;
   call.inStats = false;
-  const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
+  const isExec = argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
   // Treat a command that was too long to read as a write, so that its error still says that nothing was
   // applied.
   call.isWrite ||= isRefusal(objection);
@@ -21,16 +21,17 @@ export function reject(call: CommandCall, objection: string): void {
 
 /** Adds the command to its client's transaction, unless that would not fit into memory. */
 export function enqueue(call: CommandCall): void {
-  const refusal = call.client.transaction.queue(call.argv, call.row);
+  const { client, argv, row, reply } = call.command;
+  const refusal = client.transaction.queue(argv, row);
   if (refusal !== null) return reject(call, refusal);
   call.inStats = false;
-  call.reply.simple('QUEUED');
+  reply.simple('QUEUED');
   call.finish(null);
 }
 
 /** Sends a protocol error, after which the connection closes. An empty message closes it without a reply. */
 export function endStream(call: CommandCall, message: string): void {
-  call.client.closeAfterReply = true;
+  call.command.client.closeAfterReply = true;
   if (message !== '') return call.fail(message);
   call.server.stats.inputLimitCloses++;
   call.finish(null);
@@ -42,10 +43,10 @@ export function endStream(call: CommandCall, message: string): void {
  * running.
  */
 export function redirect(call: CommandCall, line: string): void {
-  const { transaction } = call.client;
-  if (call.row.spec.carries === 'queue') transaction.discard();
+  const { transaction } = call.command.client;
+  if (call.command.row.spec.carries === 'queue') transaction.discard();
   else transaction.spoil();
-  call.row.rejectedCalls++;
+  call.command.row.rejectedCalls++;
   call.inStats = false;
   call.fail(line);
 }

@@ -98,7 +98,7 @@ export class SessionBench {
       newCall: () => new CommandCall(server, {} as Coordinator),
       start: (call: CommandCall) => {
         this.started.push(call);
-        this.values.push(call.argv[2]);
+        this.values.push(call.command.argv[2]);
         this.waited.push(this.unread.ofClient(this.now));
       },
     } as unknown as Executor;

@@ -27,7 +27,7 @@ it('a command that was held up is judged by the time at which it begins: its exp
   bench.now = 700;
   bench.paused = false;
   bench.session.pump();
-  expect(bench.started).toMatchObject([{ now: 700, startedAt: 700 }]);
+  expect(bench.started).toMatchObject([{ now: 700, command: { startedAt: 700 } }]);
 });
 
 it('a write that the forwarder would hold waits for those before it: it may take another way afterwards', () => {

@@ -1,5 +1,5 @@
 import { slotOf } from '../../../cluster/ring/index.js';
-import { type CallOwner, type CommandCall, type Executor, runsAlone } from '../../execution/exec/index.js';
+import { type CommandCall, type CommandRun, type Executor, runsAlone } from '../../execution/exec/index.js';
 import {
   Errors,
   ProtocolError,
@@ -18,6 +18,7 @@ import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } fro
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
+import { type Pipeline, PipelineEntry } from './pipeline-entry.js';
 import { endStream, enqueue, redirect, reject } from './rejections.js';
 import { countsForAdmission, isListing, isLongGet, usesKeys, Weight } from './weights.js';
 
@@ -43,7 +44,7 @@ export interface SessionHost {
 }
 
 /**
- * The most finished call objects that a session keeps for reuse, so that a typical command allocates none.
+ * The most finished entries that a session keeps for reuse, so that a typical command allocates none.
  */
 const KEPT_CALLS = 32;
 /** A longer command waits by itself, so that a pipeline's arguments are not all in memory at once. */
@@ -54,8 +55,7 @@ const MOST_SHARING_BYTES = 32 * 1024;
  * notice: replies keep their order, and a command waits if it could overtake a conflicting earlier command on
  * its slot.
  */
-export class Session implements CallOwner, Applicant {
-  readonly endsTracked = true;
+export class Session implements Pipeline, Applicant {
   admittedBytes = 0;
   admittedReads = 0;
   /** Set whenever a command starts. The connection resets it. */
@@ -69,10 +69,10 @@ export class Session implements CallOwner, Applicant {
    */
   readonly out = new ReplyWriter();
   readonly long: LongReplies;
-  private queue: CommandCall[] = [];
+  private queue: PipelineEntry[] = [];
   private head = 0;
   /** The command that has been read but may not start yet, or null. */
-  private waiting: CommandCall | null = null;
+  private waiting: PipelineEntry | null = null;
   /** The ACL user that the waiting command was last checked against. */
   private checkedAs: User | null = null;
   readonly weight: Weight;
@@ -86,15 +86,15 @@ export class Session implements CallOwner, Applicant {
   /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
   /** The command that is running exclusively, or null. Only commands of its `group` may start. */
-  private alone: CommandCall | null = null;
+  private alone: PipelineEntry | null = null;
   /** The group of the commands in progress, if they share their wait for other nodes. */
   private group: WaitGroup | undefined;
-  private readonly free: CommandCall[] = [];
+  private readonly free: PipelineEntry[] = [];
   /** The number of calls at the start of `free` that have already dropped their arguments. */
   private tidied = 0;
   private refusals: RefusalPace | null = null;
   /** Callbacks that each run once the reply of their `after` call is ready to be written. */
-  private afterwards: { readonly after: CommandCall; readonly run: () => void }[] = [];
+  private afterwards: { readonly after: PipelineEntry; readonly run: () => void }[] = [];
   private pumping = false;
   private closed = false;
 
@@ -120,20 +120,23 @@ export class Session implements CallOwner, Applicant {
   /** Whether a command with keys is in progress and is not blocked waiting for an element. */
   get touchesKeys(): boolean {
     if (this.client.blocked?.isBlocked) return false;
-    return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && usesKeys(call));
+    return this.inProgress.some(usesKeys);
   }
 
   /** Whether a command that may write is in progress. Any transaction counts, and so does a blocked pop. */
   get isWriting(): boolean {
-    const mayWrite = (call: CommandCall): boolean =>
-      call.row.spec.carries !== undefined || mayReplicate(call);
-    return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && mayWrite(call));
+    return this.inProgress.some((command) => command.row.spec.carries !== undefined || mayReplicate(command));
+  }
+
+  private get inProgress(): CommandRun[] {
+    const entries = this.queue.slice(this.head).filter((entry) => entry !== this.waiting && !entry.call.done);
+    return entries.map(({ call }) => call.command);
   }
 
   /** The client's blocking command in progress, or undefined if there is none. */
-  get blockedCall(): CommandCall | undefined {
+  get blockedCommand(): CommandRun | undefined {
     if (this.client.blocked === null) return undefined;
-    return this.queue.findLast((call) => call !== this.waiting && !call.done);
+    return this.queue.findLast((entry) => entry !== this.waiting && !entry.call.done)?.call.command;
   }
 
   /**
@@ -149,11 +152,11 @@ export class Session implements CallOwner, Applicant {
   }
 
   get isPaused(): boolean {
-    return this.waiting !== null && this.pauses(this.waiting);
+    return this.waiting !== null && this.pauses(this.waiting.call.command);
   }
 
-  private pauses(call: CommandCall): boolean {
-    return this.host.paused(true) && !this.client.isReplica && this.host.paused(mayReplicate(call));
+  private pauses(command: CommandRun): boolean {
+    return this.host.paused(true) && !this.client.isReplica && this.host.paused(mayReplicate(command));
   }
 
   /** Whether the session's only remaining work is a command that CLIENT PAUSE holds back. */
@@ -220,7 +223,7 @@ export class Session implements CallOwner, Applicant {
     // Skip trailing commands on other slots, or the client would be notified of its own write long after the
     // reply to it.
     if (slots === 'none') last = -1;
-    else while (last >= this.head && !mayReadSlots(queue[last], slots)) last--;
+    else while (last >= this.head && !mayReadSlots(queue[last].call, slots)) last--;
     if (this.long.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
@@ -232,7 +235,7 @@ export class Session implements CallOwner, Applicant {
    */
   tidy(): void {
     const { free } = this;
-    for (let i = this.tidied; i < free.length; i++) free[i].letGo();
+    for (let i = this.tidied; i < free.length; i++) free[i].call.letGo();
     this.tidied = free.length;
   }
 
@@ -266,42 +269,44 @@ export class Session implements CallOwner, Applicant {
     this.pump();
   }
 
-  ran(call: CommandCall): void {
-    if (!this.slots.remove(call)) return;
-    if (call === this.alone && call.row.reaches) this.alone = null;
+  ran(entry: PipelineEntry): void {
+    if (!this.slots.remove(entry)) return;
+    if (entry === this.alone && entry.call.command.row.reaches) this.alone = null;
     this.host.wake(this);
   }
 
-  finished(call: CommandCall): void {
-    if (call.admittedBytes > 0) this.host.admission.release(this, call);
-    this.weight.replyBytes = call.reply.length;
-    // Compare the call itself, not its command: a second exclusive command can be rejected while the first is
+  finished(entry: PipelineEntry): void {
+    const { call } = entry;
+    const { command } = call;
+    if (entry.admittedBytes > 0) this.host.admission.release(this, entry);
+    this.weight.replyBytes = command.reply.length;
+    // Compare the entry itself, not its row: a second exclusive command can be rejected while the first is
     // still running.
-    const wasAlone = call === this.alone;
+    const wasAlone = entry === this.alone;
     if (wasAlone) this.alone = null;
-    if (wasAlone || call.row.alone) endCaching(call);
+    if (wasAlone || command.row.alone) endCaching(command);
     const { stats } = this.host.server;
-    const error = call.reply.errorLine;
+    const error = command.reply.errorLine;
     if (error !== undefined) stats.failed(error);
     if (call.inStats) stats.finished(call, error !== undefined);
-    if (this.closed) call.restOfReply = null;
-    this.long.finished(call);
+    if (this.closed) command.restOfReply = null;
+    this.long.finished(command);
     this.emitDone();
   }
 
   private emitDone(): void {
     const { queue } = this;
-    while (this.head < queue.length && queue[this.head].done) {
-      const { tracked, server } = queue[this.head];
+    while (this.head < queue.length && queue[this.head].call.done) {
+      const { tracked, server, command } = queue[this.head].call;
       if (tracked !== undefined) server.tracking.beforeReply(tracked);
-      if (queue[this.head].restOfReply !== null) {
+      if (command.restOfReply !== null) {
         this.refusals?.release();
-        this.long.start(queue[this.head]);
+        this.long.start(command);
         break;
       }
       const first = queue[this.head++];
-      this.long.emitted(first.reply.length);
-      this.emit(first);
+      this.long.emitted(command.reply.length);
+      this.emit(command);
       if (tracked !== undefined) server.tracking.afterReply(tracked);
       if (this.afterwards.length > 0) this.runAfter(first);
       if (this.free.length < KEPT_CALLS) this.free.push(first);
@@ -334,19 +339,20 @@ export class Session implements CallOwner, Applicant {
       return false;
     }
     if (waiting !== null) {
-      if (client.user !== this.checkedAs && waiting.row !== server.table.none) {
+      const { call } = waiting;
+      if (client.user !== this.checkedAs && call.command.row !== server.table.none) {
         this.checkedAs = client.user;
-        waiting.refusal = objectionTo(waiting);
+        waiting.refusal = objectionTo(call.command);
       }
       if (!this.mayStart(waiting)) return false;
       this.waiting = null;
       // Take the client's settings again: an earlier command, such as an EXEC with a SELECT, may have changed
       // the database or protocol.
-      waiting.takeSettings(client);
+      call.takeSettings(client);
       // Take the time again: expiries count from the command's real start, and the node may have been
       // suspended while it waited.
-      waiting.now = server.nowMs();
-      waiting.startedAt = server.preciseNow();
+      call.now = server.nowMs();
+      call.command.startedAt = server.preciseNow();
       this.launch(waiting);
       return true;
     }
@@ -354,7 +360,7 @@ export class Session implements CallOwner, Applicant {
     if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
     const argv = this.decoder.next();
     if (argv === null) return false;
-    if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none), argv.message);
+    if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none).call, argv.message);
     else if (argv instanceof SkippedCommand)
       this.accept([argv.name], weight.refuse(weight.sizeOfUnread(argv)));
     else this.accept(argv);
@@ -370,31 +376,35 @@ export class Session implements CallOwner, Applicant {
     const { server, executor } = this.host;
     const found = refusal ?? (client.isLoader ? server.table : server.table.names).resolve(argv);
     const row = typeof found === 'string' ? server.table.none : found;
-    const call = this.addCall(argv, row);
+    const entry = this.addCall(argv, row);
+    const { call } = entry;
+    const { command } = call;
     client.lastCommandMs = call.now;
     const tooLarge = this.weight.take(call, executor);
-    if (tooLarge !== null) call.row = server.table.none;
-    call.refusal = typeof found === 'string' ? found : (tooLarge ?? objectionTo(call));
-    if (call.refusal === null) {
+    if (tooLarge !== null) command.row = server.table.none;
+    entry.refusal = typeof found === 'string' ? found : (tooLarge ?? objectionTo(command));
+    if (entry.refusal === null) {
       client.lastCommand = row.spec.name;
       const isLone = this.underWay === 1 && this.decoder.buffered === 0;
       const elsewhere = executor.redirects.objection(client, row, argv, isLone);
       if (elsewhere !== null) return redirect(call, elsewhere);
       if (client.transaction.takes(row)) return enqueue(call);
     } else if (isWebBrowser(argv[0])) return client.kill();
-    if (this.mayStart(call)) return this.launch(call);
-    this.waiting = call;
+    if (this.mayStart(entry)) return this.launch(entry);
+    this.waiting = entry;
     this.checkedAs = client.user;
   }
 
   /** Adds a call to the end of the queue, which gives its reply a place in the order. */
-  private addCall(argv: string[], row: CommandRow): CommandCall {
-    const call = this.free.pop() ?? this.host.executor.newCall();
+  private addCall(argv: string[], row: CommandRow): PipelineEntry {
+    const entry = this.free.pop() ?? new PipelineEntry(this, this.host.executor.newCall());
+    const { call } = entry;
     if (this.tidied > this.free.length) this.tidied = this.free.length;
-    call.init(argv, row, this.client, this, call.server.nowMs());
-    call.startedAt = call.server.preciseNow();
-    this.queue.push(call);
-    return call;
+    entry.reset();
+    call.init(argv, row, this.client, entry, call.server.nowMs());
+    call.command.startedAt = call.server.preciseNow();
+    this.queue.push(entry);
+    return entry;
   }
 
   /**
@@ -409,77 +419,85 @@ export class Session implements CallOwner, Applicant {
     return this.membershipVersion !== now;
   }
 
-  private mayStart(call: CommandCall): boolean {
-    if (!this.hasItsTurn(call)) return false;
-    if (call.refusal !== null || !(usesKeys(call) || isListing(call))) return true;
+  private mayStart(entry: PipelineEntry): boolean {
+    const { command } = entry.call;
+    if (!this.hasItsTurn(entry)) return false;
+    if (entry.refusal !== null || !(usesKeys(command) || isListing(command))) return true;
     if (this.weight.isLarge && this.client.scriptsUnderWay > 0) return false;
     return this.host.admission.admits(this, this.weight);
   }
 
-  private hasItsTurn(call: CommandCall): boolean {
-    const { row } = call;
+  private hasItsTurn(entry: PipelineEntry): boolean {
+    const { call } = entry;
+    const { command } = call;
+    const { row } = command;
     if (this.hasMembershipChanged() && row.hasKeys) return false;
-    if (call.refusal !== null) return this.alone === null && this.underWay === 1;
+    if (entry.refusal !== null) return this.alone === null && this.underWay === 1;
     // PING and the like may join any group.
     if (this.group !== undefined && this.underWay > 1)
-      return (row.alone ? this.groupOf(call) === this.group : !row.hasKeys) && !this.isHeldUp(call);
-    if (this.alone !== null || this.isHeldUp(call)) return false;
+      return (row.alone ? this.groupOf(command) === this.group : !row.hasKeys) && !this.isHeldUp(command);
+    if (this.alone !== null || this.isHeldUp(command)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
-    if (runsAlone(call) || isOutOfMemory(call)) return this.underWay === 1;
+    if (runsAlone(call) || isOutOfMemory(command)) return this.underWay === 1;
     if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
     const { executor } = this.host;
     call.isPipelined = (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, executor);
-    return mayOverlap(call, this.slots, executor);
+    return mayOverlap(entry, this.slots, executor);
   }
 
   /**
    * Whether the call is a write or is linearizable, and the forwarder is holding back requests for one of its
    * slots. The call could then take a different route than earlier commands, and overtake them.
    */
-  private mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall): boolean {
+  private mayBeDiverted({ command, isWrite, serial }: CommandCall): boolean {
+    const { row, argv, db } = command;
     const { forwarder } = this.host.executor.node;
     if (!forwarder.holdsAny || !(isWrite || serial)) return false;
     return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
   }
 
   /** The group whose wait for other nodes the next call may share. */
-  private groupOf({ row }: CommandCall): WaitGroup | undefined {
+  private groupOf({ row }: CommandRun): WaitGroup | undefined {
     return row.alone && this.weight.heldBytes <= MOST_SHARING_BYTES ? row.spec.waitGroup : undefined;
   }
 
-  private isHeldUp(call: CommandCall): boolean {
+  private isHeldUp(command: CommandRun): boolean {
     return (
-      this.host.holdUp(hasWrites(call)) || this.pauses(call) || (this.host.holdsKeys() && usesKeys(call))
+      this.host.holdUp(hasWrites(command)) ||
+      this.pauses(command) ||
+      (this.host.holdsKeys() && usesKeys(command))
     );
   }
 
-  private launch(call: CommandCall): void {
+  private launch(entry: PipelineEntry): void {
+    const { call } = entry;
+    const { command } = call;
     this.hasLaunched = true;
-    if (this.underWay === 1) this.group = this.groupOf(call);
-    if (call.refusal !== null) return reject(call, call.refusal);
-    if (isOutOfMemory(call)) return reject(call, Errors.outOfMemory);
-    if (runsAlone(call)) this.alone = call;
-    else endCaching(call);
+    if (this.underWay === 1) this.group = this.groupOf(command);
+    if (entry.refusal !== null) return reject(call, entry.refusal);
+    if (isOutOfMemory(command)) return reject(call, Errors.outOfMemory);
+    if (runsAlone(call)) this.alone = entry;
+    else endCaching(command);
     const { executor, admission } = this.host;
-    const asStep = call !== this.alone && isStep(call, executor);
+    const asStep = entry !== this.alone && isStep(call, executor);
     call.mayReplyInSlices = !this.client.subscribed;
-    if (asStep) this.slots.add(call, 'step');
+    if (asStep) this.slots.add(entry, 'step');
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
-    if ((!call.done || this.weight.isLarge) && countsForAdmission(call))
-      admission.reserve(this, call, this.weight);
+    if ((!call.done || this.weight.isLarge) && countsForAdmission(command))
+      admission.reserve(this, entry, this.weight);
     if (call.hasRun || asStep) return;
-    if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
-    this.slots.add(call, holdOf(call));
+    if (command.row.reaches && mayTouchAnything(command)) this.alone = entry;
+    this.slots.add(entry, holdOf(entry));
   }
 
-  private runAfter(call: CommandCall): void {
+  private runAfter(entry: PipelineEntry): void {
     const all = this.afterwards;
-    this.afterwards = all.filter(({ after }) => after !== call);
-    for (const { after, run } of all) if (after === call) run();
+    this.afterwards = all.filter(({ after }) => after !== entry);
+    for (const { after, run } of all) if (after === entry) run();
   }
 
-  private emit({ reply, row, client, server }: CommandCall): void {
+  private emit({ reply, row, client, server }: CommandRun): void {
     explainOutage(reply, client, server);
     if (client.replyMode === 'on' || row.subscribes) this.send(reply);
     else reply.take();
@@ -500,7 +518,7 @@ export class Session implements CallOwner, Applicant {
 /**
  * Resets CLIENT CACHING, which applies only to the next command or transaction (as in Redis's `resetClient`).
  */
-function endCaching({ row, client }: CommandCall): void {
+function endCaching({ row, client }: CommandRun): void {
   const { tracking, queued } = client;
   if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
 }

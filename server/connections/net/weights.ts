@@ -1,5 +1,11 @@
 import { largeOf } from '../../../storage/records/index.js';
-import { ArgumentMeter, argumentBytes, type CommandCall, type Executor } from '../../execution/exec/index.js';
+import {
+  ArgumentMeter,
+  argumentBytes,
+  type CommandCall,
+  type CommandRun,
+  type Executor,
+} from '../../execution/exec/index.js';
 import { COPIES, LONG_RECORD_BYTES, requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 
 /** The memory that a running command allocates, and the extra for each argument. */
@@ -14,7 +20,7 @@ const SHORT_READ_KEYS = 16;
 /** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
 
-type Command = Pick<CommandCall, 'row' | 'argv' | 'db'>;
+type Command = Pick<CommandRun, 'row' | 'argv' | 'db'>;
 
 /** The memory that a session's next command reserves in the ledger. */
 export class Weight extends ArgumentMeter {
@@ -34,7 +40,7 @@ export class Weight extends ArgumentMeter {
    * Weighs a newly read command. Returns an error line if its arguments are too large, and otherwise null.
    */
   take(call: CommandCall, executor: Executor): string | null {
-    const { row, argv, client, server } = call;
+    const { row, argv, client, server } = call.command;
     const { transaction } = client;
     const { values } = server.settings;
     this.heldBytes = argumentBytes(argv);
@@ -49,7 +55,7 @@ export class Weight extends ArgumentMeter {
     const queued = row.alone && row.spec.name === 'exec' ? transaction.commands : null;
     if (queued !== null) bytes += transaction.memory.needed;
     for (let i = 0; i < (queued?.length ?? 1); i++) {
-      const command = queued?.[i] ?? call;
+      const command = queued?.[i] ?? call.command;
       const count = keyCount(command);
       keys += count;
       if (command.row.isRead) readKeys += count;
@@ -59,7 +65,8 @@ export class Weight extends ArgumentMeter {
     }
     const { ledger } = executor.coordinator;
     this.isEstimate = bytes < ledger.bytesWithoutTurn;
-    if (isListing(call)) bytes += 2 * (values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES);
+    if (isListing(call.command))
+      bytes += 2 * (values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES);
     if (keys > SHORT_READ_KEYS) {
       // The lengths of the values are unknown, so all admitted commands must fit even if every value is long.
       const most = unmeasuredKeys(values);
@@ -82,9 +89,9 @@ export class Weight extends ArgumentMeter {
  */
 export function isLongGet(call: CommandCall, executor: Executor): boolean {
   const { node } = executor;
-  const { name } = call.row.spec;
+  const { name } = call.command.row.spec;
   if ((name !== 'get' && name !== 'json.get') || !node.ready || !node.topology.hasSteps) return false;
-  return longStringBytes(call, call, executor) > 0;
+  return longStringBytes(call.command, call, executor) > 0;
 }
 
 /**
@@ -97,7 +104,7 @@ function longStringBytes({ row, argv, db }: Command, call: CommandCall, executor
   const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)
-    bytes += largeOf(store.peek(call.physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
+    bytes += largeOf(store.peek(call.command.physical[db], argv[i])?.record ?? null)?.chunks?.length ?? 0;
   return bytes > HEAVY_BYTES ? bytes : 0;
 }
 
@@ -108,11 +115,11 @@ function keyCount({ row, argv, db }: Command): number {
   return row.oneKey || argv.length <= 2 * SHORT_READ_KEYS ? 1 : row.keysOf(argv, db).length;
 }
 
-export function usesKeys({ row }: CommandCall): boolean {
+export function usesKeys({ row }: CommandRun): boolean {
   return row.hasKeys || row.isWrite || row.spec.carries !== undefined;
 }
 
-export function isListing({ row }: CommandCall): boolean {
+export function isListing({ row }: CommandRun): boolean {
   return row.alone && row.spec.name === 'keys';
 }
 
@@ -120,9 +127,9 @@ export function isListing({ row }: CommandCall): boolean {
  * Whether `Admission` counts the command while it runs. It counts KEYS and those that use keys, except
  * blocking commands, which could keep out the write that they wait for.
  */
-export function countsForAdmission(call: CommandCall): boolean {
-  const { row, argv, server } = call;
-  if (row.fetchesKeys || isListing(call)) return true;
+export function countsForAdmission(command: CommandRun): boolean {
+  const { row, argv, server } = command;
+  if (row.fetchesKeys || isListing(command)) return true;
   const inner = row.spec.carries === 'arguments' ? server.table.find(argv.slice(2)) : row;
-  return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
+  return usesKeys(command) && inner?.spec.flags.includes('blocking') !== true;
 }

@@ -9,11 +9,13 @@ import type { KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
+import type { CommandRun } from './command-run.js';
 import type { ExecHost } from './exec-host.js';
-import { haveDatabases, type Whole } from './key-access.js';
+import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
+import type { Whole } from './whole.js';
 import { WorkingSet } from './working-set.js';
 
 /** Owns the calls whose replies stay in the call. */
@@ -94,19 +96,19 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     const refs = command.row.keysOf(command.argv, command.db);
-    if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
+    if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).command.reply.take();
     const places = this.placesOf(refs);
     if (places === null) throw new CommandError(NOT_LOCAL);
     const now = this.keyTimes === undefined ? this.now : this.timeOf(places, this.keyTimes);
-    const frame = this.executor.frames.pop() ?? this.executor.newCall();
-    frame.load(command.argv, command.row, this.input.client, now);
+    const frame = this.executor.frames.pop() ?? this.executor.newFrame();
+    frame.load(command.argv, command.row, this.input.client);
     frame.physical = this.physical;
     this.applySettings(frame, command, resp);
     for (const place of places) {
       const { db, slot, key } = this.keys.at(place);
       frame.keys.add(db, slot, key);
     }
-    frame.join(this, places);
+    frame.join(this, places, now);
     frame.execute(this.operation);
     if (command.isOfScript) this.workingSet.releaseReads();
     frame.letGo();
@@ -166,7 +168,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** Starts a command without keys. Its reply may come later. */
   startCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
     const call = this.newCall(command, resp, done);
-    call.join(this, []);
+    call.command.join(this, [], this.now);
     call.runWithoutKeys();
     return call;
   }
@@ -174,18 +176,18 @@ export abstract class AtomicRun extends Routable implements Whole {
   private newCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
     const call = this.executor.newCall();
     call.init(command.argv, command.row, this.input.client, done ? replyingTo(done) : NO_OWNER, this.now);
-    this.applySettings(call, command, resp);
+    call.readLevel = this.readLevel;
+    call.writeLevel = this.writeLevel;
+    call.isReplayed = this.isReplayed;
+    this.applySettings(call.command, command, resp);
     return call;
   }
 
-  private applySettings(frame: CommandCall, { row, db, isOfScript }: QueuedCommand, resp: RespVersion): void {
+  private applySettings(frame: CommandRun, { row, db, isOfScript }: QueuedCommand, resp: RespVersion): void {
     const { client, settings, caller } = this.input;
     frame.db = db;
     frame.isOfScript = isOfScript === true;
-    frame.readLevel = settings.readLevel;
-    frame.writeLevel = settings.writeLevel;
     frame.noTouch = client.noTouch || settings.noTouch === true;
-    frame.isReplayed = this.isReplayed;
     frame.reply.resp = resp;
     const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
     const remembers = isOfScript ? reads === 'remembered' : reads !== 'ignored';

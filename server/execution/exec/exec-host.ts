@@ -4,6 +4,7 @@ import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
 import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
+import { CommandRun } from './command-run.js';
 
 /**
  * Makes and admits calls, and holds what all running requests share. They depend on this class and not on the
@@ -12,8 +13,8 @@ import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js'
 export abstract class ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
-  /** A pool of *frames*: the calls in which transactions and scripts run their commands with keys. */
-  readonly frames: CommandCall[] = [];
+  /** A pool of *frames*: the runs in which transactions and scripts execute their commands with keys. */
+  readonly frames: CommandRun[] = [];
 
   constructor(
     readonly server: ServerContext,
@@ -40,6 +41,10 @@ export abstract class ExecHost {
     return `CLUSTERDOWN The cluster is forming, waiting for ${this.node.missing.join(', ') || 'the other members to agree'}`;
   }
 
+  newFrame(): CommandRun {
+    return new CommandRun(this.server, this.coordinator, null);
+  }
+
   abstract newCall(): CommandCall;
   abstract isStep(call: CommandCall): boolean;
   abstract startAdmitted(call: CommandCall): void;
@@ -48,11 +53,11 @@ export abstract class ExecHost {
    * Creates a call for a part of `whole`, with the same client, database and consistency levels. The caller
    * starts it.
    */
-  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row = whole.row): CommandCall {
+  partOf(whole: CommandCall, argv: readonly string[], done: ReplyDone, row = whole.command.row): CommandCall {
     const part = this.newCall();
-    part.init(argv, row, whole.client, replyingTo(done), whole.now);
-    part.startedAt = whole.startedAt;
-    part.db = whole.db;
+    part.init(argv, row, whole.command.client, replyingTo(done), whole.now);
+    part.command.startedAt = whole.command.startedAt;
+    part.command.db = whole.command.db;
     part.takeLevels(whole);
     return part;
   }
@@ -60,7 +65,8 @@ export abstract class ExecHost {
   /**
    * Returns the error line if this node cannot start a command with keys at the moment, and otherwise null.
    */
-  objection({ startedAt, client }: CommandCall): string | null {
+  objection(call: CommandCall): string | null {
+    const { startedAt, client } = call.command;
     // Check for loading again: a command that waited while the cluster formed was validated before this node
     // knew that files are being loaded.
     if (this.server.origin.isLoading && !client.isLoader) return LOADING_FILES;
@@ -69,8 +75,8 @@ export abstract class ExecHost {
 
   /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
   start(call: CommandCall): void {
-    this.server.crossSlot.command(call);
-    if (call.row.fetchesKeys) this.admit(call);
+    this.server.crossSlot.command(call.command, call);
+    if (call.command.row.fetchesKeys) this.admit(call);
     else call.runWithoutKeys();
   }
 

@@ -50,7 +50,7 @@ export class Executor extends ExecHost {
   execute(client: ClientState, argv: readonly string[], level: Level, done: ReplyDone): void {
     const row = this.server.table.resolve(argv);
     const call = this.newCall();
-    call.startedAt = this.server.preciseNow();
+    call.command.startedAt = this.server.preciseNow();
     const known = typeof row === 'string' ? this.server.table.none : row;
     call.init(argv, known, client, replyingTo(done), this.server.nowMs());
     call.takeLevels({ readLevel: level, writeLevel: level });
@@ -91,7 +91,8 @@ export class Executor extends ExecHost {
    * the call.
    */
   private announce(call: CommandCall): boolean {
-    const { db, keys, isWrite } = call;
+    const { keys, isWrite } = call;
+    const { db } = call.command;
     if (!isWrite) for (let i = 0; i < keys.count; i++) this.server.hotKeys.counts.read(db, keys.at(i).key);
     if (this.node.topology.alone) return false;
     if (isWrite) this.server.hotReads.written(keys);
@@ -110,8 +111,8 @@ export class Executor extends ExecHost {
    * large for one step runs in pieces, unless its level is SERIAL.
    */
   private startLarge(call: CommandCall): void {
-    const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
-    measure(this, call, [call], (failure, textBytes) => {
+    const mayCut = (call.isPromoted || !call.serial) && canBeCut(call.command);
+    measure(this, call, [call.command], (failure, textBytes) => {
       const isTooLong = textBytes + call.keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES;
       if (failure === null && !(mayCut && isTooLong)) return route(this, call);
       if (!mayCut) return call.finish(failure);
@@ -123,7 +124,7 @@ export class Executor extends ExecHost {
 
   /** Whether the call goes through the register of a shard. This works before the call's keys are added. */
   isStep(call: CommandCall): boolean {
-    const { row, argv, db, client } = call;
+    const { row, argv, db, client } = call.command;
     if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
     if (!this.node.topology.allowsCrossSlot && !suitsOneSlot(this.node.topology, call)) return false;
     if (call.serial) return true;
@@ -141,7 +142,7 @@ export class Executor extends ExecHost {
   }
 
   private split(call: CommandCall): void {
-    if (isLongSet(call)) new LongSet(this, call).start();
+    if (isLongSet(call.command)) new LongSet(this, call).start();
     else if (call.isWrite && !this.node.topology.alone) new Fanout(this, call, false).start();
     else new LongCommand(this, call).start();
   }
@@ -153,8 +154,8 @@ export class Executor extends ExecHost {
   private answerFromHotCache(call: CommandCall): boolean {
     const { hotKeys, hotReads, settings } = this.server;
     const place = call.keys.at(0);
-    if (!hotKeys.isHot(call.db, place.key)) return false;
-    if (call.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
+    if (!hotKeys.isHot(call.command.db, place.key)) return false;
+    if (call.command.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
     if ((call.readLevel === DEFAULT ? parseLevel(settings.values.readQuorum) : call.readLevel) !== ONE)
       return false;
     const record = hotReads.find(place.db, place.key);

@@ -3,6 +3,7 @@
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';
+export type { CommandRun } from './command-run.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { promoteInSlot } from './promotion.js';

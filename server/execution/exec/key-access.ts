@@ -1,4 +1,9 @@
-import { type Coordinator, hasLargeValue, type Operation } from '../../../cluster/replication/index.js';
+import {
+  type Coordinator,
+  hasLargeValue,
+  type Operation,
+  RequestKeys,
+} from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import {
   type Addition,
@@ -47,8 +52,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
-import type { Rights } from '../../services/acl/index.js';
-import { allowed, MARKS_DB, type ServerContext, type WholeRequest } from '../../services/call/index.js';
+import { allowed, MARKS_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -65,12 +69,10 @@ import {
   textIn,
   type Value,
 } from '../../services/table/index.js';
-import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
 import { COPIES } from '../../settings/config/index.js';
 import { expectKinds, hasChunks, LongValue } from './long-value.js';
-import { Routable } from './routable.js';
 import { STAGE_FIRST, type Staging, type Supply } from './staging.js';
-import { WorkingSet } from './working-set.js';
+import type { OwnCall, Whole } from './whole.js';
 
 /**
  * Outside transactions and scripts, an edit of at most this many elements or string ranges is not counted
@@ -83,36 +85,10 @@ type NewText = string | ChunkedString | ((dot: NewDot) => ChunkedString);
 type NewElements = Iterable<NewElement> | Staged;
 type ContentOf = (record: KeyRecord | null, dot: NewDot) => Content;
 
-/**
- * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else the command
- * itself.
- */
-export interface Whole extends WholeRequest {
-  readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
-  /**
-   * True if a trial run has passed the size limits. They are not checked again, because other parts of the
-   * transaction may already be applied.
-   */
-  readonly isTried?: boolean;
-  readonly workingSet: WorkingSet;
-  notices: (() => void)[] | null;
-  /**
-   * Collects the keys that are read while the writes are still held back as drafts. It is used only for
-   * CLIENT TRACKING.
-   */
-  draftReads?: Pick<DraftReads, 'add'> | undefined;
-  readonly trace: KeyTrace | undefined;
-  /**
-   * Returns the indexes of these keys among the unit's keys, or null if the unit may not access them. Throws
-   * `NotAtHand` if they have to be fetched first.
-   */
-  placesOf?(refs: readonly KeyRef[]): readonly number[] | null;
-}
-
-/** Holds a command's keys, and gives its handler the methods to read and change their records. */
-export abstract class KeyAccess extends Routable implements Whole {
-  /** Undefined until a command has something to count. Most commands have nothing. */
-  protected ownWorkingSet: WorkingSet | undefined;
+/** The part of a `CommandRun` that holds its keys, and lets its handler read and change their records. */
+export abstract class KeyAccess {
+  /** The same list by which the command's call is routed, if it has a call. */
+  readonly keys: RequestKeys;
   db = 0;
   row!: CommandRow;
   /** Maps database numbers to stored databases, as of the start of the command. */
@@ -120,9 +96,11 @@ export abstract class KeyAccess extends Routable implements Whole {
   /** The coordinator's operation, through which the running command reads and writes records. */
   operation: Operation | null = null;
   /** The record of the command's only key, for a read that runs without an operation. */
-  protected found: KeyRecord | null = null;
-  whole: Whole = this;
-  isOfScript = false;
+  found: KeyRecord | null = null;
+  /** The transaction or script that the command is part of, or null. */
+  protected enclosing: Whole | null = null;
+  /** The time that `enclosing` has given the command. A long script has several. */
+  private joinedAt = 0;
   /**
    * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
    * null.
@@ -135,14 +113,28 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   constructor(
     readonly server: ServerContext,
-    protected readonly coordinator: Coordinator,
+    private readonly coordinator: Coordinator,
+    /** Null for a command with keys inside a transaction or script. */
+    readonly call: OwnCall | null,
   ) {
-    super();
+    this.keys = call?.keys ?? new RequestKeys();
   }
 
-  get workingSet(): WorkingSet {
-    this.ownWorkingSet ??= new WorkingSet(this.server);
-    return this.ownWorkingSet;
+  get whole(): Whole {
+    return this.enclosing ?? this.call!;
+  }
+
+  get now(): number {
+    return this.call === null ? this.joinedAt : this.call.now;
+  }
+
+  /** A `BlockingAttempt` decides this for itself, whatever its row says. */
+  get isWrite(): boolean {
+    return this.call === null ? this.row.isWrite : this.call.isWrite;
+  }
+
+  get isReplayed(): boolean {
+    return this.whole.isReplayed;
   }
 
   get expiredUpTo(): number {
@@ -163,8 +155,9 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   /** Makes this command part of a transaction or script. `places` are the indexes of its keys in `whole`. */
-  join(whole: Whole, places: number[]): void {
-    this.whole = whole;
+  join(whole: Whole, places: number[], now: number): void {
+    this.enclosing = whole;
+    this.joinedAt = now;
     this.operationIndexes = places;
   }
 
@@ -178,7 +171,7 @@ export abstract class KeyAccess extends Routable implements Whole {
   }
 
   get isInner(): boolean {
-    return this.whole !== this;
+    return this.enclosing !== null;
   }
 
   whenCertain(tell: () => void): void {
@@ -261,7 +254,7 @@ export abstract class KeyAccess extends Routable implements Whole {
 
   /** Counts bytes of a long string that a lone command handles whole in a register, which copies them. */
   countInRegister(bytes: number): void {
-    if (this.whole === this && this.serial) this.workingSet.replied(bytes);
+    if (!this.isInner && this.call!.serial) this.whole.workingSet.replied(bytes);
   }
 
   exists(key: string, db = this.db): boolean {
@@ -325,7 +318,7 @@ export abstract class KeyAccess extends Routable implements Whole {
       return this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);
     }
     this.whole.workingSet.unite(key, value?.chunks);
-    if (this.whole !== this || patches.length > FEW_EDITS)
+    if (this.isInner || patches.length > FEW_EDITS)
       this.whole.workingSet.patch(this.db, key, patches, value?.chunks?.length ?? length);
     const patched = (dot: NewDot): ChunkedString => inChunks(value, type, dot).patched(patches, length, dot);
     this.writeText(this.placeOf(key), type, patched, KEEP_EXPIRY, value);
@@ -380,7 +373,7 @@ export abstract class KeyAccess extends Routable implements Whole {
     // still read and acknowledge a full stream, and it can be trimmed, as in a Redis that is out of memory.
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
     const adds = isBounded && edits.some(({ to }) => to !== null);
-    if (this.whole !== this || edits.length > FEW_EDITS) {
+    if (this.isInner || edits.length > FEW_EDITS) {
       const before = visibleCollection(this.record(index), now, this.writers)?.collection.elements;
       this.whole.workingSet.edit(this.db, key, before instanceof LargeElements ? before : undefined, edits);
     }
@@ -420,15 +413,9 @@ export abstract class KeyAccess extends Routable implements Whole {
     if (!this.isReplayed) this.whole.workingSet.expectStored(key, count);
   }
 
-  /**
-   * Whether the command may stop, write its long new collection to disk in pieces (`LongStore`), and then run
-   * again. That is allowed only on a single node and outside transactions and scripts.
-   */
-  protected abstract get mayStageOnDisk(): boolean;
-
   /** Stages a new collection for the key at index `to`. It is a copy of `from`, if that is given. */
   private stage(to: number, type: CollectionType, supply: Supply, from?: LargeElements): Staged | undefined {
-    if (!this.mayStageOnDisk) return undefined;
+    if (!this.call?.mayStageOnDisk) return undefined;
     if (this.staging === undefined) throw STAGE_FIRST;
     const scores = type === SORTED_SET ? from?.scores : undefined;
     const records = Array.from({ length: this.keys.count }, (_, i) => this.record(i));

@@ -29,79 +29,75 @@ export interface RestOfReply {
   readonly bytes: number;
 }
 
-interface ReplyingCall extends KeyAccess {
+interface Replying extends KeyAccess {
   readonly argv: readonly string[];
   readonly reply: ReplyWriter;
-  readonly mayReplyInSlices: boolean;
   restOfReply: RestOfReply | null;
 }
 
 export function replyInSlices(
-  call: ReplyingCall,
+  command: Replying,
   elements: Elements,
   count: number,
   slices: Iterator<void>,
 ): void {
   const bytes = bytesIn(elements, count);
   const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
-  if (isLong && call.incoming !== undefined) declineIfLong(call, bytes, bytesIn(elements, elements.size));
-  if (isLong && call.keys.count === 1 && replyLater(call, bytes, slices)) return;
+  if (isLong && command.call?.incoming !== undefined)
+    declineIfLong(command, bytes, bytesIn(elements, elements.size));
+  if (isLong && command.keys.count === 1 && replyLater(command, bytes, slices)) return;
   if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
-  replyWhole(call, slices, elements.meter, false);
+  replyWhole(command, slices, elements.meter, false);
 }
 
 export function replyFromText(
-  call: ReplyingCall,
+  command: Replying,
   bytes: number,
   slices: Iterator<void>,
   isShort: boolean,
 ): void {
-  if (!isShort && call.incoming !== undefined)
-    declineIfLong(call, bytes, largeOf(call.record(0))?.chunks?.length ?? bytes);
-  if (bytes > TEXT_SLICE.bytes && call.keys.count === 1 && replyLater(call, isShort ? 0 : bytes, slices))
+  if (!isShort && command.call?.incoming !== undefined)
+    declineIfLong(command, bytes, largeOf(command.record(0))?.chunks?.length ?? bytes);
+  if (
+    bytes > TEXT_SLICE.bytes &&
+    command.keys.count === 1 &&
+    replyLater(command, isShort ? 0 : bytes, slices)
+  )
     return;
-  const meter = bytes > LONG_REPLY.bytes ? call.meterOf(call.argv[1]) : undefined;
-  replyWhole(call, slices, meter, true);
+  const meter = bytes > LONG_REPLY.bytes ? command.meterOf(command.argv[1]) : undefined;
+  replyWhole(command, slices, meter, true);
 }
 
 /**
  * On a replica, throws a `Refusal` if the reply to a forwarded plain read is so long that the client's node
  * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
  */
-function declineIfLong(call: ReplyingCall, bytes: number, valueBytes: number): void {
-  const { server, isWrite, keys, serial } = call;
-  if (serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
+function declineIfLong(command: Replying, bytes: number, valueBytes: number): void {
+  const { server, isWrite, keys, call } = command;
+  if (call!.serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
   // An older node would pass the refusal on to its client.
   if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
   throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
 }
 
 function replyWhole(
-  call: ReplyingCall,
+  command: Replying,
   slices: Iterator<void>,
   meter: Meter | undefined,
   isText: boolean,
 ): void {
-  const { reply } = call;
+  const { reply } = command;
   for (let isDone = false; !isDone; ) {
     const { length } = reply;
     isDone = slices.next().done === true;
     meter?.take(REPLY_COPIES * (reply.length - length));
-    if (isText) call.countInRegister(reply.length - length);
+    if (isText) command.countInRegister(reply.length - length);
   }
 }
 
-export function replyLater(call: ReplyingCall, bytes: number, slices: Iterator<void>): boolean {
-  if (!maySlice(call)) return false;
-  const all = Array.from({ length: call.keys.count }, (_, i) => call.record(i));
-  call.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
+export function replyLater(command: Replying, bytes: number, slices: Iterator<void>): boolean {
+  if (!command.call?.maySlice) return false;
+  const all = Array.from({ length: command.keys.count }, (_, i) => command.record(i));
+  command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
   return true;
-}
-
-/**
- * Whether the reply may be sent in slices. A linearizable command needs its whole reply at once, because
- * the register may run it again and stores its reply.
- */
-export function maySlice(call: ReplyingCall): boolean {
-  return call.mayReplyInSlices && !call.isWrite && !call.serial;
 }

@@ -13,19 +13,20 @@ import { hasTooManyKeys, isUnplacedExec } from './ways.js';
 
 /** The call gets no keys if it names a missing database, or if its pieces or its run will collect them. */
 export function prepareCommand(host: ExecHost, call: CommandCall): void {
-  const { row } = call;
-  if (isLongSet(call)) return;
+  const { command } = call;
+  const { row } = command;
+  if (isLongSet(command)) return;
   if (host.isStep(call)) call.promote();
   else promoteInSlot(host, call);
   if (row.reaches) return;
-  if (row.oneKey) call.takeOwnKeys();
+  if (row.oneKey) command.takeOwnKeys();
   else {
     if (hasTooManyKeys(host, call)) return;
-    const refs = row.keysOf(call.argv, call.db);
-    if (!haveDatabases(refs, call.physical)) return;
-    call.takeKeys(refs);
+    const refs = row.keysOf(command.argv, command.db);
+    if (!haveDatabases(refs, command.physical)) return;
+    command.takeKeys(refs);
   }
-  if (call.client.readonlyMode) readHere(host, call);
+  if (command.client.readonlyMode) readHere(host, call);
   promoteIfJoint(host.node, call);
 }
 

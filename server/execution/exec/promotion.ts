@@ -57,16 +57,18 @@ export function becomesStep({ topology, coordinator }: Node, request: Leveled, i
  */
 export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
   if (!call.isWrite || call.serial || !node.ready || !node.topology.hasSerialWrites) return;
-  if (call.row.fetchesKeys && becomesStep(node, call) && suitsOneSlot(node.topology, call)) call.promote();
+  if (call.command.row.fetchesKeys && becomesStep(node, call) && suitsOneSlot(node.topology, call))
+    call.promote();
 }
 
 /** Whether a sharded cluster can run the call as one step. This works before the call's keys are added. */
 export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
-  const { row, argv, db, serial } = call;
+  const { serial } = call;
+  const { row, argv, db } = call.command;
   // A script or SORT that only reads may go on to keys of other slots.
   if (row.reaches && !serial && (!row.isWrite || row.spec.readsAs?.(argv))) return false;
   const mayFallBack =
-    topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.isStaged);
+    topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.command.isStaged);
   if (row.oneKey && !mayFallBack) return true;
   const refs = row.keysOf(argv, db);
   if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return false;

@@ -53,7 +53,7 @@ export class RemoteCommands implements CallOwner {
   }
 
   finished(call: CommandCall): void {
-    call.incoming!.reply(withUses(encodeReply(call.reply.take()), call.uses));
+    call.incoming!.reply(withUses(encodeReply(call.command.reply.take()), call.uses));
     if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;
     call.letGo();
     this.free.push(call);
@@ -74,13 +74,13 @@ export class RemoteCommands implements CallOwner {
     if (typeof row === 'string' || !row.hasKeys) return undefined;
     if (visit !== undefined) {
       const awaited = awaitedBy(row.spec, argv);
-      const command = { argv, row, client: this.clientOf(from), settings };
-      return awaited && new BlockingAttempt(this.executor, command, awaited, visit, from, this);
+      const command = { argv, row, client: this.clientOf(from) };
+      return awaited && new BlockingAttempt(this.executor, command, settings, awaited, visit, from, this);
     }
     const call = this.free.pop() ?? this.executor.newCall();
     call.init(argv, row, this.clientOf(from), this, server.nowMs());
     call.applySettings(settings);
-    call.takeOwnKeys();
+    call.command.takeOwnKeys();
     return call;
   }
 }

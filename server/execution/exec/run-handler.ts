@@ -12,8 +12,10 @@ import { withPagesExplained } from './working-set.js';
 type RunningCall = KeyAccess &
   ServerCall & { readonly reply: ReplyWriter; readonly isStaged: boolean; readonly noTouch: boolean };
 
-/** Returns `stage first` if the handler has stopped without effect or reply (see `STAGE_FIRST`). */
-export function runHandler(call: RunningCall): 'ran' | 'stage first' {
+/** `stage first` means that the handler has stopped without effect or reply (see `STAGE_FIRST`). */
+export type HandlerEnd = 'ran' | 'stage first';
+
+export function runHandler(call: RunningCall): HandlerEnd {
   try {
     if (needsDraft(call)) handleAsDraft(call);
     else handle(call);

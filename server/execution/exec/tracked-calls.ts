@@ -12,42 +12,46 @@ import {
   untracedRead,
 } from '../../services/tracking/index.js';
 import type { KeyAccess } from './key-access.js';
+import type { Routable } from './routable.js';
 
-interface Trackable extends KeyAccess {
+interface TrackableRun extends KeyAccess {
   readonly client: ClientState;
   readonly remembered: boolean;
+}
+
+interface Trackable extends Routable {
+  readonly command: TrackableRun;
   tracked: TrackedRequest | undefined;
   traceMode: TraceMode | undefined;
 }
 
 /** Call this on the client's node before the call starts, with its keys added. */
-export function track(call: Trackable, remembers = call.remembered): void {
-  const { server, client, keys } = call;
-  if (client.tracking === null || !(remembers || call.isWrite || !call.row.hasKeys) || !hasPeers(server))
-    return;
+export function track(call: Trackable, remembers = call.command.remembered): void {
+  const { server, client, keys, row } = call.command;
+  if (client.tracking === null || !(remembers || call.isWrite || !row.hasKeys) || !hasPeers(server)) return;
   call.tracked ??= server.tracking.begin(client, remembers ? 'reads' : 'writes');
   call.traceMode = call.tracked.mode;
   if (remembers) for (let i = 0; i < keys.count; i++) server.tracking.follow(keys.at(i).slot);
 }
 
-/** Runs the call's handler, and notes its keys: in a cluster in the trace, otherwise in the table. */
-export function runTracked(call: Trackable, run: () => void): void {
-  const { client, keys, server } = call;
-  const { trace, draftReads } = call.whole;
+/** Runs the command's handler, and notes its keys: in a cluster in the trace, otherwise in the table. */
+export function runTracked(command: TrackableRun, run: () => void): void {
+  const { client, keys, server } = command;
+  const { trace, draftReads } = command.whole;
   if (trace === undefined) server.tracking.writing(client, run);
   else {
-    const before = Array.from({ length: keys.count }, (_, i) => call.record(i));
+    const before = Array.from({ length: keys.count }, (_, i) => command.record(i));
     run();
     for (const [i, record] of before.entries())
-      if (call.record(i) !== record) trace.wrote(call.operationIndex(i), record);
+      if (command.record(i) !== record) trace.wrote(command.operationIndex(i), record);
   }
-  if (!call.remembered) return;
+  if (!command.remembered) return;
   for (let i = 0; i < keys.count; i++) {
-    if (trace !== undefined) trace.read(call.operationIndex(i), call.record(i));
-    else if (draftReads !== undefined) draftReads.add(call.operationIndex(i));
+    if (trace !== undefined) trace.read(command.operationIndex(i), command.record(i));
+    else if (draftReads !== undefined) draftReads.add(command.operationIndex(i));
     else {
       const { db, key, slot } = keys.at(i);
-      const state = keyStateOf(db, call.record(i), server.writers, call.now);
+      const state = keyStateOf(db, command.record(i), server.writers, command.now);
       server.tracking.remember(client, key, slot, state.hlc > 0 && isGoneState(state));
     }
   }
@@ -61,7 +65,7 @@ export function modeToForward(server: ServerContext, mode: TraceMode | undefined
 /** Takes the uses out of the answer to a tracked call, and returns the reply. */
 export function takeUses(call: Trackable, text: ReplyBytes): ReplyBytes {
   const { answer, uses } = typeof text === 'string' ? splitUses(text) : { answer: text, uses: undefined };
-  const length = call.remembered && !call.row.reaches ? call.keys.count : 0;
+  const length = call.command.remembered && !call.command.row.reaches ? call.keys.count : 0;
   call.uses = uses ?? Array.from({ length }, (_, i) => untracedRead(call.keys.at(i).key));
   return answer;
 }

@@ -39,16 +39,16 @@ type CommandWay = 'whole' | 'measured' | 'at a replica' | 'in pieces' | 'as a ru
 
 /** Chooses the way of a command that has passed `prepareCommand`. */
 export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
-  const { row, keys } = call;
+  const { row, keys } = call.command;
   const { topology } = host.node;
-  if (isLongSet(call)) return 'in pieces';
+  if (isLongSet(call.command)) return 'in pieces';
   if (row.reaches) return 'as a run';
   if (keys.count === 0) return hasTooManyKeys(host, call) ? 'in pieces' : 'without keys';
   if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
   if (mustForwardRead(host, call)) return 'at a replica';
   if (!needsMeasuring(host, call)) return 'whole';
   // This node can measure only its own copies. A read in pieces measures the values as they arrive.
-  return !call.serial && canBeCut(call) && !isReplicaOfAll(host, call) ? 'in pieces' : 'measured';
+  return !call.serial && canBeCut(call.command) && !isReplicaOfAll(host, call) ? 'in pieces' : 'measured';
 }
 
 /**
@@ -103,7 +103,7 @@ export function wayOfRun(run: ExecRun, before?: ExecRun): RunWay {
 
 /** False for a script or SORT outside a transaction. */
 function isExec({ input }: ExecRun): boolean {
-  return !input.call!.row.reaches;
+  return !input.call!.command.row.reaches;
 }
 
 /** Whether the transaction may be split into one transaction per slot. */
@@ -127,8 +127,8 @@ export function hasTooManyKeys(host: ExecHost, call: CommandCall): boolean {
  * accessed at one moment. The command's arguments must be only keys, each with the same number of values.
  */
 function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
-  const { argv } = call;
-  const width = call.row.spec.keys.step;
+  const { argv, row } = call.command;
+  const width = row.spec.keys.step;
   const slot = slotOf(argv[1]);
   if (!isJoint(node, call, slot, (argv.length - 1) / width)) return false;
   return argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot);
@@ -140,7 +140,8 @@ function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
  * of another node's shard is forwarded too, because its leader can answer alone.
  */
 function mustForwardRead({ node, server }: ExecHost, call: CommandCall): boolean {
-  const { row, keys, serial, isWrite } = call;
+  const { keys, serial, isWrite } = call;
+  const { row } = call.command;
   const { topology, replica, coordinator } = node;
   const isOfOthers = topology.shards > 1 && keys.count === 1 && topology.isReplica[keys.slot] === 0;
   if (isOfOthers && !serial && !isWrite && coordinator.aboveMajority(call, keys.slot) === 0) return true;

@@ -59,11 +59,11 @@ function run(...argv: string[]): unknown {
   const call = new CommandCall(world, coordinator);
   const row = commandTable().find(argv)!;
   call.init(argv, row, client, { ran() {}, finished() {} }, 1);
-  call.takeKeys(row.keysOf(argv, 0));
+  call.command.takeKeys(row.keysOf(argv, 0));
   const operation = new Operation(call, coordinator);
   for (const place of operation.places) place.take({ ...place } as never, records[place.key] ?? null);
   call.run(operation);
-  return call.reply.take();
+  return call.command.reply.take();
 }
 
 it.each(['SADD', 'RPUSH', 'HSET'])('%s makes a collection that is larger than the cache', (name) => {

@@ -84,7 +84,8 @@ export class CopiesWait {
   private get count(): number {
     const { copies, spans, isBrief } = this;
     const { topology } = copies.node;
-    if (isBrief && (spans.length === 0 || !this.wish.isSynced)) return copies.copiesAt(this.call.writeLevel);
+    if (isBrief && (spans.length === 0 || !this.wish.isSynced))
+      return copies.copiesAt(this.call.whole.writeLevel);
     if (spans.length === 0) return copies.leastOf(null, (slot) => topology.liveReplicas(slot));
     const reachable = (slot: number): number => topology.setOf(slot).reachable;
     const counts = spans.map((span) => this.countOf(span));

@@ -47,8 +47,11 @@ export interface LateReply {
   done(): void;
 }
 
-/** The request that a command belongs to. Only a transaction or script has these members. */
+/** The request that a command belongs to. Only a transaction or script has the optional members. */
 export interface WholeRequest {
+  /** The client's levels. A forwarded command's `client` is a stand-in that lacks them. */
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
   readonly workingSet: {
     /** Throws a `Refusal` if values of this length, or the memory `needed` for them, exceed a request's. */
     expectValues(bytes: number, needed?: number): void;
@@ -74,10 +77,9 @@ export interface ServerCall extends Call {
   startedAt: number;
   /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isReplayed: boolean;
-  /** The client's levels. In a forwarded command, `client` is a stand-in that lacks them. */
-  readonly readLevel: Level;
-  readonly writeLevel: Level;
-  /** The user's rights. In a forwarded script, `client` lacks them too. */
+  /** For a blocking command, the key to take from, once the client's turn has come in that key's queue. */
+  readonly chosen: string | undefined;
+  /** The user's rights. In a forwarded script, `client` is a stand-in that lacks them. */
   readonly rights: Rights;
   readonly client: ClientState;
   readonly server: ServerContext;

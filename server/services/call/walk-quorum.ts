@@ -28,15 +28,15 @@ export function walksOf(call: ServerCall): Walks {
  * Returns the error for a walk of one slot or of all, or null if enough replicas are up. No level needs more
  * than a majority. A cluster in Dynamo mode needs one replica, as does a READONLY client.
  */
-function refusalOf({ server, client, readLevel }: ServerCall, onlySlot?: number): string | null {
+function refusalOf({ server, client, whole }: ServerCall, onlySlot?: number): string | null {
   const topology = server.topology();
   if (topology === null || !(topology.hasSteps || topology.hasSerialWrites)) return null;
   if (topology.peers.every((peer) => topology.alive[peer] === 1)) return null;
-  if (client.readonlyMode && readLevel === DEFAULT) return null;
+  if (client.readonlyMode && whole.readLevel === DEFAULT) return null;
   const byDefault = parseLevel(server.settings.values.readQuorum)!;
   for (const { slot } of onlySlot === undefined ? topology.samples : [{ slot: onlySlot }]) {
     const live = topology.liveReplicas(slot);
-    if (live < topology.majorityOf(slot) && live < topology.needed(slot, readLevel, byDefault))
+    if (live < topology.majorityOf(slot) && live < topology.needed(slot, whole.readLevel, byDefault))
       return `NOQUORUM only ${live} of ${topology.sizeOf(slot)} replicas can be reached, so the keys may be outdated: ask another node, or read at level ONE; nothing was read`;
   }
   return null;

@@ -24,14 +24,18 @@ const LOGGED_TOGETHER = 16;
  */
 const MOST_ERRORS = 128;
 
-/** The properties of a call that the statistics need. */
-interface TimedCall extends Levels {
+/** The properties of a command that the statistics need. */
+interface TimedCommand {
   readonly row: CommandRow;
   readonly argv: readonly string[];
   readonly client: ClientState;
-  readonly serial: boolean;
-  /** When the call began, in ms of `preciseNow`. */
+  /** When the command began, in ms of `preciseNow`. */
   readonly startedAt: number;
+}
+
+interface TimedCall extends Levels {
+  readonly command: TimedCommand;
+  readonly serial: boolean;
 }
 
 /**
@@ -103,12 +107,13 @@ export class Stats {
    * experiences it.
    */
   finished(call: TimedCall, failed: boolean): void {
-    const usec = this.usecOf(call);
+    const { row, argv, client } = call.command;
+    const usec = this.usecOf(call.command);
     this.totalCommands++;
-    call.client.commandsRun++;
-    this.count(call.row, levelOf(call.row, call), usec, failed);
-    if (this.mayBeSlow(usec)) this.finishedSlowly(call.row, call.argv, call.client, usec);
-    if (this.monitors.on) this.monitors.tell(call.row, call.argv, call.client.db, call.client, this.nowMs());
+    client.commandsRun++;
+    this.count(row, levelOf(row, call), usec, failed);
+    if (this.mayBeSlow(usec)) this.finishedSlowly(row, argv, client, usec);
+    if (this.monitors.on) this.monitors.tell(row, argv, client.db, client, this.nowMs());
   }
 
   /** Counts an error reply. `reply` includes the leading minus sign. */
@@ -143,21 +148,22 @@ export class Stats {
     from = 0,
     count = commands.length,
   ): void {
-    const usec = this.usecOf(exec);
+    const { client } = exec.command;
+    const usec = this.usecOf(exec.command);
     commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
       const i = from + at;
       this.totalCommands++;
-      exec.client.commandsRun++;
+      client.commandsRun++;
       const failed = typeof outcome === 'string' || isError(outcome[i]);
       this.count(row, levelOf(row, exec), usec, failed);
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
       // MONITOR shows a SELECT with the database that it has selected.
-      const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? exec.client).db : db;
-      if (this.monitors.on) this.monitors.tell(row, argv, shownDb, exec.client, this.nowMs());
+      const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? client).db : db;
+      if (this.monitors.on) this.monitors.tell(row, argv, shownDb, client, this.nowMs());
     });
     if (from > 0 || !this.mayBeSlow(usec)) return;
     for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
-      this.finishedSlowly(row, argv, exec.client, usec);
+      this.finishedSlowly(row, argv, client, usec);
   }
 
   /**
@@ -209,7 +215,7 @@ export class Stats {
     this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
   }
 
-  private usecOf({ startedAt }: Pick<TimedCall, 'startedAt'>): number {
+  private usecOf({ startedAt }: Pick<TimedCommand, 'startedAt'>): number {
     return Math.max(0, Math.round((this.preciseNow() - startedAt) * 1000));
   }
 

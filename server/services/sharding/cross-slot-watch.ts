@@ -35,10 +35,10 @@ export class CrossSlotWatch {
   ) {}
 
   /** Checks a command that is about to run outside a transaction or script. */
-  command(call: QueuedCommand & Levels): void {
+  command(call: QueuedCommand, levels: Levels): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
-    if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call, call)) this.judge(call);
+    if (row.alone ? keepsToOneSlotAlone(call, levels) : keepsToOneSlot(call, levels)) this.judge(call);
   }
 
   step({ input: { queued, watches, settings }, keys }: RanStep): void {
@@ -97,9 +97,9 @@ function keepsToOneSlot({ row, argv }: QueuedCommand, levels: Levels): boolean {
   return (row.isWrite && row.spec.fanout === undefined) || isSerial(row, argv, levels);
 }
 
-function keepsToOneSlotAlone(call: QueuedCommand & Levels): boolean {
+function keepsToOneSlotAlone(call: QueuedCommand, levels: Levels): boolean {
   const { argv, row } = call;
-  if (row.spec.name === 'xread') return call.readLevel === SERIAL;
+  if (row.spec.name === 'xread') return levels.readLevel === SERIAL;
   if (row.spec.name !== 'xreadgroup') return ALONE_IN_ONE_SLOT.has(row.spec.name);
   // An XREADGROUP that blocks for new entries reads one stream at a time, so its keys may be in several
   // slots.

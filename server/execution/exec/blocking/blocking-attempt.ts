@@ -11,8 +11,9 @@ import {
   UnreadablePage,
 } from '../../../../storage/values/index.js';
 import type { Awaited } from '../../../services/call/index.js';
-import { encodeCommand, type Payload } from '../call-codec.js';
+import { encodeCommand, type Payload, type RemoteSettings } from '../call-codec.js';
 import { type CallOwner, CommandCall } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import type { ExecHost } from '../exec-host.js';
 import { withPagesExplained } from '../working-set.js';
 
@@ -28,8 +29,6 @@ export const WAITS = '@';
  * happen atomically.
  */
 export class BlockingAttempt extends CommandCall {
-  /** The key from which this attempt takes an element, or undefined if the client has to wait. */
-  chosen: string | undefined;
   private readonly queues = this.server.blocking.blocking.queues;
   private readonly waiter: { readonly peer: PeerId; readonly id: number };
   /** The keys in this attempt's slot that the client waits for. */
@@ -37,7 +36,8 @@ export class BlockingAttempt extends CommandCall {
 
   constructor(
     { server, coordinator }: ExecHost,
-    { argv, row, client, settings }: Pick<CommandCall, 'argv' | 'row' | 'client' | 'settings'>,
+    { argv, row, client }: Pick<CommandRun, 'argv' | 'row' | 'client'>,
+    settings: RemoteSettings,
     readonly awaited: Awaited,
     readonly visit: Visit,
     /** The node that the client is connected to. */
@@ -52,11 +52,11 @@ export class BlockingAttempt extends CommandCall {
     this.serial &&= visit.takes;
     this.waiter = { peer, id: visit.id };
     const { type, target, most = 1 } = awaited;
-    const place = { db: this.physical[this.db], slot: visit.slot, type, most };
+    const place = { db: this.command.physical[this.command.db], slot: visit.slot, type, most };
     const names = [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);
     this.keysHere = names.map((key) => ({ ...place, key, of: awaited.of?.(key) ?? '' }));
-    for (const key of names) this.takeKey(key);
-    if (target !== undefined && !names.includes(target)) this.takeKey(target);
+    for (const key of names) this.command.takeKey(key);
+    if (target !== undefined && !names.includes(target)) this.command.takeKey(target);
   }
 
   override run(operation: Operation | null): void {
@@ -65,49 +65,50 @@ export class BlockingAttempt extends CommandCall {
     } catch (error) {
       if (!(error instanceof UnreadablePage) || operation?.wrote) throw error;
       this.queues.leave(this.waiter);
-      this.reply.take();
-      this.reply.error((withPagesExplained(error) as Error).message);
+      this.command.reply.take();
+      this.command.reply.error((withPagesExplained(error) as Error).message);
     }
   }
 
   private takeOrWait(operation: Operation | null): void {
+    const { command, visit, awaited, queues, waiter, keysHere: keys } = this;
     // Even an attempt that takes nothing may write: a consumer's first `XREADGROUP` creates the consumer.
-    this.operation = operation;
-    const { visit, awaited, queues, waiter, keysHere: keys } = this;
-    this.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
-    if (this.chosen !== undefined) {
+    command.operation = operation;
+    command.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
+    if (command.chosen !== undefined) {
       queues.leave(waiter);
       return super.run(operation);
     }
-    if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(this, key);
+    if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(command, key);
     this.uses = this.traceMode && [];
     let { ticket } = visit;
-    for (const key of keys) ticket = queues.join(key, this.recordOf(key.key), waiter, ticket);
+    for (const key of keys) ticket = queues.join(key, command.recordOf(key.key), waiter, ticket);
     if (!visit.takes) for (const key of keys) if (this.isDue(key)) queues.callNow(key, waiter);
-    this.reply.take();
-    this.reply.raw(`${WAITS}${ticket}`);
+    command.reply.take();
+    command.reply.raw(`${WAITS}${ticket}`);
   }
 
   override encode(): Payload {
-    return encodeCommand(this.settings, this.argv, this.visit);
+    return encodeCommand(this.settings, this.command.argv, this.visit);
   }
 
   private mayTake(place: AwaitedKey): boolean {
     const { key, type, of = '' } = place;
-    const found = this.typeOf(key);
+    const found = this.command.typeOf(key);
     if (type === STREAM && (found === STREAM || found === TOMBSTONE)) {
-      const elements = this.elements(key, type);
+      const elements = this.command.elements(key, type);
       const row = rowOf(elements.large ?? { keys: () => elements.names() });
       const count = available({ row, textOf: (name) => elements.get(name) }, of);
       return this.queues.mayTake(place, this.waiter, count);
     }
-    if (found === type) return this.queues.mayTake(place, this.waiter, this.elements(key, type).size);
+    if (found === type) return this.queues.mayTake(place, this.waiter, this.command.elements(key, type).size);
     // If the key has the wrong type, run the command so that it fails. A client that already waits keeps
     // waiting instead, unless it reads for a consumer group.
     return found !== TOMBSTONE && (this.visit.ticket === 0 || isForGroup(of));
   }
 
   private isDue({ key, type }: AwaitedKey): boolean {
-    return this.awaited.isDue !== undefined && this.typeOf(key) === type && this.awaited.isDue(this, key);
+    const { awaited, command } = this;
+    return awaited.isDue !== undefined && command.typeOf(key) === type && awaited.isDue(command, key);
   }
 }

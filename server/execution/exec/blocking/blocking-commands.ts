@@ -5,7 +5,8 @@ import { refuseByRights } from '../../../commands/index.js';
 import { Errors, isError, type ReplyBytes } from '../../../protocol/resp/index.js';
 import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
 import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
-import { type CommandCall, type ReplyDone, replyingTo } from '../command-call.js';
+import { type CommandCall, callOf, type ReplyDone, replyingTo } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
 import { becomesStep, promoteIfJoint } from '../promotion.js';
 import { Forwarded, inOneGroup, route } from '../router.js';
@@ -30,11 +31,12 @@ export class BlockingCommands implements BlockingCalls {
     readonly blocking: Blocking,
   ) {}
 
-  start(call: CommandCall, awaited: Awaited): void {
-    const { server, client, row, argv } = call;
+  start(command: CommandRun, awaited: Awaited): void {
+    const call = callOf(command);
+    const { server, client, row, argv } = command;
     const { keys, target, timeoutMs, isDue } = awaited;
     const { node } = this.executor;
-    call.later();
+    command.later();
     if (node.ready && target !== undefined && !inOneGroup(node.topology, [target, keys[0]]))
       return end(call, { error: Errors.crossSlot });
     // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
@@ -56,9 +58,10 @@ export class BlockingCommands implements BlockingCalls {
           else done(ticket, isError(text) ? text.slice(1, -2) : null, isRerouted);
         });
         // Restart the timer, so that statistics and the slow log count the work and not the waiting.
-        call.startedAt = server.preciseNow();
-        const attempt = new BlockingAttempt(this.executor, call, awaited, visit, SELF, owner);
-        attempt.startedAt = call.startedAt;
+        command.startedAt = server.preciseNow();
+        const { settings } = call;
+        const attempt = new BlockingAttempt(this.executor, command, settings, awaited, visit, SELF, owner);
+        attempt.command.startedAt = command.startedAt;
         attempt.popsFor = client;
         this.send(attempt);
       },
@@ -91,46 +94,54 @@ export class BlockingCommands implements BlockingCalls {
    * Runs `XREAD` or `XREADGROUP`. It first reads the streams as an ordinary command. With `BLOCK`, it waits
    * if that finds no entries.
    */
-  read(call: CommandCall, reading: Reading): void {
+  read(command: CommandRun, reading: Reading): void {
+    const call = callOf(command);
     const { timeoutMs, fix } = reading;
-    call.later();
+    command.later();
     if (timeoutMs === undefined)
       return this.executor.admit(this.readOf(call, (reply) => call.answered(reply)));
     if (fix === undefined) return this.readOrWait(call, reading);
     const run = (part: Call): void => {
-      call.argv = fix(part);
+      command.argv = fix(part);
       part.reply.ok();
     };
     const fixed = (reply: ReplyBytes): void =>
       reply === '+OK\r\n' ? this.readOrWait(call, reading) : call.answered(reply);
     // Look up the streams' last IDs at the default level, whatever the client's level is. That read need not
     // be linearizable.
-    const row = new CommandRow({ ...call.row.spec, run }, undefined);
+    const row = new CommandRow({ ...command.row.spec, run }, undefined);
     this.executor.admit(this.readOf(call, fixed, row, DEFAULT_LEVELS));
   }
 
   private readOrWait(call: CommandCall, { neverWaits }: Reading): void {
+    const { command } = call;
     const { node } = this.executor;
     if (!node.ready) return call.answered(`-${this.executor.formingText}\r\n`);
-    const awaited = awaitedBy(call.row.spec, call.argv)!;
+    const awaited = awaitedBy(command.row.spec, command.argv)!;
     // XREADGROUP is a write, so it cannot run atomically on streams whose slots do not share a register. With
     // such streams, or with only one, it skips the first read and takes from the first stream that has
     // entries.
     const readsFirst = awaited.keys.length > 1 && (inOneGroup(node.topology, awaited.keys) || neverWaits);
-    if (call.row.isWrite && !readsFirst) return this.start(call, awaited);
+    if (command.row.isWrite && !readsFirst) return this.start(command, awaited);
     const read = this.readOf(call, (reply) => {
       if (isLost(read, reply)) end(call, 'lost');
-      else if (NO_ENTRIES.has(reply) && call.server.clients.has(call.client.id)) this.start(call, awaited);
+      else if (NO_ENTRIES.has(reply) && call.server.clients.has(command.client.id))
+        this.start(command, awaited);
       else call.answered(reply);
     });
-    read.popsFor = call.client;
+    read.popsFor = command.client;
     this.executor.admit(read);
   }
 
   /** Creates a call that reads the streams without waiting. The caller starts it. */
-  private readOf(call: CommandCall, done: ReplyDone, row = call.row, levels: Levels = call): CommandCall {
-    const read = this.executor.partOf(call, call.argv, done, row);
-    read.reply.resp = call.reply.resp;
+  private readOf(
+    call: CommandCall,
+    done: ReplyDone,
+    row = call.command.row,
+    levels: Levels = call,
+  ): CommandCall {
+    const read = this.executor.partOf(call, call.command.argv, done, row);
+    read.command.reply.resp = call.command.reply.resp;
     read.takeLevels(levels);
     // Promote the read to a step here, because the executor does not do that for blocking commands.
     if (this.executor.node.ready && becomesStep(this.executor.node, read)) read.promote();
@@ -150,12 +161,13 @@ export class BlockingCommands implements BlockingCalls {
 
 /** Finishes a blocking command. `reply` is that of its last attempt. */
 function end(call: CommandCall, how: Ending, reply: ReplyBytes = ''): void {
-  if (how === 'served') call.reply.raw(reply);
-  else if (how === 'stopping' || how === 'lost') call.client.closeAfterReply = true;
+  const { command } = call;
+  if (how === 'served') command.reply.raw(reply);
+  else if (how === 'stopping' || how === 'lost') command.client.closeAfterReply = true;
   else {
-    call.startedAt = call.server.preciseNow();
-    if (typeof how !== 'string') call.reply.error(how.error);
-    else call.reply.nullArray();
+    command.startedAt = call.server.preciseNow();
+    if (typeof how !== 'string') command.reply.error(how.error);
+    else command.reply.nullArray();
   }
   call.finish(null);
 }

@@ -3,6 +3,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { COPIES, SMALL_STEP_KEYS, unmeasuredKeys } from '../../../settings/config/index.js';
 import type { CommandCall } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import { becomesStep, promoteInSlot } from '../promotion.js';
 import { Forwarded } from '../router.js';
 import { WorkingSet } from '../working-set.js';
@@ -20,12 +21,12 @@ const ENOUGH_BYTES = 512 * 1024;
  * Whether the command has very many keys, is not linearizable, and can be split between any two keys. Such a
  * command runs alone on its connection.
  */
-export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' | 'serial'>): boolean {
-  return argv.length > LONG_ARGUMENTS && !serial && canBeCut({ row, argv });
+export function isLong({ command, serial }: CommandCall): boolean {
+  return command.argv.length > LONG_ARGUMENTS && !serial && canBeCut(command);
 }
 
 /** Whether the command can be split, because it treats each key independently. */
-export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): boolean {
+export function canBeCut({ row, argv }: CommandRun): boolean {
   return row.joinsBy !== undefined && (argv.length - 1) % row.spec.keys.step === 0;
 }
 
@@ -34,8 +35,8 @@ export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): bool
  * many keys that it is measured first (`measure.ts`): later commands would overtake it meanwhile.
  */
 export function runsAlone(call: CommandCall): boolean {
-  const { row, argv, db, server } = call;
-  if (row.alone || isLong(call) || isLongSet(call)) return true;
+  const { row, argv, db, server } = call.command;
+  if (row.alone || isLong(call) || isLongSet(call.command)) return true;
   if (row.oneKey || !row.fetchesKeys) return false;
   const most = unmeasuredKeys(server.settings.values);
   return argv.length > SMALL_STEP_KEYS || (argv.length > most && row.keysOf(argv, db).length > most);
@@ -59,7 +60,7 @@ export class LongCommand extends CommandPieces {
     const { executor, whole, hold, at } = this;
     this.at = this.endOfPiece();
     const index = this.parts++;
-    const args = [whole.argv[0], ...whole.argv.slice(at, this.at)];
+    const args = [whole.command.argv[0], ...whole.command.argv.slice(at, this.at)];
     // In a cluster, a piece that misses its quorum is retried once, since a replica may just be slow.
     const start = (isLastTry: boolean): void => {
       const part = this.partOf(args, (reply) => {
@@ -82,7 +83,7 @@ export class LongCommand extends CommandPieces {
    * never separates a key from its value.
    */
   protected endOfPiece(mostArguments = MOST_ARGUMENTS): number {
-    const { argv, row, server } = this.whole;
+    const { argv, row, server } = this.whole.command;
     const ofKeys = (unmeasuredKeys(server.settings.values) >> 1) * row.spec.keys.step;
     const most = Math.min(argv.length, this.at + Math.min(mostArguments, MOST_ARGUMENTS, ofKeys));
     let end = this.at;
@@ -98,8 +99,8 @@ export class LongCommand extends CommandPieces {
     const chunks = typeof reply === 'string' ? [reply] : reply;
     const [first] = chunks;
     if (first.startsWith('-')) this.failure ??= Failure.inReply(chunks.join(''))!;
-    else if (this.whole.row.joinsBy === 'sum') this.sum += Number(first.slice(1, -2));
-    else if (this.whole.row.joinsBy === 'list') {
+    else if (this.whole.command.row.joinsBy === 'sum') this.sum += Number(first.slice(1, -2));
+    else if (this.whole.command.row.joinsBy === 'list') {
       // Strip the array header, and keep the elements.
       chunks[0] = first.slice(first.indexOf('\n') + 1);
       this.lists[index] = chunks;
@@ -122,15 +123,16 @@ export class LongCommand extends CommandPieces {
 
   protected override answer(): void {
     const { whole, failure } = this;
-    const join = whole.row.joinsBy;
+    const { row, argv, reply } = whole.command;
+    const join = row.joinsBy;
     // With several parts, a failure of one part does not mean that the others were not applied.
     if (failure !== null)
       return whole.finish(this.parts > 1 && !this.isRefused ? failure.doubtedInPart() : failure);
-    if (join === 'ok') whole.reply.ok();
-    else if (join === 'sum') whole.reply.integer(this.sum);
+    if (join === 'ok') reply.ok();
+    else if (join === 'sum') reply.integer(this.sum);
     else {
-      whole.reply.array(whole.argv.length - 1);
-      for (const list of this.lists) whole.reply.raw(list);
+      reply.array(argv.length - 1);
+      for (const list of this.lists) reply.raw(list);
     }
     whole.finish(null);
   }
@@ -141,14 +143,14 @@ export class LongCommand extends CommandPieces {
  * that coordinates some of its keys. Like any write across slots, it is not atomic.
  */
 export class Fanout extends LongCommand {
-  private readonly width = this.whole.row.spec.keys.step;
+  private readonly width = this.whole.command.row.spec.keys.step;
   /** The keys of the pieces in progress, except those of the command's last piece. */
   private readonly keys = new Set<string>();
   private hasSeveralPieces = false;
 
   protected override begin(ran: () => void, ended: () => void): boolean {
     const { width, at, keys } = this;
-    const { argv, server } = this.whole;
+    const { argv, server } = this.whole.command;
     // Limit the piece by `max-pipeline`. More keys at once would queue at the replicas until the last ones
     // time out.
     let end = this.endOfPiece(Math.max(1, Math.floor(server.settings.values.maxPipeline / AT_ONCE)) * width);
@@ -210,7 +212,7 @@ export class Fanout extends LongCommand {
     promoteInSlot(executor, part);
     if (argv.length === 1 + width || part.serial || executor.isStep(part))
       return executor.startAdmitted(part);
-    part.takeKeys(whole.row.keysOf(argv, part.db));
+    part.command.takeKeys(whole.command.row.keysOf(argv, part.command.db));
     executor.server.hotReads.written(part.keys);
     if (executor.node.forwarder.runsHere(part.keys.slot)) return executor.coordinator.begin(part);
     const forwarded = new Forwarded(executor, part);

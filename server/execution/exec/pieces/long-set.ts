@@ -1,7 +1,7 @@
 import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
 import { freeArgumentUpTo, type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
-import type { CommandCall } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import { hasChunks } from '../long-value.js';
 import { CommandPieces } from './pieces.js';
 
@@ -12,7 +12,7 @@ import { CommandPieces } from './pieces.js';
 export const LONG_SET = { aboveBytes: 4 << 20, pieceBytes: 1 << 20 };
 
 /** Whether the command's value is written in pieces. Such a command runs alone on its connection. */
-export function isLongSet({ row, argv, server, isStaged }: CommandCall): boolean {
+export function isLongSet({ row, argv, server, isStaged }: CommandRun): boolean {
   const bytes = row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
   return bytes > LONG_SET.aboveBytes && !isStaged && hasChunks(server);
 }
@@ -28,33 +28,34 @@ export function isLongSet({ row, argv, server, isStaged }: CommandCall): boolean
 export class LongSet extends CommandPieces {
   protected override readonly locks = false;
   protected override readonly isStaged = true;
-  private readonly valueAt = this.whole.row.spec.valueAt!;
-  private readonly bytes = this.whole.argv[this.valueAt].length;
+  private readonly valueAt = this.whole.command.row.spec.valueAt!;
+  private readonly bytes = this.whole.command.argv[this.valueAt].length;
   private readonly name =
-    `${tagOf(slotOf(this.whole.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.bytes}`;
+    `${tagOf(slotOf(this.whole.command.argv[1]))}staged ${this.executor.coordinator.uniqueName()} ${this.bytes}`;
   private stagedBytes = 0;
 
   protected begin(_ran: () => void, ended: () => void): boolean {
     const { executor, whole, name, stagedBytes: from } = this;
     const { server } = executor;
+    const { command } = whole;
     const isLast = from >= this.bytes;
     if (isLast) this.at = this.length;
     this.stagedBytes += LONG_SET.pieceBytes;
     const argv = isLast
-      ? whole.argv.with(this.valueAt, name)
-      : ['KV.STAGE', name, String(from), sliceOfArgument(whole.argv, this.valueAt, from, this.stagedBytes)];
+      ? command.argv.with(this.valueAt, name)
+      : ['KV.STAGE', name, String(from), sliceOfArgument(command.argv, this.valueAt, from, this.stagedBytes)];
     // The staged pieces take memory again until they are stored.
-    freeArgumentUpTo(whole.argv, this.valueAt, from);
+    freeArgumentUpTo(command.argv, this.valueAt, from);
     const done = (reply: ReplyBytes): void => {
       const failure = Failure.inReply(reply);
-      if (isLast) whole.reply.raw(reply);
+      if (isLast) command.reply.raw(reply);
       else if (failure !== undefined) this.failure = Failure.of(failure.reason, Effect.NotApplied);
       ended();
     };
-    const part = executor.partOf(whole, argv, done, isLast ? whole.row : server.table.named('kv.stage')!);
+    const part = executor.partOf(whole, argv, done, isLast ? command.row : server.table.named('kv.stage')!);
     part.now = server.nowMs();
-    part.startedAt = server.preciseNow();
-    part.makeStaged();
+    part.command.startedAt = server.preciseNow();
+    part.command.makeStaged();
     executor.admit(part);
     return true;
   }

@@ -85,13 +85,13 @@ export class LongStore extends CommandPieces {
    * disk.
    */
   private run(ended: () => void): void {
-    const part = this.partOf(this.whole.argv, (reply) => {
+    const part = this.partOf(this.whole.command.argv, (reply) => {
       this.isFilling = reply === '';
       if (!this.isFilling) this.at = this.length;
-      this.whole.reply.raw(reply);
+      this.whole.command.reply.raw(reply);
       ended();
     });
-    part.staging = (order) => this.hold && this.take(order);
+    part.command.staging = (order) => this.hold && this.take(order);
     this.executor.startAdmitted(part);
   }
 

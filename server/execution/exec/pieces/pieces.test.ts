@@ -84,7 +84,7 @@ function start(...argv: string[]): () => ReplyBytes {
   const call = executor.newCall();
   let reply: ReplyBytes = '';
   const finished = (): void => {
-    reply = call.reply.take();
+    reply = call.command.reply.take();
   };
   const row = executor.server.table.lookup(argv[0])!;
   call.init(argv, row, client, { ran: () => {}, finished }, core.now);

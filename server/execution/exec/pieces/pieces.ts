@@ -107,7 +107,7 @@ export abstract class CommandPieces extends Pieces {
     protected readonly whole: CommandCall,
     isWrite = whole.isWrite,
   ) {
-    super(executor, isWrite, whole.argv.length);
+    super(executor, isWrite, whole.command.argv.length);
   }
 
   /** Creates a call that shares the command's locks, time and databases. The caller starts it. */
@@ -115,7 +115,7 @@ export abstract class CommandPieces extends Pieces {
     const { executor, whole, hold } = this;
     const part = executor.partOf(whole, argv, done);
     part.now = hold?.now ?? whole.now;
-    part.physical = whole.physical;
+    part.command.physical = whole.command.physical;
     part.hold = hold;
     return part;
   }

@@ -322,7 +322,7 @@ export class ScriptRun implements ScriptCalls {
     const call = this.atomic.startCall({ argv, row, db: this.db, isOfScript: true }, this.resp);
     this.db = client.db;
     client.db = db;
-    if (call.done && call.reply.short !== SEARCH_NEEDS_ROOM) return joined(call.reply.take());
+    if (call.done && call.command.reply.short !== SEARCH_NEEDS_ROOM) return joined(call.command.reply.take());
     throw new NotAtHand((done) => {
       call.owner = replyingTo((reply) => {
         answers.set(question, joined(reply));

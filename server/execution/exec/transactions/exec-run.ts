@@ -203,7 +203,7 @@ export class ExecRun extends AtomicRun {
       : undefined;
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(this.outcome === null);
-    if (!this.serial && this.input.call?.row.reaches) this.input.call.markRun();
+    if (!this.serial && this.input.call?.command.row.reaches) this.input.call.markRun();
   }
 
   /**
@@ -277,7 +277,7 @@ export class ExecRun extends AtomicRun {
     const { executor, needs, input } = this;
     // A piece of a long transaction has no call. It holds keys, so it must not wait.
     if (needs.hasRoom || input.call === undefined) return done(true);
-    const { client, server, startedAt } = input.call;
+    const { client, server, startedAt } = input.call.command;
     const goOn = (): void => {
       const isWanted =
         !client.hasLeft || server.preciseNow() - startedAt < server.settings.values.requestTimeout;

@@ -120,12 +120,12 @@ describe('a command whose first tries were certainly not applied', () => {
     const owner = {
       ran: () => void ran++,
       finished: () => {
-        reply += call.reply.take();
+        reply += call.command.reply.take();
       },
     };
     call.init(argv, table.lookup(argv[0])!, client, owner, NOW);
     expect(call.serial).toBe(true);
-    call.takeKey(argv[1]);
+    call.command.takeKey(argv[1]);
     register.beforeAgain = [...lost];
     register.begin(call);
     expect(ran).toBe(1);
@@ -149,9 +149,9 @@ describe('a command whose first tries were certainly not applied', () => {
     const { executor, client, table } = start();
     const call = executor.newCall();
     const replies: unknown[] = [];
-    const owner = { ran: () => {}, finished: () => void replies.push(call.reply.take()) };
+    const owner = { ran: () => {}, finished: () => void replies.push(call.command.reply.take()) };
     call.init(['SETNX', 'k', 'v'], table.lookup('setnx')!, client, owner, NOW);
-    call.takeKey('k');
+    call.command.takeKey('k');
     call.run(new Operation(call, executor.coordinator));
     call.answered(':0\r\n');
     expect(replies).toEqual([':0\r\n']);
@@ -163,7 +163,7 @@ describe('a command whose first tries were certainly not applied', () => {
     const told: string[] = [];
     const owner = { ran: () => void told.push('ran'), finished: () => void told.push('finished') };
     call.init(['SETNX', 'k', 'v'], table.lookup('setnx')!, client, owner, NOW);
-    call.takeKey('k');
+    call.command.takeKey('k');
     register.beforeAgain = [() => expect(told).toEqual([])];
     register.begin(call);
     expect(told).toEqual(['ran', 'finished']);

@@ -22,16 +22,17 @@ const SORTED_AT_ONCE = 4000;
 
 /** Starts EVAL, FCALL or SORT as a transaction of one command. */
 export function startScript(executor: ExecHost, call: CommandCall): void {
-  const { argv, row, db, client, settings, server } = call;
+  const { settings, server } = call;
+  const { argv, row, db, client } = call.command;
   // The call needs its keys only to order the pipeline, which the register already does for a step. The
   // `ExecRun` fetches the records.
-  if (call.slotHold !== 'step' || !row.isScript) call.takeKeys(row.keysOf(argv, db));
+  if (!call.owner.isShardStep || !row.isScript) call.command.takeKeys(row.keysOf(argv, db));
   track(call);
   // SORT_RO reads the keys of its patterns too.
   if (call.traceMode === 'reads' && !row.isScript) server.tracking.follow(null);
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
-  const caller = callerOf(call, queued, call.remembered);
+  const caller = callerOf(call.command, queued, call.command.remembered);
   const input = { client, settings, queued, watches: [], caller, call };
   client.scriptsUnderWay++;
   const done = withScriptReports(server, input, (outcome) => {
@@ -53,7 +54,7 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
     const { call } = input;
     const objection = executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    executor.server.syncedCopies.wrote(call.client, call, call.startedAt);
+    executor.server.syncedCopies.wrote(call.command.client, call, call.command.startedAt);
     return new LongExec(executor, input, done).start();
   }
   const parts = new Parts();
@@ -70,7 +71,8 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
     server.hotReads.written(run.keys);
-    if (run.repeatable === 'no' && way !== 'by slot') server.syncedCopies.wrote(client, run, call.startedAt);
+    if (run.repeatable === 'no' && way !== 'by slot')
+      server.syncedCopies.wrote(client, run, call.command.startedAt);
     done(outcome, reports);
   };
   const run = new ExecRun(executor, input, call.now, end);
@@ -110,7 +112,7 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
     together: (part, ended) => startWhole(executor, inputOf(call, part, [], stage), ended, true),
     alone({ argv, row, db }, answered) {
       const part = executor.partOf(call, argv, answered, row);
-      part.db = db;
+      part.command.db = db;
       executor.start(part);
     },
   });
@@ -124,9 +126,10 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
 
 /** Returns the request for these commands of an EXEC. */
 export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[], stage?: Stage): OwnInput {
-  const { client, readLevel, writeLevel, noTouch, isReplayed } = call;
+  const { readLevel, writeLevel, isReplayed } = call;
+  const { client, noTouch } = call.command;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
-  const caller = callerOf(call, queued, remembers(client, queued));
+  const caller = callerOf(call.command, queued, remembers(client, queued));
   return { client, settings, queued, watches, caller, call };
 }
 

@@ -9,7 +9,8 @@ import type {
   WatchedKey,
 } from '../../../services/client/index.js';
 import type { CommandRow, KeyRef } from '../../../services/table/index.js';
-import type { CommandCall } from '../command-call.js';
+import { callOf } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
 import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
 import { inOneGroup, routeAnySize } from '../router.js';
@@ -159,10 +160,10 @@ export class Transaction implements ClientTransaction {
   }
 
   /** Runs a WATCH, whose reply may come later. A key that is already watched keeps its first fingerprint. */
-  watch(call: CommandCall): void {
-    const keys = call.argv.slice(1);
-    const late = call.later();
-    const added = keys.filter((key) => !this.watches?.has(nameOf(call.db, key)));
+  watch(command: CommandRun): void {
+    const keys = command.argv.slice(1);
+    const late = command.later();
+    const added = keys.filter((key) => !this.watches?.has(nameOf(command.db, key)));
     if (added.length > 0) this.kept.push(added);
     this.executor.node.watched.add(added);
     const done: WatchDone = (outcome) => {
@@ -170,23 +171,24 @@ export class Transaction implements ClientTransaction {
         // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
         // not check its reply.
         this.failedWatches ??= new Set();
-        for (const key of keys) this.failedWatches.add(nameOf(call.db, key));
+        for (const key of keys) this.failedWatches.add(nameOf(command.db, key));
         late.reply.error(outcome.line);
       } else {
         this.watches ??= new Map();
         for (const [i, key] of keys.entries()) {
-          const name = nameOf(call.db, key);
+          const name = nameOf(command.db, key);
           this.failedWatches?.delete(name);
-          if (!this.watches.has(name)) this.watches.set(name, { db: call.db, key, state: outcome[i] });
+          if (!this.watches.has(name)) this.watches.set(name, { db: command.db, key, state: outcome[i] });
         }
         this.client.watching = this.watches.size;
         late.reply.ok();
       }
       late.done();
     };
+    const call = callOf(command);
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    routeAnySize(this.executor, new WatchRead(this.executor, call.settings, keys, done), [call]);
+    routeAnySize(this.executor, new WatchRead(this.executor, call.settings, keys, done), [command]);
   }
 
   /**
@@ -202,16 +204,16 @@ export class Transaction implements ClientTransaction {
     return inOneGroup(this.executor.node.topology, keys);
   }
 
-  /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
-  exec(call: CommandCall): void {
+  /** Runs the queued commands. `command` is the EXEC, whose reply may come later. */
+  exec(command: CommandRun): void {
     const { client, executor, commands, spoiled, watched, failedWatches } = this;
-    if (!this.active) return call.reply.error('ERR EXEC without MULTI');
+    if (!this.active) return command.reply.error('ERR EXEC without MULTI');
     this.refusal ??= searchRefusalAtExec(executor.server, commands);
-    if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
+    if (this.refusal !== null) return command.reply.error(this.abort(this.refusal));
     const kept = failedWatches?.size || spoiled ? [] : this.kept.splice(0);
     this.discard();
-    if (failedWatches?.size) return call.reply.error(UNGUARDED);
-    if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
+    if (failedWatches?.size) return command.reply.error(UNGUARDED);
+    if (spoiled) return command.reply.error('EXECABORT Transaction discarded because of previous errors.');
     // The user's rights may have changed. As in Redis, a denied command gets an error, and the others run.
     const { name, rights } = client.user;
     const denials = rights.isAll ? [] : commands.map(({ row, argv }) => rights.denial(row, argv));
@@ -219,8 +221,9 @@ export class Transaction implements ClientTransaction {
     // Load the scripts of queued SCRIPT LOAD commands early. Keyless commands run last, but the transaction's
     // EVALSHA may need these scripts.
     for (const { row, argv } of queued)
-      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], rights);
-    const { reply, done } = call.later();
+      if (row.spec.name === 'script|load') command.server.scripts.take(argv[2], rights);
+    const { reply, done } = command.later();
+    const call = callOf(command);
     client.scriptsUnderWay++;
     startExec(executor, inputOf(call, queued, watched), (outcome) => {
       client.scriptsUnderWay--;
@@ -235,7 +238,7 @@ export class Transaction implements ClientTransaction {
         let next = 0;
         const add = (_: QueuedCommand, i: number): void => {
           if (i % REPLIES_AT_ONCE === 0) stats.finishedTogether(queued, call, outcome, i, REPLIES_AT_ONCE);
-          if (denials[i]) deny(call, denials[i], name);
+          if (denials[i]) deny(command, denials[i], name);
           else reply.raw(outcome[next++]);
         };
         return executor.work.each(commands, REPLIES_AT_ONCE, add, done);
@@ -252,7 +255,7 @@ export class Transaction implements ClientTransaction {
 }
 
 /** Logs the denial of a queued command, and adds it to the reply of EXEC. */
-function deny({ server, client, reply }: CommandCall, denial: Denial, user: string): void {
+function deny({ server, client, reply }: CommandRun, denial: Denial, user: string): void {
   logDenial(server, client, denial, 'multi', user);
   reply.error(
     denial.reason === 'pattern' ? denialLine(denial, user) : `${CHANGED} ${REASONS[denial.reason]}`,

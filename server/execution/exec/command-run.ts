@@ -1,0 +1,123 @@
+import type { Operation } from '../../../cluster/replication/index.js';
+import { ReplyWriter } from '../../protocol/resp/index.js';
+import { type LateReply, MARKS_DB, type ServerCall, withInternal } from '../../services/call/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow, Elements } from '../../services/table/index.js';
+import { KeyAccess } from './key-access.js';
+import { type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
+import { type HandlerEnd, runHandler } from './run-handler.js';
+import { runTracked } from './tracked-calls.js';
+
+const NOTHING: readonly string[] = [];
+
+/**
+ * One command as its handler gets it: the arguments, the keys with their records, and the reply. It is never
+ * routed. It runs where its request does, which is a `CommandCall` or an `AtomicRun`. Runs are reused, and
+ * each use begins with `load`.
+ */
+export class CommandRun extends KeyAccess implements ServerCall {
+  readonly reply = new ReplyWriter();
+  argv: readonly string[] = [];
+  client!: ClientState;
+  /** True if CLIENT TRACKING must remember the keys that the command reads. */
+  remembered = false;
+  /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */
+  noTouch = false;
+  /**
+   * True if the command is part of a long `SET`, and so may use the internal database. See
+   * `pieces/long-set.ts`.
+   */
+  isStaged = false;
+  /**
+   * When the command began, by `preciseNow`. The slow log uses it, and so does the check whether the node was
+   * paused since.
+   */
+  startedAt = 0;
+  restOfReply: RestOfReply | null = null;
+  isOfScript = false;
+  chosen: string | undefined;
+
+  load(argv: readonly string[], row: CommandRow, client: ClientState): void {
+    this.argv = argv;
+    this.row = row;
+    this.client = client;
+    this.enclosing = null;
+    this.operationIndexes = null;
+    this.isStaged = false;
+    this.restOfReply = null;
+    this.keys.clear();
+    this.dropRecords();
+  }
+
+  /** Drops the references to the arguments, keys and records, so that an unused run keeps none in memory. */
+  letGo(): void {
+    this.argv = NOTHING;
+    this.enclosing = null;
+    this.keys.letGo();
+    this.dropRecords();
+  }
+
+  dropRecords(): void {
+    this.operation = null;
+    this.found = null;
+    this.stagedValue = undefined;
+  }
+
+  /**
+   * Marks the command as part of a long `SET`, which may use the internal database. Call this before the
+   * keys are added.
+   */
+  makeStaged(): void {
+    this.isStaged = true;
+    this.physical = withInternal(this.physical);
+  }
+
+  /**
+   * Adds the keys that the arguments name. For a long `SET` it also adds the internal key with the staged
+   * value.
+   */
+  takeOwnKeys(): void {
+    const { row, argv } = this;
+    if (row.oneKey) this.takeKey(argv[1]);
+    else this.takeKeys(row.keysOf(argv, this.db));
+    const { valueAt } = row.spec;
+    if (this.isStaged && valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
+  }
+
+  replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
+    replyInSlices(this, elements, count, slices);
+  }
+
+  replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
+    replyFromText(this, bytes, slices, isShort);
+  }
+
+  replyLater(bytes: number, slices: Iterator<void>): boolean {
+    return replyLater(this, bytes, slices);
+  }
+
+  get rights(): ServerCall['rights'] {
+    return (this.whole.input?.caller ?? this.client.user).rights;
+  }
+
+  later(): LateReply {
+    if (this.isInner && this.keys.count > 0) throw new Error('a command with keys must answer at once');
+    return { reply: this.reply, done: this.call!.finishLater() };
+  }
+
+  /** Runs the handler on the operation's records, or without an operation on the `found` record. */
+  execute(operation: Operation | null): HandlerEnd {
+    this.operation = operation;
+    const isTracked = this.whole.trace !== undefined || this.client.tracking !== null;
+    return isTracked ? this.runForTracking() : runHandler(this);
+  }
+
+  /** A method of its own, so that `execute` allocates no closure. */
+  private runForTracking(): HandlerEnd {
+    let end: HandlerEnd = 'ran';
+    runTracked(this, () => {
+      end = runHandler(this);
+    });
+    return end;
+  }
+}

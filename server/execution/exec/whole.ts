@@ -1,0 +1,42 @@
+// What a running command sees of the request that it belongs to.
+
+import type { Request } from '../../../cluster/replication/index.js';
+import type { Rights } from '../../services/acl/index.js';
+import type { WholeRequest } from '../../services/call/index.js';
+import type { KeyRef } from '../../services/table/index.js';
+import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
+import type { WorkingSet } from './working-set.js';
+
+/**
+ * The atomic unit that a command runs in: its transaction or script (an `AtomicRun`), or else its own
+ * call.
+ */
+export interface Whole extends WholeRequest {
+  readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
+  /**
+   * True if a trial run has passed the size limits. They are not checked again, because other parts of the
+   * transaction may already be applied.
+   */
+  readonly isTried?: boolean;
+  readonly isReplayed: boolean;
+  readonly workingSet: WorkingSet;
+  notices: (() => void)[] | null;
+  /**
+   * Collects the keys that are read while the writes are still held back as drafts. It is used only for
+   * CLIENT TRACKING.
+   */
+  draftReads?: Pick<DraftReads, 'add'> | undefined;
+  readonly trace: KeyTrace | undefined;
+  /**
+   * Returns the indexes of these keys among the unit's keys, or null if the unit may not access them. Throws
+   * `NotAtHand` if they have to be fetched first.
+   */
+  placesOf?(refs: readonly KeyRef[]): readonly number[] | null;
+}
+
+/** The `CommandCall` that routes and finishes a command. That class explains the members. */
+export interface OwnCall extends Whole, Pick<Request, 'keys' | 'now' | 'isWrite' | 'serial' | 'incoming'> {
+  readonly maySlice: boolean;
+  readonly mayStageOnDisk: boolean;
+  finishLater(): () => void;
+}
