@@ -12,6 +12,6 @@ export { isVersionText } from './ringkv/dots.js';
 export { STAGED_VALUE_LOST } from './ringkv/stage.js';
 export { checkSearchInScript, searchRefusalAtExec, searchRefusalInMulti } from './search/enclosed.js';
 export { runIndexRead } from './search/index-read.js';
-export { SEARCH_NEEDS_COMPONENT } from './search/read-sizes.js';
+export { SEARCH_NEEDS_ROOM } from './search/read-sizes.js';
 export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';
