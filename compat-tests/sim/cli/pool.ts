@@ -1,13 +1,26 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { type ChildProcess, execFileSync, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { RunOptions } from '../run-seed.js';
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
+const KNOWN_FLAGS = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
+/** Without this flag, the memory of every few Lua states causes a full collection. Node.js 20 lacks it. */
+const COUNT_EXTERNAL = '--external-memory-accounted-in-global-limit';
 /**
- * V8 flags for the workers. Each CPU already runs a worker, so extra garbage collector threads only cost
- * time. The young generation is large because most objects are short-lived.
+ * V8 flags for the workers, which trade memory for processor time. Each CPU already runs a worker, so extra
+ * garbage collector threads only cost time, and pauses do no harm. The young generation is large because most
+ * objects are short-lived.
  */
-export const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'];
+export const V8_FLAGS = [
+  '--single-threaded-gc',
+  '--no-incremental-marking',
+  '--no-flush-bytecode',
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=500',
+  '--heap-growing-percent=400',
+  ...(KNOWN_FLAGS.includes(COUNT_EXTERNAL) ? [COUNT_EXTERNAL] : []),
+];
 
 /** A seed to run, or a mutant to look for. */
 export type Job = RunOptions | { readonly mutant: string; readonly mostSeeds: number };
