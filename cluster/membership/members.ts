@@ -53,8 +53,16 @@ export interface MemberEvents {
 
 // These sets decide which messages are accepted from nodes outside the ring (see `Members.mayAsk`).
 
-/** The messages that a node sends on behalf of its clients. */
-const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
+/**
+ * The messages that a node sends on behalf of its clients. They include its answer to the question whether it
+ * still waits for a forwarded command (`IncomingCalls`).
+ */
+const OF_CLIENTS: ReadonlySet<number> = new Set([
+  Message.Forward,
+  Message.Query,
+  Message.QueryReply,
+  Message.Read,
+]);
 /**
  * Messages that only members may send, because they carry records without a ring epoch. A removed node may
  * hold records that were since deleted and forgotten.
@@ -199,6 +207,11 @@ export class Members implements RingHost {
     if (this.isMember(peer)) return true;
     if (this.farewells.has(peer)) return !OF_MEMBERS.has(type);
     return OF_CLIENTS.has(type) && this.greetings[peer]!.epoch > this.ring!.epoch;
+  }
+
+  /** The bus addresses of all connected nodes, in the ring or not. */
+  get connected(): readonly string[] {
+    return this.numbers.addresses.filter((_, peer) => this.context.transport.isUp(peer));
   }
 
   /** The connected nodes that have no ring yet and are not members, and so are waiting to join. */

@@ -3,6 +3,7 @@ import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import { ClusterLevel, type Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
+import type { Members } from './members.js';
 
 /** The minimum time between two progress reports, in ms. */
 const REPORT_MS = 200;
@@ -47,30 +48,20 @@ export class ProgressReports implements NodePart {
    * peer was not alive.
    */
   private readonly linkIdleMs: number[] = [];
-  /**
-   * The topology from which the pulse thread last got the peers that it sends signs of life to; undefined if
-   * that list must be renewed.
-   */
-  private pulsedIn: Topology | undefined;
+  /** The addresses that the pulse thread was last given. */
+  private pulsed: readonly string[] = [];
 
   constructor(
     private readonly context: NodeContext,
     private readonly vitals: Vitals,
     private readonly settings: Pick<ClusterSettings, 'requestTimeout' | 'hangTimeout'>,
+    private readonly members: Pick<Members, 'connected'>,
   ) {}
 
   onMessage(_type: number, peer: PeerId, body: FrameReader): boolean {
     const isBusy = body.u8() === 1;
     if (this.context.topology().alive[peer] === 1) this.context.progress.heard(peer, isBusy);
     return body.finished;
-  }
-
-  linkUp(): void {
-    this.pulsedIn = undefined;
-  }
-
-  linkDown(): void {
-    this.pulsedIn = undefined;
   }
 
   tick(_: number, now: number): void {
@@ -88,7 +79,7 @@ export class ProgressReports implements NodePart {
     const { continuedLoads } = bodies;
     this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, batches };
     if (topology.clusterLevel < ClusterLevel.Progress) return;
-    if (this.pulsedIn !== topology) this.aimPulses(topology);
+    this.aimPulses();
     if (now - this.reportedMs < REPORT_MS) return;
     // Report progress also while a peer is busy. A node that has just started cannot connect to that peer,
     // but may be waiting for it through this node. Such a report does not call this node busy, so its
@@ -134,10 +125,13 @@ export class ProgressReports implements NodePart {
     }
   }
 
-  private aimPulses(topology: Topology): void {
-    this.pulsedIn = topology;
-    const connected = topology.peers.filter((peer) => this.context.transport.isUp(peer));
-    this.vitals.pulseTo(connected.map((peer) => topology.members[peer].name));
+  /** Nodes outside the ring get pulses too, because one may enter it while this node is in a long task. */
+  private aimPulses(): void {
+    const { connected } = this.members;
+    if (connected.length === this.pulsed.length && connected.every((one, i) => one === this.pulsed[i]))
+      return;
+    this.pulsed = connected;
+    this.vitals.pulseTo(connected);
   }
 
   private report({ peers, alive }: Topology): void {

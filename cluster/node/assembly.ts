@@ -142,7 +142,7 @@ export class Assembly {
     const membership = ownMembership(inputs, this.records.folderMarks);
     this.node = this.makeNode(membership);
 
-    this.add(new ProgressReports(this.context, inputs.vitals, settings));
+    this.add(new ProgressReports(this.context, inputs.vitals, settings, this.node.members));
     this.add(new CopySource(this.context));
     const ring = new RingParts(inputs, this.context, this.node, membership, () => this.gossip);
     this.ring = this.add(ring.register);

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Transport } from '../../../cluster/rpc/index.js';
 import { simulate } from '../simulation.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { POP_NAMES } from './pop-kinds.js';
 import { servicePlan, shardServicePlan } from './service-plan.js';
 import * as scenes from './service-scenes.js';
@@ -40,4 +42,24 @@ it('clients of a live majority get no error from a cluster with shards', () => {
   expect(world.rings.latest!.shards).toBeGreaterThan(1);
   expect(popped).toBeGreaterThan(0);
   expect(world.service.judged).toBeGreaterThan(50);
+});
+
+it('a newcomer waits for members that became busy before it entered the ring', () => {
+  expect(simulate(shardServicePlan({ seed: 39, nodes: 6, minutes: 0.3 })).violations).toEqual([]);
+});
+
+it('a busy member shows signs of life to a node that waits to join', () => {
+  const { world, first } = new ThreeNodes(1, { sharding: 'no' });
+  const newcomer = world.addNode({ seeds: [first.address] });
+  newcomer.start();
+  world.runFor(NOTICED_MS);
+  const { node } = newcomer.instance!;
+  const { transport } = newcomer as unknown as { transport: Transport };
+  const signs = () => transport.signsOf(node.members.peerOf(first.address)!);
+  first.work(3 * NOTICED_MS);
+  world.runFor(NOTICED_MS);
+  const before = signs();
+  world.runFor(NOTICED_MS);
+  expect(node.ready).toBe(false);
+  expect(signs()).toBeGreaterThan(before);
 });
