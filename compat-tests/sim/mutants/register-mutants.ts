@@ -19,8 +19,14 @@ import { Failure } from '../../../cluster/rpc/index.js';
 import {
   dataRowsRefused,
   deposedLeaderReads,
+  leaderReturns,
+  leadersInStep,
+  proposalOvertaken,
+  proposalReachesNobody,
   proposalSentAgain,
+  restartBeforeOutcome,
   sourceChanges,
+  voterLosesDisk,
 } from '../scenarios/register-scenes.js';
 import { inScene, type Mutant, mutantsOf, replace, type Undo } from './mutant.js';
 
@@ -106,10 +112,10 @@ export const registerMutants: readonly Mutant[] = [
     { nodes: 3 },
     SELDOM_MS,
   ),
-  mutant(
+  inScene(
     'proposals forgotten at restart',
     'a node that starts again knows nothing of what it has accepted',
-    [...IN_ROUNDS, 'crash', 'crash of all', 'acceptor loses power in a round'],
+    restartBeforeOutcome,
     () => restoring((saved) => ({ ...saved, proposals: [] })),
   ),
   mutant(
@@ -144,10 +150,10 @@ export const registerMutants: readonly Mutant[] = [
             done({ vote: 'yes', promised: ballot }),
       ),
   ),
-  mutant(
+  inScene(
     'minority accept',
     'a round is taken for won as soon as its proposer has accepted it itself',
-    IN_ROUNDS,
+    proposalReachesNobody,
     () =>
       replace<Leading, [LeaderRound], void>(
         Leader.prototype,
@@ -200,14 +206,13 @@ export const registerMutants: readonly Mutant[] = [
       };
     },
   ),
-  mutant(
+  inScene(
     'ballots of nobody',
     'proposers do not put their names into their ballots, so that two use the same',
-    ['proposer cut off in a round', 'partial partition'],
+    leadersInStep,
     () => changeWorld((world) => ({ ...world, proposer: '' })),
-    { settings: { requestTimeoutMs: 500 } },
   ),
-  mutant('refusals not heard', 'a proposer takes a no for a yes', IN_ROUNDS, () =>
+  inScene('refusals not heard', 'a proposer takes a no for a yes', proposalOvertaken, () =>
     replace<object, [LeaderRound, number, Vote], void>(
       Leader.prototype,
       'voted',
@@ -231,10 +236,10 @@ export const registerMutants: readonly Mutant[] = [
           },
       ),
   ),
-  mutant(
+  inScene(
     'records of an earlier tenure',
     'a leader that was not one for a while goes by what it knew before, and replicas that know better vote for it',
-    IN_ROUNDS,
+    leaderReturns,
     () => unopposed(changeWorld((world) => ({ ...world, takeTenure: () => 1 }))),
   ),
   mutant('accepted is chosen', 'an acceptor takes whatever it has accepted for chosen', IN_ROUNDS, () =>
@@ -292,13 +297,11 @@ export const registerMutants: readonly Mutant[] = [
     sourceChanges,
     () => replace(Batch.prototype, 'touch', () => () => {}),
   ),
-  mutant(
+  inScene(
     'votes without memory',
     'a node whose disk was lost or set back votes as if it remembered everything',
-    ['lost disk beside one that missed something'],
+    voterLosesDisk,
     () => replace(VoteRecovery.prototype, 'mayVote', () => () => true),
-    { nodes: 3 },
-    SELDOM_MS,
   ),
   mutant(
     'damage made good by one',

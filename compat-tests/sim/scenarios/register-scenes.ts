@@ -1,4 +1,6 @@
+import { shardBySlot } from '../growth/cut-scenes.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
 
 /** Scenes in the register of one slot of a sharded cluster. Each returns what went wrong in it. */
 type Scene = (seed: number) => readonly string[];
@@ -14,6 +16,8 @@ const ACCEPTED_MS = 4;
 const SLOW_DISK_MS = 1500;
 
 const serial = (line: string): string => `KV.AT SERIAL ${line}`;
+/** Takes a lock, which only one client may get. */
+const LOCK = serial(`SET ${KEY} taken NX`);
 
 function sharded(seed: number): ThreeNodes {
   return new ThreeNodes(seed, { sharding: 'yes', syncMode: 'no', requestTimeoutMs: 10_000 });
@@ -27,6 +31,25 @@ function withoutThird(seed: number): ThreeNodes {
   scene.ask(scene.first, serial(`SET ${KEY} old`));
   scene.world.runFor(NOTICED_MS);
   return scene;
+}
+
+/** The first and the second node do not hear each other, so both lead. The third is the acceptor of both. */
+function withTwoLeaders(scene: ThreeNodes): ThreeNodes {
+  scene.world.network.cutBoth(scene.first.address, scene.second.address);
+  scene.world.runFor(NOTICED_MS);
+  return scene;
+}
+
+/** Runs until the node holds a proposal whose outcome it does not know. */
+function untilAccepted({ world }: ThreeNodes, node: SimNode): void {
+  while (!node.instance!.assembly.registers.held.isAnyOpen) world.runFor(0.1);
+}
+
+/** Exactly one of these replies to `LOCK` must grant it. */
+function oneWinner(scene: ThreeNodes, ...replies: string[]): readonly string[] {
+  const winners = replies.filter((reply) => reply === 'OK');
+  scene.expect(`the winners of the lock (${replies.join(', ')})`, String(winners.length), '1');
+  return scene.violations;
 }
 
 /** The first node is gone, and the second is the only one that can know of the new value. */
@@ -62,7 +85,7 @@ export const sourceChanges: Scene = (seed) => {
   const read = serial(`MGET ${KEY} ${COPY}`);
   scene.ask(first, serial(`MSET ${KEY} old ${COPY} none`));
   scene.send(first, serial(`COPY ${KEY} ${COPY} REPLACE`));
-  while (!first.instance!.assembly.registers.held.isAnyOpen) world.runFor(0.1);
+  untilAccepted(scene, first);
   scene.isolate(first);
   world.runFor(ROUND_MS);
   first.crash(true);
@@ -102,4 +125,80 @@ export const dataRowsRefused: Scene = (seed) => {
   world.runFor(world.random.between(0, NOTICED_MS));
   second.crash();
   return readWithoutFirst(scene);
+};
+
+/** An acceptor restarts before it hears that the proposal was chosen, so its data rows lack the write. */
+export const restartBeforeOutcome: Scene = (seed) => {
+  const scene = withoutThird(seed);
+  const { world, first, second } = scene;
+  const reply = scene.send(first, serial(`SET ${KEY} new`));
+  untilAccepted(scene, second);
+  world.network.cut(first.address, second.address);
+  scene.expect('the write', reply(), 'OK');
+  return readWithoutFirst(scene);
+};
+
+/** The leader is cut off before its proposal reaches anybody. The others grant the same lock. */
+export const proposalReachesNobody: Scene = (seed) => {
+  const scene = sharded(seed);
+  const { world, first, second } = scene;
+  const reply = scene.send(first, LOCK);
+  untilAccepted(scene, first);
+  scene.isolate(first);
+  world.runFor(NOTICED_MS);
+  return oneWinner(scene, scene.ask(second, LOCK), reply());
+};
+
+/** Two leaders begin at the same moment in an unused register, so their ballots have the same round. */
+export const leadersInStep: Scene = (seed) => {
+  const scene = withTwoLeaders(sharded(seed));
+  const reply = scene.send(scene.first, LOCK);
+  return oneWinner(scene, scene.ask(scene.second, LOCK), reply());
+};
+
+/** One leader's proposal reaches the acceptor after the other leader has granted the same lock. */
+export const proposalOvertaken: Scene = (seed) => {
+  const scene = withTwoLeaders(sharded(seed));
+  const { world, first, second, third } = scene;
+  const reply = scene.send(first, LOCK);
+  untilAccepted(scene, first);
+  world.network.cut(first.address, third.address);
+  const rival = scene.ask(second, LOCK);
+  world.network.mend(first.address, third.address);
+  return oneWinner(scene, rival, reply());
+};
+
+/**
+ * A leader misses its rival's write of a key that it has cached, and wins the register back for another key.
+ * The ring has `serialWrites`, because otherwise a leader reads from a majority before every operation.
+ */
+export const leaderReturns: Scene = (seed) => {
+  const scene = new ThreeNodes(seed, { sloppy: false });
+  shardBySlot(scene.world);
+  const { first, second } = withTwoLeaders(scene);
+  const count = serial(`INCR ${KEY}`);
+  scene.expect('the first count', scene.ask(first, count), '1');
+  scene.expect('the count of the other side', scene.ask(second, count), '2');
+  scene.expect('the other key', scene.ask(first, serial(`GET ${COPY}`)), 'nil');
+  scene.expect('the count after the return', scene.ask(first, count), '3');
+  return scene.violations;
+};
+
+/** One of the two nodes that granted a lock loses its disk, and is left with the node that missed it. */
+export const voterLosesDisk: Scene = (seed) => {
+  const scene = sharded(seed);
+  const { world, first, second, third } = scene;
+  scene.isolate(third);
+  world.runFor(NOTICED_MS);
+  const granted = scene.ask(first, LOCK);
+  first.crash();
+  first.loseDisk();
+  // It must meet both other nodes to be a member again.
+  world.network.healAll();
+  world.network.cutBoth(second.address, third.address);
+  first.start();
+  world.runUntil(() => first.instance?.node.ready === true);
+  scene.isolate(second);
+  world.runFor(NOTICED_MS);
+  return oneWinner(scene, granted, scene.ask(third, LOCK));
 };
