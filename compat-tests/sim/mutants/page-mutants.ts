@@ -15,6 +15,7 @@ import {
   damagedProposal,
   disturbedCopy,
   massExpiry,
+  rewrittenUnderSnapshot,
 } from '../scenarios/healing/page-trouble-scenes.js';
 import { inScene, type Mutant, mutantsOf, replace } from './mutant.js';
 
@@ -101,10 +102,10 @@ export const pageMutants = [
         },
     ),
   ),
-  mutant(
+  inScene(
     'pages freed at once',
     'a checkpoint frees pages that the version before it still needs',
-    ['partition'],
+    rewrittenUnderSnapshot,
     () =>
       replace<unknown, [Buffer, number, boolean], unknown>(
         Reclaimer.prototype,

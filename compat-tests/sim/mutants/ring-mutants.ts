@@ -9,7 +9,8 @@ import { ALL, type Level, replicasNeeded } from '../../../cluster/ring/levels.js
 import type { Placement, ReplicaList } from '../../../cluster/ring/placement.js';
 import { isJoint, type RingState } from '../../../cluster/ring/ring-state.js';
 import { type ReplicaSet, Topology } from '../../../cluster/ring/topology.js';
-import { type Mutant, mutantsOf, replace, replaceGetter } from './mutant.js';
+import { onlyStaleSourceInReach, rivalChanges, splitWhileJoint } from '../scenarios/ring/replicas-scenes.js';
+import { inScene, type Mutant, mutantsOf, replace, replaceGetter } from './mutant.js';
 
 const CHANGES = ['node joins', 'node leaves', 'weight changed'];
 const IN_STEPS = ['crash in a step of the ring', 'cut in a step of the ring'];
@@ -115,10 +116,10 @@ export const ringMutants: readonly Mutant[] = [
           },
       ),
   ),
-  mutant(
+  inScene(
     'replicas of both sides counted alike',
     'a quorum of old and new replicas together is as large as without a change, and need not hold a quorum of the old ones',
-    [...CHANGES, ...IN_STEPS, 'partition', 'partial partition'],
+    splitWhileJoint,
     () =>
       replace<Sides, [number, Level, Level], number>(
         Topology.prototype,
@@ -166,10 +167,10 @@ export const ringMutants: readonly Mutant[] = [
           },
       ),
   ),
-  mutant(
+  inScene(
     'ring votes forgotten',
     'a member does not remember which state of the ring it has voted for',
-    [...CHANGES, ...IN_STEPS, 'partition'],
+    rivalChanges,
     () => replace(RingAcceptor.prototype, 'about', () => () => ({ promised: NO_BALLOT, accepted: null })),
   ),
   mutant(
@@ -207,10 +208,10 @@ export const ringMutants: readonly Mutant[] = [
     () => replaceGetter(RingDriver.prototype, 'holding', () => []),
     READS_OF_ONE,
   ),
-  mutant(
+  inScene(
     'one old replica asked',
     'a new replica makes sure of a slot with a single one of the old replicas',
-    [...CHANGES, 'crash', 'partition', 'partial partition'],
+    onlyStaleSourceInReach,
     () =>
       replace<Sealed, [number], boolean>(
         Sealing.prototype,

@@ -9,6 +9,7 @@ import { type FolderStart, folderStarts } from '../../../storage/folder/folder-s
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import { RecordStore } from '../../../storage/records/record-store.js';
 import { type KeyRecord, STRING, visible } from '../../../storage/values/record.js';
+import { fallbackWritesTwice, folderUsedTwice } from '../scenarios/healing/writer-name-scenes.js';
 import { SimWorld } from '../world/sim-world.js';
 import { type Mutant, replace } from './mutant.js';
 
@@ -70,16 +71,16 @@ export const versionMutants: readonly Mutant[] = [
   {
     name: 'fallback under an old name',
     mistake: 'a fallback that has handed its copy over goes on under the name it made it with',
-    faults: ['partition', 'crash', 'one-way cut'],
-    plan: { settings: { sloppy: true, readQuorum: 1, writeQuorum: 1 }, keys: 10 },
+    faults: [],
+    scenario: fallbackWritesTwice,
     make: () => replace(OwnWriters.prototype, 'forgot', () => () => {}),
   },
   {
     name: 'amnesia',
     mistake:
       'a node whose data folder is older than what was seen of it is let in as if nothing had happened',
-    faults: ['backup restored', 'crash'],
-    plan: { settings: { sloppy: false, gcGraceMs: 3_600_000 } },
+    faults: [],
+    scenario: folderUsedTwice,
     make: () => replace(ProcessStarts.prototype, 'objection', () => () => null),
   },
   {

@@ -207,3 +207,19 @@ export function stuckSweeper(seed: number): readonly string[] {
     scene.expect('a read', scene.ask(leader, `HLEN ${KEY}`).split(' ')[0], 'TRYAGAIN');
   });
 }
+
+/**
+ * Checkpoints replace the pages of the hash while a snapshot is open. There is no second replica from which
+ * the snapshot could read instead.
+ */
+export function rewrittenUnderSnapshot(seed: number): readonly string[] {
+  return play(seed, { sharding: 'yes', replicas: 1 }, (scene) => {
+    const { world, leader } = scene;
+    const taking = new Taking(world, leader).opened();
+    scene.fill(FIELDS, 'new');
+    world.runFor(NOTICED_MS);
+    const { failure, values } = taking.pulled();
+    const oldFields = values.get(KEY)?.match(/=old/g)?.length;
+    scene.expect('the old fields in the snapshot', failure ?? String(oldFields), String(FIELDS));
+  });
+}

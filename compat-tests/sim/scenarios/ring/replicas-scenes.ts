@@ -1,5 +1,5 @@
 import { ALL } from '../../../../cluster/ring/levels.js';
-import type { Phase } from '../../../../cluster/ring/ring-state.js';
+import { isJoint, type Phase } from '../../../../cluster/ring/ring-state.js';
 import { judge } from '../../checks/judgement.js';
 import { holdings } from '../../checks/replicas.js';
 import type { SimSettings } from '../../world/sim-instance.js';
@@ -60,6 +60,21 @@ export class Resizing {
     if (failure !== null) this.world.checker.violation(`${value} could not be written: ${failure}`);
   }
 
+  /** Returns whether the write was acknowledged. If so, the checker expects it of later reads. */
+  tryWrite(node: SimNode, value: string): boolean {
+    const { failure, dots } = this.world.ask(node, { kind: 'set', keys: [KEY], value });
+    if (failure === null) this.world.checker.told(KEY, dots[0]);
+    return failure === null;
+  }
+
+  /** Returns whether the read was served. If so, the checker judges its result. */
+  tryRead(node: SimNode): boolean {
+    const { checker } = this.world;
+    const { failure, sights } = this.world.ask(node, { kind: 'get', keys: [KEY] });
+    if (failure === null) checker.saw(KEY, sights[0], checker.floor(KEY));
+    return failure === null;
+  }
+
   expectValue(node: SimNode, value: string): void {
     const { failure, answer } = this.world.ask(node, { kind: 'step', keys: [KEY], step: { do: 'get' } });
     const found = failure ?? answer!.saw[0];
@@ -78,7 +93,7 @@ export class Resizing {
     return this.world.checker.violations;
   }
 
-  private until(holds: () => boolean, what: string): void {
+  until(holds: () => boolean, what: string): void {
     if (!this.world.runUntil(holds, CONDITION_WAIT_MS)) this.world.checker.violation(`${what} never came`);
   }
 }
@@ -155,5 +170,58 @@ export function settingsDiffer(seed: number): readonly string[] {
   scene.expectCopies(5);
   const { failure } = world.ask(first, { kind: 'get', keys: [KEY], level: ALL });
   if (failure !== null) world.checker.violation(failure);
+  return scene.end();
+}
+
+/**
+ * While old and new replicas serve together, one of each is cut off from the rest. If these two acknowledge
+ * a write, the rest must not miss it after they have rolled the change back.
+ */
+export function splitWhileJoint(seed: number): readonly string[] {
+  const scene = new Resizing(seed, 5);
+  const { world } = scene;
+  const { checker, network, nodes } = world;
+  const old = world.replicasOf(KEY);
+  const [writer, reader] = old;
+  const few = [writer, nodes.find((node) => !old.includes(node))!];
+  scene.write(writer, 'old');
+  scene.begin(5);
+  scene.until(() => nodes.every(({ instance }) => isJoint(instance!.node.topology.ring)), 'a joint ring');
+  for (const one of few)
+    for (const other of nodes) if (!few.includes(other)) network.cutBoth(one.address, other.address);
+  scene.tryWrite(writer, 'new');
+  world.runFor(NOTICE_MS);
+  reader.instance!.changeRing({ what: 'roll back' });
+  world.runFor(NOTICE_MS);
+  if (!scene.tryRead(reader)) checker.violation('a quorum of the old replicas could not read');
+  return scene.end();
+}
+
+/** Two members propose different changes at the same moment. Only one may become the next ring. */
+export function rivalChanges(seed: number): readonly string[] {
+  const scene = new Resizing(seed, 3);
+  const [first, second] = scene.world.nodes;
+  first.instance!.changeRing({ what: 'replicas', count: 1 });
+  second.instance!.changeRing({ what: 'replicas', count: 2 });
+  scene.reaches('copying');
+  scene.world.runFor(NOTICE_MS);
+  return scene.end();
+}
+
+/** The only replica to be has missed a write, and so has the only old replica that it can reach. */
+export function onlyStaleSourceInReach(seed: number): readonly string[] {
+  const scene = new Resizing(seed, 5, { replicas: 5 });
+  const { world } = scene;
+  const [staying, stale, ...holders] = world.replicasOf(KEY);
+  for (const node of [staying, stale]) node.crash();
+  world.runFor(NOTICE_MS);
+  if (!scene.tryWrite(holders[0], 'new')) world.checker.violation('a majority could not write');
+  world.startAll();
+  world.runFor(NOTICE_MS);
+  scene.begin(1);
+  scene.reaches('joint');
+  for (const { address } of holders) world.network.cutBoth(staying.address, address);
+  world.runFor(4 * NOTICE_MS);
+  scene.tryRead(staying);
   return scene.end();
 }
