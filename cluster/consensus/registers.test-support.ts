@@ -59,6 +59,7 @@ export function operationOf(request: Request): Operation {
     reach: () => false,
     holds: { suspend: () => null },
     fetched: () => {},
+    neededInRegister: () => 0,
     hold: () => () => {},
     ended: () => {},
     replace: () => {},

@@ -175,14 +175,18 @@ export class Coordinator extends Versioning {
   }
 
   private agree(operation: Operation, topology: Topology): void {
-    const { request } = operation;
+    operation.needed = this.neededInRegister(operation, topology);
+    this.registers!.begin(operation);
+  }
+
+  /** Returns how many replicas the operation's level needs, or 0 if its register's majority is enough. */
+  neededInRegister({ request }: Operation, topology = this.topology()): number {
     const keepsLevel = topology.hasSteps
       ? request.isWrite || request.step
       : request.isWrite && topology.hasSerialWrites;
     const group = topology.groupOf(request.keys.slot);
     const above = keepsLevel || request.isJoint ? this.aboveMajority(request, group) : 0;
-    operation.needed = above > 0 ? topology.majorityOf(group) + above : 0;
-    this.registers!.begin(operation);
+    return above > 0 ? topology.majorityOf(group) + above : 0;
   }
 
   /**
@@ -190,6 +194,8 @@ export class Coordinator extends Versioning {
    * operation's level asks for more replicas than a majority.
    */
   confirm(operation: Operation, entries: readonly RecordEntry[]): void {
+    // The ring may have changed during the round.
+    operation.needed = this.neededBy(operation);
     const { needed } = operation;
     const reachable = this.topology().reachable(entries[0].slot, needed);
     if (reachable < needed)

@@ -235,6 +235,7 @@ interface Owner {
   reach(operation: Operation, db: number, slot: number, key: string): boolean;
   readonly holds: { suspend(operation: Operation): Suspension | null };
   fetched(operation: Operation): void;
+  neededInRegister(operation: Operation): number;
   hold(record: KeyRecord | null): () => void;
   ended(operation: Operation): void;
   replace(operation: Operation, index: number, next: KeyRecord): void;
@@ -313,6 +314,11 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   get count(): number {
     return this.places.length;
+  }
+
+  /** Renews `needed` after a wait in a register's queue, during which the ring may have changed. */
+  recountNeeded(): void {
+    this.needed = this.owner.neededInRegister(this);
   }
 
   /**

@@ -356,6 +356,7 @@ export abstract class Batch {
    */
   private unreachable(operation: Operation, slot: number): Failure | null {
     if (operation.needed === 0) return null;
+    operation.recountNeeded();
     const live = this.world.topology().liveReplicas(slot);
     if (live >= operation.needed) return null;
     return notApplied(tooFewReachable(live, operation.needed), operation);
