@@ -4,11 +4,19 @@ import { Lane } from '../../../cluster/rpc/lanes.js';
 import { PendingSlots } from '../../../server/connections/net/pending-slots.js';
 import type { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { Executor } from '../../../server/execution/exec/executor.js';
+import { ExecRun } from '../../../server/execution/exec/transactions/exec-run.js';
 import { firstAnswerLost, firstTryLate, playPipelines } from '../commands/pipeline-scenes.js';
-import { type Mutant, replace } from './mutant.js';
+import { keylessAnswerLost } from '../shards/scenes.js';
+import { around, inScene, type Mutant, replace } from './mutant.js';
 
 /** Mistakes on the way of a client's command through the server. */
 export const commandMutants: readonly Mutant[] = [
+  inScene(
+    'shards: first key left out',
+    'a script that declares no key names no shard',
+    keylessAnswerLost,
+    () => around(ExecRun.prototype, 'encode', (_, encode) => encode(false)),
+  ),
   {
     name: 'writes run when they are ready',
     mistake: "a coordinator runs a connection's write while an earlier one still waits",

@@ -63,3 +63,18 @@ it('a busy member shows signs of life to a node that waits to join', () => {
   expect(node.ready).toBe(false);
   expect(signs()).toBeGreaterThan(before);
 });
+
+it.each([
+  ['takes the answer of a stranger with a newer ring', 1, [true]],
+  ['ignores the answer of any other stranger', 0, []],
+])('a member %s', (_, ahead, due) => {
+  const { world, first } = new ThreeNodes(1);
+  const { members, calls, topology } = first.instance!.node;
+  const stranger = topology.peers[0];
+  members.isMember = (peer) => peer !== stranger;
+  Object.assign(members.greetings[stranger]!, { epoch: topology.epoch + ahead });
+  const answers: boolean[] = [];
+  calls.ping(stranger, (isAnswered) => answers.push(isAnswered));
+  world.runFor(50);
+  expect(answers).toEqual(due);
+});

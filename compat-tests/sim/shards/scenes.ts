@@ -1,8 +1,10 @@
 // Directed runs of clusters with several shards. Each returns its violations.
+import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import { slotOf, type Topology, tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { grow } from '../growth/cut-scenes.js';
+import { around } from '../mutants/mutant.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
@@ -176,8 +178,22 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
   const [[leader, second], sender] = [world.replicasOf(LAST), scene.outsiderOf(LAST)];
   scene.ask(sender, `INCR ${LAST}`);
   world.network.cut(leader.address, sender.address);
+  let register: number | undefined;
+  const stopWatching = around<Leader, [readonly { key: string }[]]>(
+    Leader.prototype,
+    'propose',
+    (self, propose, ...args) => {
+      if (args[0].some(({ key }) => key === LAST)) register = self.slot;
+      propose(...args);
+    },
+  );
   const replies = scene.send(sender, ...lines);
-  world.runFor(50);
+  try {
+    world.runFor(50);
+  } finally {
+    stopWatching();
+  }
+  scene.expect("the script's shard", String(register), String(topologyOf(leader).groupOf(slotOf(LAST))));
   scene.expect('the counter before the death', scene.ask(second, `GET ${LAST}`), '2');
   leader.crash();
   scene.expect('the script', replies(), due);
