@@ -108,7 +108,7 @@ export const CLUSTER = {
   ),
   'bus-max-frame-bytes': row(
     memory(MB, MOST_FRAME_BYTES),
-    '545259520',
+    '520mb',
     'Longest message sent to another node; it must fit the largest value. Longer incoming messages are accepted.',
     { unit: 'bytes' },
   ),

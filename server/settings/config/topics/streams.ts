@@ -27,7 +27,7 @@ export const STREAMS = {
   ),
   'stream-node-max-bytes': row(
     longLimit(size(0, LONG), 'a size such as 4kb'),
-    '4096',
+    '4kb',
     'A block of entries also ends at this size, as Redis would store it; 0 = no limit.',
     mutableBytes,
   ),
