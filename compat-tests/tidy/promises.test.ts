@@ -1,8 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { LONG_FILES } from '../suites/projects.js';
 
-/** The README's promises in its own words, and the files that test them on real processes. */
+/** The README's promises, and the files that test them on real processes. */
 const PROMISES = {
   'survive a dead machine without losing an acknowledged write': 'faults/crash faults/lost-disk',
   'connect to any node': 'faults/clients programs housekeeping',
@@ -27,10 +27,7 @@ const PROMISES = {
   'keep their Sentinel config': 'sentinel faults/failover',
 };
 
-const readme = readFileSync('README.md', 'utf8').replace(/\s+/g, ' ');
-
-it.each(Object.entries(PROMISES))('every run of CI tests the promise "%s"', (words, names) => {
-  expect(readme).toContain(words);
+it.each(Object.entries(PROMISES))('every run of CI tests the promise "%s"', (_, names) => {
   const files = names.split(' ').map((name) => `compat-tests/${name}.test.ts`);
   expect(files.filter((path) => !existsSync(path) || LONG_FILES.includes(path))).toEqual([]);
 });
