@@ -87,7 +87,7 @@ export const LONG_FILES: readonly string[] = [
   'compat-tests/tracking-cluster',
 ].map((name) => `${name}.test.ts`);
 
-export const SHARES = 8;
+export const SHARES = 16;
 
 /** The long files of one share, from 0 to `SHARES` - 1. */
 export const shareOfLong = (share: number): string[] => LONG_FILES.filter((_, i) => i % SHARES === share);
