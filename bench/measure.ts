@@ -34,6 +34,8 @@ export interface Figures {
 export const KEYS = 100_000;
 export const VALUE_BYTES = 100;
 export const CLIENTS = 50;
+/** The time for which a row of the results page is measured. */
+export const ROW_SECONDS = 6;
 /** `sysconf(_SC_CLK_TCK)` on every Linux. */
 const TICKS_PER_SECOND = 100;
 
@@ -115,6 +117,29 @@ export async function inTurn<S, Result>(
   const places = [...systems.keys()];
   for (let round = 0; round < rounds; round++, places.reverse())
     for (const place of places) runs[place].push(await play(systems[place]));
+  return runs;
+}
+
+/** Gives a system's first round `requests`, and each later one as many as its last rate fits in `seconds`. */
+export function sizedByTime<S, Run extends Pick<Figures, 'throughput'>>(
+  requests: number,
+  seconds: number,
+  play: (system: S, requests: number) => Promise<Run>,
+): (system: S) => Promise<Run> {
+  const sizes = new Map<S, number>();
+  return async (system) => {
+    const round = await play(system, sizes.get(system) ?? requests);
+    sizes.set(system, Math.ceil(round.throughput * seconds));
+    return round;
+  };
+}
+
+/** Runs `play` until `seconds` have passed, and at least once. Returns the number of runs. */
+export async function repeatFor(seconds: number, play: (run: number) => Promise<unknown>): Promise<number> {
+  const endMs = performance.now() + 1000 * seconds;
+  let runs = 0;
+  do await play(runs++);
+  while (performance.now() < endMs);
   return runs;
 }
 

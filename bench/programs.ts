@@ -32,6 +32,7 @@ export const BENCHMARKS: Programs = {
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
   replica: ['bench/moving/replica.ts', 'what a Redis replica costs three nodes, and its lag'],
   requests: ['bench/paged/requests.ts', 'the memory of nodes whose clients all send the largest requests'],
+  results: ['bench/results.ts', 'all benchmarks of RESULTS.md, whose figures it replaces'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   scale: ['bench/scale/run.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
   search: ['bench/search.ts', 'JSON, indexed writes, selective and broad queries, and the nearest vectors'],

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { head, withSection } from './report.js';
+import { commandsOf, emptied, head, withSection } from './report.js';
 import { speedTable } from './speed-table.js';
 
 const MACHINE = '2 cores, 8 GiB.';
@@ -19,9 +19,21 @@ describe('saving a section', () => {
     expect(withSection(once, 'jobs', 'new', '4 cores.')).toBe(once);
   });
 
+  it('needs no note in a page that was emptied for this machine, which has no older figures', () => {
+    expect(withSection(emptied(page('old'), '4 cores.'), 'jobs', 'new', '4 cores.')).toBe(
+      page('new').replace(MACHINE, '4 cores.').replace('A\n', ''),
+    );
+  });
+
   it.each(['no marks', '<!-- jobs --> no end'])('refuses a page with %s', (text) => {
     expect(() => withSection(text, 'jobs', 'new', MACHINE)).toThrow('has no section jobs');
   });
+});
+
+it('the commands of a page are those of its sections, with quoted arguments whole', () => {
+  const page =
+    "`npm run bench -- results`\n## A\n`npm run bench -- work --only 'a b'` and `npm run bench -- ring`";
+  expect(commandsOf(page)).toEqual([['work', '--only', 'a b'], ['ring']]);
 });
 
 describe('the results page', () => {
@@ -38,7 +50,11 @@ describe('the results page', () => {
   it('has exactly the sections that benchmarks save', () => {
     const saved = Array.from(sources.matchAll(/(?:savePart|\.save)\('([^']*)'/g), ([, name]) => name);
     // The benchmark `work` is told its section by `--save`.
-    expect([...sections.keys()].sort()).toEqual([...saved, 'work'].sort());
+    const told = commandsOf(page).flatMap((argv) =>
+      argv[0] === 'work' ? argv[argv.indexOf('--save') + 1] : [],
+    );
+    expect([...sections.keys()].sort()).toEqual([...saved, ...told].sort());
+    expect(commandsOf(page)).toHaveLength(sections.size);
   });
 
   it('has the columns of the tables that are written row by row', () => {

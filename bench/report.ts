@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 
-const RESULTS = 'bench/RESULTS.md';
+export const RESULTS = 'bench/RESULTS.md';
 
 /** Replaces one benchmark's section of the results page. */
 export function savePart(section: string, figures: string): void {
@@ -23,7 +23,21 @@ export function withSection(page: string, section: string, figures: string, meas
   return `${page.slice(0, from)}${begin}\n${note}${figures}\n${page.slice(to)}`;
 }
 
-function origin(): string {
+/** The page without any figures, for a new run. */
+export function emptied(page: string, measuredOn: string): string {
+  return page
+    .replace(/^Measured on .*/m, `Measured on ${measuredOn}`)
+    .replace(/(<!-- (\S+) -->\n).*?(<!-- \/\2 -->)/gs, '$1$3');
+}
+
+/** The arguments of each `npm run bench` that the page names below its first heading. */
+export function commandsOf(page: string): string[][] {
+  return Array.from(page.slice(page.indexOf('\n## ')).matchAll(/`npm run bench -- ([^`]+)`/g), ([, line]) =>
+    Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word),
+  );
+}
+
+export function origin(): string {
   const commit = spawnSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' }).stdout?.trim();
   const [cpu] = cpus();
   const memory = Math.round(totalmem() / 2 ** 30);

@@ -3,8 +3,19 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { RespConnection } from '../compat-tests/harness/connection.js';
-import { cpuSeconds, inTurn, measure, median, medianFigures, pairedRatio, residentMB } from './measure.js';
-import { Report, whole } from './report.js';
+import {
+  cpuSeconds,
+  inTurn,
+  measure,
+  median,
+  medianFigures,
+  pairedRatio,
+  ROW_SECONDS,
+  repeatFor,
+  residentMB,
+  sizedByTime,
+} from './measure.js';
+import { Report, savePart, say, table, whole } from './report.js';
 import { ringkv, type System } from './systems.js';
 
 const RANDOM = '__rand_int__';
@@ -14,20 +25,21 @@ const LOADED_AT_ONCE = 500;
 const HITS = 10;
 
 const options = new Command('npm run bench -- search')
-  .option('--parts <list>', 'what to measure', 'json,writes,queries,broad,vectors')
-  .option('--requests <n>', 'of one round of json and writes', Number, 30_000)
+  .option('--parts <list>', 'what to measure', 'json,writes,queries,vectors,broad')
+  .option('--requests <n>', 'of the first round of json and writes', Number, 15_000)
   .option('--rounds <n>', 'of json and writes', Number, 3)
   .option('--documents <list>', 'the rising sizes of the index for queries and broad', '100000,1000000')
   .option('--vectors <n>', 'in the index', Number, 100_000)
   .option('--dimensions <n>', 'of a vector', Number, 768)
   .option('--nodes <n>', 'of each part', Number, 3)
   .option('--memory-limit <size>', 'of each node', 'auto')
-  .option('--dry', 'do not write the table into RESULTS.md')
+  .option('--dry', 'do not write the tables into RESULTS.md')
   .parse()
   .opts<
     Record<'parts' | 'documents' | 'memoryLimit', string> &
       Record<'nodes' | 'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true }
   >();
+const sizes = options.documents.split(',').map(Number);
 const report = new Report();
 
 async function send(client: RespConnection, commands: readonly string[][]): Promise<void> {
@@ -59,9 +71,12 @@ type Contender = readonly [title: string, system: System, test: readonly string[
 
 /** Reports the rate of each contender, and its share of the first one's. */
 async function compare(...all: readonly Contender[]): Promise<void> {
-  const play = ([, system, test]: Contender): ReturnType<typeof measure> =>
-    measure(system, { test, requests: options.requests, keys: WRITTEN_KEYS });
-  await inTurn(all, 1, play);
+  const play = sizedByTime(
+    options.requests,
+    ROW_SECONDS / options.rounds,
+    ([, system, test]: Contender, requests) => measure(system, { test, requests, keys: WRITTEN_KEYS }),
+  );
+  await inTurn(all, 2, play);
   const runs = await inTurn(all, options.rounds, play);
   for (const [i, [title]] of all.entries()) {
     const share =
@@ -72,15 +87,15 @@ async function compare(...all: readonly Contender[]): Promise<void> {
 }
 
 /** Returns the times of searches that run one after the other, in ms. */
-async function timesOf(client: RespConnection, count: number, words: () => string[]): Promise<number[]> {
+async function timesOf(client: RespConnection, seconds: number, words: () => string[]): Promise<number[]> {
   const times: number[] = [];
-  while (times.length < count) {
+  await repeatFor(seconds, async () => {
     const argv = ['FT.SEARCH', 'idx', ...words()];
     const start = performance.now();
     const reply = await client.command(...argv);
     times.push(performance.now() - start);
     if (reply.split('\r\n')[1] !== `:${HITS}`) throw new Error(`${argv[2]} gave ${reply.slice(0, 200)}`);
-  }
+  });
   return times;
 }
 
@@ -135,17 +150,17 @@ async function queries(_: System, client: RespConnection): Promise<void> {
     'a common and a rare tag': (group) => `@kind:{k${group % 2}} @owner:{u${group}}`,
   };
   let loaded = 0;
-  for (const documents of options.documents.split(',').map(Number)) {
+  for (const documents of sizes) {
     await load(client, loaded, documents, (i) => {
       const group = Math.floor(i / HITS);
       return ['HSET', `doc:${i}`, 'owner', `u${group}`, 'kind', `k${group % 2}`, 'time', `${i}`];
     });
     loaded = documents;
     for (const [title, query] of Object.entries(kinds)) {
-      const times = await timesOf(client, 1000, () => [
-        query(Math.floor(Math.random() * Math.floor(documents / HITS))),
-      ]);
-      report.row(`${HITS} of ${whole(documents)} documents by ${title}`, spread(times.slice(500)));
+      const words = (): string[] => [query(Math.floor(Math.random() * Math.floor(documents / HITS)))];
+      await timesOf(client, 1, words);
+      const times = await timesOf(client, ROW_SECONDS, words);
+      report.row(`${HITS} of ${whole(documents)} documents by ${title}`, spread(times));
     }
   }
 }
@@ -166,7 +181,6 @@ const BROAD: Record<string, (run: number, documents: number) => string[]> = {
   'an infix with no hit': (run) => ['FT.SEARCH', `*absent${run}*`, 'LIMIT 0 10'],
   'GROUPBY a tag, with COUNT': () => ['FT.AGGREGATE', '*', 'GROUPBY 1 @city REDUCE COUNT 0'],
 };
-const BROAD_RUNS = 30;
 /** Nodes that use less of a core than this count as idle. */
 const IDLE_SHARE = 0.15;
 
@@ -186,8 +200,9 @@ async function broad(system: System, client: RespConnection): Promise<void> {
   const fields = ['state TAG', 'city TAG', 'at NUMERIC SORTABLE', 'title TEXT'];
   await create(client, fields.map((field) => `$.${field.split(' ')[0]} AS ${field}`).join(' '), 'JSON');
   const below = (count: number): number => Math.floor(Math.random() * count);
+  const rows = new Map(Object.keys(BROAD).map((title) => [title, [title]]));
   let loaded = 0;
-  for (const documents of options.documents.split(',').map(Number)) {
+  for (const documents of sizes) {
     await load(client, loaded, documents, (at) => {
       const title = `topic${below(10)} word${below(1000)} name${below(documents / 2)}`;
       return [
@@ -201,20 +216,20 @@ async function broad(system: System, client: RespConnection): Promise<void> {
     await send(client, [['EXPIRE', 'doc:0', '100000']]);
     await untilIdle(system);
     for (const [title, wordsOf] of Object.entries(BROAD)) {
-      const ask = async (from: number, count: number): Promise<void> => {
-        for (let run = from; run < from + count; run++) {
-          const [command, query, rest] = wordsOf(run, documents);
-          await send(client, [[command, 'idx', query, ...rest.split(' ')]]);
-        }
+      let runs = 0;
+      const ask = (): Promise<void> => {
+        const [command, query, rest] = wordsOf(runs++, documents);
+        return send(client, [[command, 'idx', query, ...rest.split(' ')]]);
       };
-      const first = await processorMs(system, () => ask(0, 1).then(() => untilIdle(system)));
-      const later = (await processorMs(system, () => ask(1, BROAD_RUNS))) / BROAD_RUNS;
-      report.row(
-        `${whole(documents)} documents: ${title}`,
-        `${later.toFixed(1)} ms of processor time; at first ${whole(first)} ms`,
-      );
+      const first = await processorMs(system, () => ask().then(() => untilIdle(system)));
+      const later = await processorMs(system, () => repeatFor(ROW_SECONDS, ask));
+      rows.get(title)!.push(`${(later / (runs - 1)).toFixed(1)} (${whole(first)})`);
     }
   }
+  const heads = ['processor ms (of the first query)', ...sizes.map((size) => `${whole(size)} documents`)];
+  const figures = table(heads, [...rows.values()]);
+  say(`\n${figures}`);
+  if (!options.dry) savePart('broad', figures);
 }
 
 async function vectors({ ports, pids }: System, client: RespConnection): Promise<void> {
@@ -244,7 +259,11 @@ async function vectors({ ports, pids }: System, client: RespConnection): Promise
     }
     other.close();
   };
-  const searched = timesOf(client, 31, words).finally(() => {
+  const search = async (): Promise<number[]> => [
+    ...(await timesOf(client, 0, words)),
+    ...(await timesOf(client, 2 * ROW_SECONDS, words)),
+  ];
+  const searched = search().finally(() => {
     isOver = true;
   });
   const [[first, ...times]] = await Promise.all([searched, read()]);
@@ -271,9 +290,13 @@ async function onNodes(part: Part): Promise<void> {
   }
 }
 
-const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, broad, vectors }));
-const names = options.parts.split(',');
-if (!names.every((name) => PARTS.has(name))) throw new Error(`the parts are ${[...PARTS.keys()].join(', ')}`);
-report.head('load', 'result');
+/** These share one table. The broad queries have their own. */
+const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, vectors }));
+const names = new Set(options.parts.split(','));
+const hasBroad = names.delete('broad');
+if (![...names].every((name) => PARTS.has(name)))
+  throw new Error(`the parts are ${[...PARTS.keys()].join(', ')} and broad`);
+if (names.size > 0) report.head('load', 'result');
 for (const name of names) await onNodes(PARTS.get(name)!);
-if (!options.dry && names.length === PARTS.size) report.save('search');
+if (!options.dry && names.size === PARTS.size) report.save('search');
+if (hasBroad) await onNodes(broad);

@@ -10,15 +10,12 @@ export interface Cost {
   readonly work: readonly number[];
 }
 
-export async function costOf(
-  cluster: GrowingCluster,
-  units: number,
-  load: () => Promise<void>,
-): Promise<Cost> {
+/** The load returns how many units it has done. */
+export async function costOf(cluster: GrowingCluster, load: () => Promise<number>): Promise<Cost> {
   const pids = cluster.nodes.map(({ process }) => process.pid);
   const work = await cluster.work();
   const [mains, all] = [pids.map(mainThreadMicros), cpuSeconds(pids)];
-  await load();
+  const units = await load();
   return {
     busiest: Math.max(...pids.map((pid, i) => mainThreadMicros(pid) - mains[i])) / units,
     all: ((cpuSeconds(pids) - all) * 1e6) / units,

@@ -1,10 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { coordinators } from '../../compat-tests/harness/cluster-sight.js';
-import { head, row, say, whole } from '../report.js';
+import { ROW_SECONDS, repeatFor } from '../measure.js';
+import { head, row, savePart, say, whole } from '../report.js';
 import { Clients, QUEUES, REQUESTS } from './clients.js';
 import { type GrowingCluster, GrowingRing, RedisMasters, WORK } from './clusters.js';
-import { type Cost, costOf } from './cost.js';
+import { costOf } from './cost.js';
+import { AT_LEADER, GrowthSummary, IDLE, type Measurement } from './summary.js';
 
 const SYSTEMS: Readonly<Record<string, () => GrowingCluster>> = {
   shards: () => new GrowingRing('Shards', {}),
@@ -20,7 +22,6 @@ const WARM_NODES = 6;
 const FIRST_WARM_UP = 4;
 /** The queues get one job for so many requests of another row. */
 const REQUESTS_PER_JOB = 10;
-const AT_LEADER = 'at the leader';
 
 const someOf = (flags: string, summary: string, all: string[]): Option =>
   new Option(flags, summary).choices(all).default(all);
@@ -33,31 +34,38 @@ const command = new Command('npm run bench -- growth')
   .addOption(
     someOf('--clients <kinds...>', 'routing by slot, or spread over all nodes', ['routing', 'plain']),
   )
-  .option('--requests <n>', 'measured for each row, after a warm-up', Number, 20_000)
+  .addOption(someOf('--loads <names...>', 'commands', Object.keys(REQUESTS)))
+  .option(
+    '--requests <n>',
+    `of a batch; a row has batches for ${ROW_SECONDS} s, after a warm-up`,
+    Number,
+    20_000,
+  )
   .option('--queues', `add a row for a job in ${QUEUES} BullMQ queues with hash tags`)
   .option('--idle <seconds>', 'how long to measure idle nodes; 0 leaves that out', Number, 10)
+  .option('--save', 'write a summary into RESULTS.md')
   .parse();
 const options = command.opts<{
   sizes: string[];
   systems: string[];
   clients: string[];
+  loads: string[];
   requests: number;
   queues?: true;
   idle: number;
+  save?: true;
 }>();
 const sizes = [...new Set([FIRST_SIZE, ...options.sizes.map(Number)])].sort((a, b) => a - b);
 if (!sizes.every((size) => Number.isInteger(size) && size >= FIRST_SIZE))
   command.error(`--sizes takes whole numbers of at least ${FIRST_SIZE}`);
 if (!(options.requests >= 1)) command.error('--requests takes a number of at least 1');
 
-/** The times of three nodes of the system that is being measured, by row. */
-const ofThree = new Map<string, number>();
-/** The size at which that system last got its first warm-up. */
+const summary = new GrowthSummary();
+/** The size at which the system under measurement last got its first warm-up. */
 let warmSize = 0;
 
 for (const system of options.systems) {
   const cluster = SYSTEMS[system]();
-  ofThree.clear();
   warmSize = 0;
   try {
     for (const size of sizes) {
@@ -68,6 +76,7 @@ for (const system of options.systems) {
     await cluster.stop();
   }
 }
+if (options.save && !process.exitCode) savePart('growth', summary.tables());
 
 async function measureSize(cluster: GrowingCluster): Promise<void> {
   const { name, nodes, forwards } = cluster;
@@ -93,7 +102,8 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
     run: (count: number) => Promise<void>,
   ): Promise<void> => {
     await run(Math.ceil((warmUp * count) / options.requests / QUEUES) * QUEUES);
-    sayRow(kind, load, await costOf(cluster, count, () => run(count)));
+    const cost = await costOf(cluster, async () => count * (await repeatFor(ROW_SECONDS, () => run(count))));
+    sayRow({ system: cluster.name, nodes: cluster.nodes.length, clients: kind, load, ...cost });
     const errors = clients.errors.splice(0);
     if (errors.length === 0) return;
     process.stderr.write(`${load} had ${errors.length} errors, the first: ${errors[0]}\n`);
@@ -102,8 +112,8 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
   try {
     if (warmSize !== cluster.nodes.length) await clients.send(REQUESTS['SET'], (FIRST_WARM_UP - 1) * warmUp);
     warmSize = cluster.nodes.length;
-    for (const [load, request] of Object.entries(REQUESTS))
-      await measure(load, options.requests, (count) => clients.send(request, count));
+    for (const load of options.loads)
+      await measure(load, options.requests, (count) => clients.send(REQUESTS[load], count));
     const jobs = QUEUES * Math.ceil(options.requests / REQUESTS_PER_JOB / QUEUES);
     if (options.queues) await measure('BullMQ job', jobs, (count) => clients.runQueues(count));
   } finally {
@@ -111,25 +121,22 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
   }
 }
 
-function sayRow(kind: string, load: string, { busiest, all, work }: Cost): void {
-  const base = ofThree.get(`${AT_LEADER} ${load}`) ?? firstTime(`${kind} ${load}`, busiest);
+function sayRow(measurement: Measurement): void {
+  const { clients, load, busiest, all, work } = measurement;
+  const base = summary.add(measurement).busiest;
   const counts = WORK.map((_, i) => work[i]?.toFixed(3) ?? '');
-  say(row([kind, load, (base / busiest).toFixed(2), busiest.toFixed(1), whole(all), ...counts]));
+  say(row([clients, load, (base / busiest).toFixed(2), busiest.toFixed(1), whole(all), ...counts]));
 }
 
 /** The nodes first rest for as long as they are measured, to finish what the loads have left. */
 async function measureIdle(cluster: GrowingCluster): Promise<void> {
   const rest = (): Promise<void> => pause(options.idle * 1000);
   await rest();
-  const { all, work } = await costOf(cluster, options.idle * cluster.nodes.length, rest);
-  const base = firstTime('idle', all);
+  const nodes = cluster.nodes.length;
+  const cost = await costOf(cluster, () => rest().then(() => options.idle * nodes));
+  const { all, work } = cost;
+  const base = summary.add({ system: cluster.name, nodes, clients: IDLE, load: IDLE, ...cost }).all;
   const multiple = base > 0 ? ` (${(all / base).toFixed(2)} times a node of three)` : '';
   const counts = work.map((count, i) => `, ${count.toFixed(1)} ${WORK[i]}`).join('');
   say(`\nAn idle node's second: ${(all / 1000).toFixed(1)} ms of processor time${multiple}${counts}.`);
-}
-
-/** Returns the first time that was given under this name, which is that of three nodes. */
-function firstTime(name: string, time: number): number {
-  if (!ofThree.has(name)) ofThree.set(name, time);
-  return ofThree.get(name)!;
 }

@@ -5,20 +5,21 @@ import { leaderFirst } from '../../compat-tests/harness/cluster-sight.js';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { RedisServer } from '../../compat-tests/harness/servers.js';
 import { becomes } from '../../compat-tests/harness/waiting.js';
-import { inTurn, KEYS, measure, median, VALUE_BYTES } from '../measure.js';
+import { inTurn, KEYS, measure, median, sizedByTime, VALUE_BYTES } from '../measure.js';
 import { addJobs, doJobs } from '../queue-rate.js';
 import { Report, whole } from '../report.js';
 import { ringkv, type System } from '../systems.js';
 
 const LIMIT_MS = 600_000;
+const ROUND_SECONDS = 2;
 const LAG_MS = 5000;
 /** The steady load is sent in a burst after each such time. */
 const BURST_MS = 10;
 
 const options = new Command('npm run bench -- replica')
-  .option('--requests <n>', 'SETs of one round', Number, 20_000)
-  .option('--jobs <n>', 'BullMQ jobs of one round', Number, 1000)
-  .option('--rounds <n>', 'after one for warming up', Number, 5)
+  .option('--requests <n>', 'SETs of the first round', Number, 20_000)
+  .option('--jobs <n>', 'BullMQ jobs of the first round', Number, 1000)
+  .option('--rounds <n>', `of ${ROUND_SECONDS} s, after two for warming up`, Number, 5)
   .option('--dry', 'do not write the table into RESULTS.md')
   .parse()
   .opts<Record<'requests' | 'jobs' | 'rounds', number> & { dry?: true }>();
@@ -28,13 +29,13 @@ async function threeNodes(): Promise<System> {
   return { ...system, ports: (await leaderFirst(system.nodes)).map(({ port }) => port) };
 }
 
-async function sets(system: System): Promise<number> {
-  return (await measure(system, { test: 'set', requests: options.requests })).throughput;
+async function sets(system: System, requests: number): Promise<number> {
+  return (await measure(system, { test: 'set', requests })).throughput;
 }
 
-async function jobs(system: System): Promise<number> {
-  const added = await addJobs(system, 'queue', options.jobs, LIMIT_MS);
-  const done = await doJobs(system, 'queue', options.jobs, LIMIT_MS);
+async function jobs(system: System, count: number): Promise<number> {
+  const added = await addJobs(system, 'queue', count, LIMIT_MS);
+  const done = await doJobs(system, 'queue', count, LIMIT_MS);
   return 1 / (1 / added.rate + 1 / done.rate);
 }
 
@@ -68,9 +69,17 @@ const [plain, followed] = [await threeNodes(), await threeNodes()];
 const replica = await RedisServer.start('--replicaof', '127.0.0.1', String(followed.ports[0]));
 
 /** Reports both rates, and returns the one with a replica. */
-async function compare(title: string, rateOf: (system: System) => Promise<number>): Promise<number> {
-  await inTurn([plain, followed], 1, rateOf);
-  const [without, withOne] = await inTurn([plain, followed], options.rounds, rateOf);
+async function compare(
+  title: string,
+  firstCount: number,
+  rateOf: (system: System, count: number) => Promise<number>,
+): Promise<number> {
+  const play = sizedByTime(firstCount, ROUND_SECONDS, async (system: System, count) => ({
+    throughput: await rateOf(system, count),
+  }));
+  await inTurn([plain, followed], 2, play);
+  const rounds = await inTurn([plain, followed], options.rounds, play);
+  const [without, withOne] = rounds.map((runs) => runs.map(({ throughput }) => throughput));
   const share = median(withOne.map((rate, round) => rate / without[round]));
   report.row(title, `${whole(median(withOne))} a second, ${share.toFixed(2)} of the rate without a replica`);
   return median(withOne);
@@ -79,14 +88,14 @@ async function compare(title: string, rateOf: (system: System) => Promise<number
 try {
   await becomes(replica, ['INFO', 'replication'], /master_link_status:up/);
   report.head('three nodes and a Redis replica', 'result');
-  const half = (await compare('SET', sets)) / 2;
+  const half = (await compare('SET', options.requests, sets)) / 2;
   const lags = await lagsAt(half, followed, replica);
   const high = lags[Math.floor(0.99 * lags.length)];
   report.row(
     `the lag at ${whole(half)} SETs a second`,
     `median ${whole(median(lags))} ms, p99 ${whole(high)} ms`,
   );
-  await compare('BullMQ jobs, added and done', jobs);
+  await compare('BullMQ jobs, added and done', options.jobs, jobs);
   if (!/sync_full:1\r/.test(await RespConnection.once(followed.ports[0], ['INFO', 'stats'])))
     throw new Error('the replica has copied anew during the run');
   if (!options.dry) report.save('replica');

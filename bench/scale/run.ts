@@ -113,17 +113,17 @@ async function fillForScan(port: number): Promise<void> {
   client.disconnect();
 }
 
-/** Returns the best of three times for the large database, and for the small one beside it. */
+/** Returns the times of the first walk and of the best later one: for the large database, then the small. */
 async function scanSeconds(port: number): Promise<number[]> {
-  const best: number[] = [];
+  const times: number[] = [];
   for (const db of [0, 1]) {
     const client = new Redis(port, '127.0.0.1', { db });
     const once = (): Promise<number> =>
       secondsOf(() => client.scanStream({ count: SCANNED.count }).toArray());
-    best.push(Math.min(await once(), await once(), await once()));
+    times.push(await once(), Math.min(await once(), await once()));
     client.disconnect();
   }
-  return best;
+  return times;
 }
 
 async function scan(): Promise<void> {
@@ -131,18 +131,17 @@ async function scan(): Promise<void> {
   const [{ nodes }, peer] = systems;
   try {
     for (const { ports } of systems) await fillForScan(ports[0]);
-    // A small database is scanned from the cache only until the node rests. After a restart it never is.
+    // The restart empties the caches.
     for (const node of nodes) await node.process.stop('SIGTERM');
     await Promise.all(nodes.map((node) => node.start()));
     for (const { port } of nodes) await says(port, /^\+OK/, 'SET', filledKey(0), 'v');
     const leader = await leaderOf(nodes);
     const [ours, theirs] = [await scanSeconds(leader.port), await scanSeconds(peer.ports[0])];
-    const [many, few] = ours.map(
+    const [many, manyLater, few, fewLater] = ours.map(
       (seconds, i) => `${whole(1000 * seconds)} ms (${(seconds / theirs[i]).toFixed(1)} times Redis)`,
     );
-    report.say(
-      `\n\`SCAN\` of ${whole(SCANNED.many)} keys: ${many}; of ${whole(SCANNED.few)} beside them: ${few}.`,
-    );
+    report.say(`\n\`SCAN\` of ${whole(SCANNED.many)} keys: first ${many}, later ${manyLater}.`);
+    report.say(`Of ${whole(SCANNED.few)} keys in another database: first ${few}, later ${fewLater}.`);
   } finally {
     for (const system of systems) await system.stop();
   }

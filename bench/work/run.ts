@@ -4,10 +4,17 @@ import { Command } from 'commander';
 import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { warmUp } from '../fill.js';
 import type { Load } from '../loads.js';
-import { type Figures, inTurn, mainThreadMicros, median, medianFigures, pairedRatio } from '../measure.js';
+import {
+  type Figures,
+  inTurn,
+  mainThreadMicros,
+  median,
+  medianFigures,
+  pairedRatio,
+  sizedByTime,
+} from '../measure.js';
 import { head, Report, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
-import { type Bar, ratioChart } from './chart.js';
 import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
 import { slowSyncs } from './slow-syncs.js';
 import { WORK_LOADS } from './work-loads.js';
@@ -48,8 +55,6 @@ type Run = Figures & { readonly busiest: number; readonly counts: readonly numbe
 
 const folder = temporaryFolder();
 const systems: Measured[] = [];
-/** The chart compares with the last system. */
-const bars: Bar[] = [];
 try {
   if (options.slowSync > 0) slowSyncs(options.slowSync, folder.path);
   await startBuilds(['.', ...command.args]);
@@ -69,10 +74,7 @@ try {
   );
   for (const load of WORK_LOADS)
     if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
-  if (options.save !== undefined) {
-    if (bars.length > 0) report.say(`\n${ratioChart(systems.at(-1)!.name, bars)}`);
-    report.save(options.save);
-  }
+  if (options.save !== undefined) report.save(options.save);
 } finally {
   for (const system of Object.values(systems)) await system.stop();
   folder.remove();
@@ -105,19 +107,14 @@ async function failOver(ring: RingSystem): Promise<Pick<System, 'ports' | 'pids'
 
 /** The figures of other builds stand in brackets. */
 async function compare(load: Load): Promise<string[]> {
-  const sizes = new Map(systems.map((system) => [system, Math.ceil(load.requests / 20)]));
-  const play = async (system: Measured): Promise<Run> => {
-    const run = await counted(system, load, sizes.get(system)!);
-    sizes.set(system, Math.ceil(run.throughput * options.seconds));
-    return run;
-  };
+  const play = sizedByTime(Math.ceil(load.requests / 20), options.seconds, (system: Measured, requests) =>
+    counted(system, load, requests),
+  );
   // These two rounds compile the code, and find the size of a round.
   const able = await ableSystems(play);
   await inTurn(able, 1, play);
   const results = await inTurn(able, options.rounds, play);
   const [own, ...rest] = systems.map((system) => results[able.indexOf(system)] ?? []);
-  const peer = rest.at(-1) ?? [];
-  if (peer.length > 0) bars.push({ load: load.title, ratio: pairedRatio(own, peer, 'throughput') });
   const cell = (of: (run: Run) => number): string =>
     [own, ...rest.slice(0, command.args.length)]
       .map((runs) => median(runs.map(of)))
