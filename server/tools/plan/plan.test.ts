@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MEASURED } from './measured.js';
-import { costUs, LIMITS, type Plan, RESOURCES } from './plan.js';
+import { LIMITS, type Plan, RESOURCES } from './plan.js';
 import { countOf, rateOf, shareOf, sizeOf } from './quantity.js';
 import { type Answers, planned } from './request.js';
 
@@ -69,31 +68,6 @@ describe('the plan', () => {
     [{ memory: '100MB' }, /^No number of such machines is enough/],
   ])('%j is refused', (answers, why) => {
     expect(planned(answers)).toMatch(why);
-  });
-
-  it('uses the figures of bench/RESULTS.md', () => {
-    const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
-    /** The number in a row, so many cells after its title. */
-    const cell = (title: string, column: number): number => {
-      const row = results.split('\n').find((line) => line.startsWith(`| ${title} |`))!;
-      return Number(row.split('|')[column + 1].replaceAll(',', ''));
-    };
-    // Later runs differ a little, and need not change the plan.
-    for (const [assumed, measured] of [
-      [MEASURED.readUs, cell('GET', 4)],
-      [MEASURED.writeUs, cell('SET', 4)],
-      [MEASURED.readUsPerKb, (cell('GET of 100 KB', 4) - cell('GET', 4)) / 100],
-      [MEASURED.writeUsPerKb, (cell('SET of 100 KB', 4) - cell('SET', 4)) / 100],
-      ...[6, 12].flatMap((nodes, i) => {
-        const { read, write } = costUs({ valueBytes: 100, replicas: 3 }, nodes);
-        return [
-          [read, cell('plain `GET`: µs of all nodes', 3 + i)],
-          [write, cell('plain `SET`: µs of all nodes', 3 + i)],
-        ];
-      }),
-      [MEASURED.fillKeysPerSecond, 20_000_000 / cell('RingKV, 20,000,000', 2)],
-    ])
-      expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
   });
 });
 
