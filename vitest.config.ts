@@ -1,9 +1,14 @@
 import { defineConfig } from 'vitest/config';
 import { V8_FLAGS } from './compat-tests/sim/cli/pool.js';
 import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
-import { LONG_FILES, longOf, shareOfLong } from './compat-tests/suites/projects.js';
+import {
+  LONG_FILES,
+  longOf,
+  shareOfLong,
+  TEST_FILES,
+  WITH_LONG_TESTS,
+} from './compat-tests/suites/projects.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
-import { sourceFiles } from './compat-tests/tidy/sources.js';
 
 /** The simulator's part of `npm test`. */
 const SEEDS = ['compat-tests/sim/simulation.test.ts'];
@@ -23,8 +28,8 @@ const MAIN_JOB = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
 const NEEDS_A_PROCESS =
   /\bvi\.|\bprocess\.|\bperformance\.|\.prototype\b|setSlotPrefixes|RedisOracle|'node:(child_process|fs|net|tls|v8|worker_threads)/;
 
-const unitTests = sourceFiles().filter(({ path }) =>
-  /^(server|storage|cluster|bench|compat-tests\/tidy)\/.*\.test\.ts$/.test(path),
+const unitTests = TEST_FILES.filter(({ path }) =>
+  /^(server|storage|cluster|bench|compat-tests\/tidy)\//.test(path),
 );
 const ISOLATED = unitTests.filter(({ text }) => NEEDS_A_PROCESS.test(text)).map(({ path }) => path);
 
@@ -49,12 +54,16 @@ const plainExports = {
 const IS_BUILT = process.env['IS_BUILT'] === 'yes';
 const fromBuild = IS_BUILT ? [compiledModules] : [];
 
-const tags = [{ name: 'redis', description: 'needs the programs of Redis', skip: missingRedis().length > 0 }];
+const tags = [
+  { name: 'redis', description: 'needs the programs of Redis', skip: missingRedis().length > 0 },
+  { name: 'long', description: 'belongs to npm run test:long' },
+];
 const common = {
   testTimeout: 60_000,
   hookTimeout: 60_000,
   expect: { poll: { timeout: 20_000 } },
   tags,
+  tagsFilter: ['!long'],
   server: { deps: { external: [IN_DIST] } },
 };
 const units = {
@@ -78,18 +87,19 @@ const withServers = {
   setupFiles: ['compat-tests/suites/server-node.ts'],
 };
 
-/** The long files that this run of CI takes along. */
-const SHARE = shareOfLong(Number(process.env['LONG_SHARE']));
+/** A run of CI takes only one share of the long tests. */
+const SHARE = process.env['LONG_SHARE'];
+const LONG = SHARE === undefined ? WITH_LONG_TESTS : shareOfLong(Number(SHARE));
 
-/** The project without its long files, and its twin with them. */
+/** The project without its long tests, and its twin with them. */
 function split<Project extends { name: string; exclude: string[] }>(
   project: Project,
   folder: RegExp,
 ): Project[] {
-  const long = LONG_FILES.filter((path) => folder.test(path) && !SHARE.includes(path));
+  const include = LONG.filter((path) => folder.test(path));
   return [
-    { ...project, exclude: [...project.exclude, ...long] },
-    { ...project, name: longOf(project.name), include: long },
+    { ...project, exclude: [...project.exclude, ...LONG_FILES] },
+    { ...project, name: longOf(project.name), include, exclude: [], tagsFilter: ['long'] },
   ];
 }
 
@@ -151,7 +161,7 @@ export default defineConfig({
         plugins: fromBuild,
         test: { ...withServers, ...test, sequence: { groupOrder: 1 } },
       })),
-      ...split(faults, /^compat-tests\/faults/).map((test) => ({
+      ...split(faults, /^compat-tests\/faults\/(?!operating)/).map((test) => ({
         plugins: fromBuild,
         test: { ...withServers, ...test, sequence: { groupOrder: 2 } },
       })),

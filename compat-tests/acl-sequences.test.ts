@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandTable } from '../server/commands/all.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { story as playApart } from '../examples/leaderboard.js';
 import { story as signInAndOut } from '../examples/sessions.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { expect, it, onTestFinished } from 'vitest';
 import { contentsOf, type Readable } from './following/contents.js';

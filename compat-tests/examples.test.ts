@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { story as fillCarts } from '../examples/cart.js';
 import { story as countOnce } from '../examples/counter.js';

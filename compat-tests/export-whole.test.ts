@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 // An export and its import bring everything, or fail and say what is missing.
 import { exec } from 'node:child_process';

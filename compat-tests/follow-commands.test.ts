@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { expect, it, onTestFinished } from 'vitest';
 import { sequenceOf } from './differential/generator.js';

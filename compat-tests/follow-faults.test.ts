@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { expect, it, onTestFinished } from 'vitest';
 import { contentsOf, OF_REDIS_7 } from './following/contents.js';

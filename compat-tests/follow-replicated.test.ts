@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 // Moving away from a Redis that has replicas, Sentinels or a cluster.
 import { setTimeout as pause } from 'node:timers/promises';

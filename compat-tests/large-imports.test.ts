@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { createHash, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag long
 // Requests at and beyond what `memory-limit` leaves for one request.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

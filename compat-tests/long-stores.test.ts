@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 // Commands that make a collection larger than `max-command-memory` out of others, on one node.
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { measure, residentMB } from '../bench/measure.js';
 import { ringkv } from '../bench/systems.js';

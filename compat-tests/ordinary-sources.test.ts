@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 // Loads from servers as people run them: with a bound, renamed commands, idle modules, and a bad item or two.
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { expect, it } from 'vitest';
 import { compare, report, type Servers } from './differential/compare.js';

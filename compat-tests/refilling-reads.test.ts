@@ -1,3 +1,4 @@
+// @module-tag long
 import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { RingCluster } from './harness/servers.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';

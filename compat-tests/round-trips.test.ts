@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 // Random data goes from Redis and Valkey through files into each kind of cluster, and through its backup back
 // again.

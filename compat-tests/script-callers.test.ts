@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../cluster/ring/index.js';

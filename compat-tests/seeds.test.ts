@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';

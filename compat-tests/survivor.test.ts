@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { connect } from 'node:net';
 import { expect, it } from 'vitest';
 import { leaderOf } from './harness/cluster-sight.js';

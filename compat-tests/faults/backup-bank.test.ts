@@ -1,3 +1,4 @@
+// @module-tag long
 // A bank is backed up again and again while money moves and a node is killed.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

@@ -1,3 +1,4 @@
+// @module-tag long
 // @module-tag redis
 import { appendFileSync, copyFileSync, cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

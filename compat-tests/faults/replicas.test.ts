@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { WriteLoad } from '../harness/load.js';
 import { settles } from '../harness/waiting.js';

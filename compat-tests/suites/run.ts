@@ -1,5 +1,5 @@
 // `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). `.ci/run` joins the
-// first two (`ci`), so that the simulator gets the idle time of both, and adds a share of the long files.
+// first two (`ci`), so that the simulator gets the idle time of both, and adds a share of the long tests.
 // Further arguments go to Vitest.
 
 import { spawn, spawnSync } from 'node:child_process';
@@ -13,11 +13,17 @@ import { installRedis } from './redis.js';
 const [suite, ...filters] = process.argv.slice(2);
 process.env['IS_BUILT'] = 'yes';
 
+/** The projects, their long twins or both, as the suite asks. */
+function inSuite(projects: readonly string[]): readonly string[] {
+  if (suite === 'long') return projects.map(longOf);
+  return suite === 'ci' ? [...projects, ...projects.map(longOf)] : projects;
+}
+
 function vitest(projects: readonly string[], reporter = 'default'): string[] {
   const flags = [`--reporter=${reporter}`];
   if (process.env['CI'] === 'true' && suite !== 'quick' && filters.length === 0)
     flags.push('--reporter=./compat-tests/suites/skips.ts');
-  const chosen = projects.map((name) => `--project=${suite === 'long' ? longOf(name) : name}`);
+  const chosen = projects.map((name) => `--project=${name}`);
   return ['node_modules/vitest/vitest.mjs', 'run', ...chosen, ...flags, ...filters];
 }
 
@@ -25,7 +31,7 @@ function vitest(projects: readonly string[], reporter = 'default'): string[] {
 function chooseShare(): void {
   const { stdout } = spawnSync('git', ['rev-parse', 'HEAD^{tree}'], { encoding: 'utf8' });
   process.env['LONG_SHARE'] ??= String((Number.parseInt(stdout?.slice(0, 8), 16) || 0) % SHARES);
-  process.stdout.write(`The long files of LONG_SHARE=${process.env['LONG_SHARE']} run too.\n`);
+  process.stdout.write(`The long tests of LONG_SHARE=${process.env['LONG_SHARE']} run too.\n`);
 }
 
 async function passes(projects: readonly string[]): Promise<boolean> {
@@ -40,7 +46,7 @@ async function passes(projects: readonly string[]): Promise<boolean> {
 async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
   const env = { ...process.env, SIMULATE_WHEN_IDLE: 'yes' };
   const node = process.env['SERVER_NODE'] ?? process.execPath;
-  const child = spawn(node, vitest([SIMULATOR], 'dot'), { env });
+  const child = spawn(node, vitest(inSuite([SIMULATOR]), 'dot'), { env });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
   const [[code]] = await Promise.all([once(child, 'close'), others]);
@@ -56,12 +62,12 @@ async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
 async function restPasses(): Promise<boolean> {
   // Two test files that install these at once would delete each other's files.
   installPackages();
-  if (suite !== 'long') buildOlder();
+  buildOlder();
   await installFromConda();
   if (suite === 'ci') chooseShare();
-  const projects = suite === 'ci' ? [...QUICK, ...WITH_SERVERS] : WITH_SERVERS;
+  const projects = [...(suite === 'ci' ? QUICK : []), ...inSuite(WITH_SERVERS)];
   const hasIdleClass = spawnSync('chrt', ['--idle', '0', 'true']).status === 0;
-  if (!hasIdleClass || filters.length > 0) return passes([SIMULATOR, ...projects]);
+  if (!hasIdleClass || filters.length > 0) return passes([...inSuite([SIMULATOR]), ...projects]);
   const servers = passes(projects);
   return (await simulatorPasses(servers)) && (await servers);
 }

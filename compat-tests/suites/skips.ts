@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
+import { longOf, WITH_LONG_TESTS } from './projects.js';
 
 /** The tests that CI may skip, by reason. A pattern matches `file > suite > test`. */
 const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
@@ -24,13 +25,16 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
   'the test runs where REDIS_6 names a server': [/\/follow-commands\.test.*Redis 6\.2/],
 };
 
-/** Fails a run in which a test was skipped that is not listed above. */
+/** Fails a run in which a test was skipped that is neither listed above nor run by its project's twin. */
 export default class UnlistedSkips implements Reporter {
   onTestRunEnd(files: readonly TestModule[]): void {
     const patterns = Object.values(LISTED).flat();
-    for (const { moduleId, children } of files)
-      for (const { fullName } of children.allTests('skipped')) {
-        const name = `${relative('.', moduleId)} > ${fullName}`;
+    for (const { moduleId, children, project } of files)
+      for (const { fullName, tags } of children.allTests('skipped')) {
+        const path = relative('.', moduleId);
+        const isOfTwin = tags.includes('long') !== project.name.startsWith(longOf(''));
+        if (isOfTwin && WITH_LONG_TESTS.includes(path)) continue;
+        const name = `${path} > ${fullName}`;
         if (patterns.some((pattern) => pattern.test(name))) continue;
         process.stdout.write(` FAIL  ${name}: skipped, and not listed in compat-tests/suites/skips.ts\n`);
         process.exitCode = 1;

@@ -8,11 +8,11 @@ import {
   SHARES,
   SIMULATOR,
   shareOfLong,
+  TEST_FILES as tests,
+  WITH_LONG_TESTS,
   WITH_SERVERS,
 } from '../suites/projects.js';
-import { sourceFiles } from './sources.js';
 
-const tests = sourceFiles().filter(({ path }) => path.endsWith('.test.ts'));
 const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path).sort();
 
 /** Signs that a file runs a program of Redis, by itself or through the harness. */
@@ -28,22 +28,24 @@ function listFiles(share?: string): { file: string; projectName: string }[] {
   );
 }
 
-it('every test file belongs to exactly one of the three test commands', () => {
+function pathsIn(listed: ReturnType<typeof listFiles>, projects: readonly string[]): string[] {
+  const files = listed.filter(({ projectName }) => projects.includes(projectName));
+  return files.map(({ file }) => relative('.', file).replaceAll('\\', '/')).sort();
+}
+
+const SHORT = [...QUICK, SIMULATOR, ...WITH_SERVERS];
+const LONG = [SIMULATOR, ...WITH_SERVERS].map(longOf);
+
+it('every test belongs to exactly one of the three test commands', () => {
   const listed = listFiles();
-  const rest = [SIMULATOR, ...WITH_SERVERS];
-  const run = [...QUICK, ...rest, ...rest.map(longOf)].flatMap((project) => {
-    const files = listed.filter(({ projectName }) => projectName === project);
-    expect(files.length, project).toBeGreaterThan(0);
-    return files.map(({ file }) => relative('.', file).replaceAll('\\', '/'));
-  });
-  expect(run.sort()).toEqual(pathsOf(tests));
+  for (const project of [...SHORT, ...LONG]) expect(pathsIn(listed, [project]), project).not.toEqual([]);
+  expect([...pathsIn(listed, SHORT), ...LONG_FILES].sort()).toEqual(pathsOf(tests));
+  expect(pathsIn(listed, LONG)).toEqual(WITH_LONG_TESTS);
 });
 
-it('the shares of CI cover the long files, and a run takes those of its share', () => {
-  expect([...Array(SHARES).keys()].flatMap(shareOfLong).sort()).toEqual([...LONG_FILES].sort());
-  const inCi = listFiles('1').filter(({ projectName }) => !projectName.startsWith(longOf('')));
-  const paths = inCi.map(({ file }) => relative('.', file));
-  expect(LONG_FILES.filter((path) => paths.includes(path))).toEqual(shareOfLong(1));
+it('the shares of CI cover the long tests, and a run takes those of its share', () => {
+  expect([...Array(SHARES).keys()].flatMap(shareOfLong).sort()).toEqual(WITH_LONG_TESTS);
+  expect(pathsIn(listFiles('1'), LONG)).toEqual(shareOfLong(1));
 });
 
 it('CI fails if a test is skipped that is not listed', () => {
@@ -54,7 +56,7 @@ it('CI fails if a test is skipped that is not listed', () => {
 });
 
 it('tests that need Redis have the tag by which they are skipped without it', () => {
-  const isTagged = (text: string): boolean => /@module-tag\sredis|tags: \['redis'\]/.test(text);
+  const isTagged = (text: string): boolean => /@module-tag\sredis|tags: \[.*'redis'/.test(text);
   expect(pathsOf(tests.filter(({ text }) => NEEDS_REDIS.test(text) && !isTagged(text)))).toEqual([]);
 });
 

@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { loadAll } from '../../../storage/records/index.js';

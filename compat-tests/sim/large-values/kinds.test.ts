@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';

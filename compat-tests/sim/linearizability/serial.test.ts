@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { DEFAULT, type Level } from '../../../cluster/ring/levels.js';
 import { andIfLong } from '../../harness/long.js';

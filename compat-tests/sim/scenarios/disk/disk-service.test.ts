@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ClientLink, errorIn, type Reply } from '../../commands/client-link.js';
 import type { SimNode } from '../../world/sim-node.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { Message } from '../../../../cluster/rpc/messages.js';
 import { ClientLink } from '../../commands/client-link.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { forgetFacts } from '../../../../cluster/node/saved-facts.js';
 import { slotOf } from '../../../../cluster/ring/slot.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { readerOf } from '../../../../cluster/kit.test-support.js';
 import { ALL } from '../../../../cluster/ring/levels.js';

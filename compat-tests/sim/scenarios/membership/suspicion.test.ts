@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { MemberView } from '../../../../cluster/membership/member-view.js';
 import type { SimSettings } from '../../world/sim-instance.js';

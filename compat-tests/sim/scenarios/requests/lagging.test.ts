@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { hunt } from '../../mutants/hunt.js';
 import { laggingMutants } from '../../mutants/lagging-mutants.js';

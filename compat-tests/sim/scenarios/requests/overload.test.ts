@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ALL } from '../../../../cluster/ring/levels.js';
 import type { Outcome, Request } from '../../world/sim-call.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it, vi } from 'vitest';
 import { ClientLink, type Command, errorIn, type Reply } from '../../commands/client-link.js';
 import type { SimNode } from '../../world/sim-node.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ALL } from '../../../../cluster/ring/levels.js';
 import { andIfLong, IS_LONG } from '../../../harness/long.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../../harness/long.js';
 import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';

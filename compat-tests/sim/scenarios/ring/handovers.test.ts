@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { slotOf } from '../../../../cluster/ring/slot.js';
 import { COUNTERS, CountingClients, troubleOfHandovers } from '../../clients/counting-clients.js';

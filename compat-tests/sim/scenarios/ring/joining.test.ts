@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { ALL, DEFAULT } from '../../../../cluster/ring/levels.js';
 import { ringText } from '../../../../cluster/ring/ring-json.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { VoteRecovery } from '../../../../cluster/consensus/recovery/vote-recovery.js';
 import { Sealing } from '../../../../cluster/rebalance/sealing.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { SERIAL } from '../../../../cluster/ring/levels.js';
 import type { Phase, RingState } from '../../../../cluster/ring/ring-state.js';

@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { WAIT } from '../../../../cluster/rebalance/ring-changes.js';
 import { ALL, QUORUM } from '../../../../cluster/ring/levels.js';

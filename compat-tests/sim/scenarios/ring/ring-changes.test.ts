@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { judge } from '../../checks/judgement.js';
 import type { SimSettings } from '../../world/sim-instance.js';

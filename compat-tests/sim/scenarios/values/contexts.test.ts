@@ -1,3 +1,4 @@
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import type { Sight } from '../../checks/sight.js';
 import type { Mix } from '../../clients/sim-client.js';

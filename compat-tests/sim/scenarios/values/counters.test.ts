@@ -1,3 +1,4 @@
+// @module-tag long
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ALL, DEFAULT, QUORUM, SERIAL } from '../../../../cluster/ring/levels.js';
 import { slotOf } from '../../../../cluster/ring/slot.js';

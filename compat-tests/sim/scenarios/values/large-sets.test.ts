@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it } from 'vitest';
 import { DEFAULT, SERIAL } from '../../../../cluster/ring/levels.js';
 import { playLargeSets } from './play-sets.js';

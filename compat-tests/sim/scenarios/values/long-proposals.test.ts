@@ -1,3 +1,4 @@
+// @module-tag long
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ONE, SERIAL } from '../../../../cluster/ring/levels.js';
 import { LoggedRow } from '../../../../storage/engine/log-frame.js';
