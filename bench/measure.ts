@@ -31,11 +31,22 @@ export interface Figures {
   readonly cpu: number;
 }
 
+/** Figures that are all numbers, and include a throughput. */
+type Rated<Run> = Record<keyof Run, number> & Pick<Figures, 'throughput'>;
+
+interface Batch<Run> {
+  /** The number of requests. */
+  readonly size: number;
+  readonly figures: Run;
+}
+
 export const KEYS = 100_000;
 export const VALUE_BYTES = 100;
 export const CLIENTS = 50;
 /** The time for which a row of the results page is measured. */
 export const ROW_SECONDS = 6;
+/** A batch is sized for at least this share of a round. A tiny one would measure how clients connect. */
+const LEAST_BATCH_SHARE = 0.25;
 /** `sysconf(_SC_CLK_TCK)` on every Linux. */
 const TICKS_PER_SECOND = 100;
 
@@ -120,18 +131,44 @@ export async function inTurn<S, Result>(
   return runs;
 }
 
-/** Gives a system's first round `requests`, and each later one as many as its last rate fits in `seconds`. */
-export function sizedByTime<S, Run extends Pick<Figures, 'throughput'>>(
+/**
+ * A system's first round is one batch of `requests`, which finds its rate. Each later round plays batches
+ * until they have taken `seconds`. All figures of a batch but its throughput must be for one request.
+ */
+export function sizedByTime<S, Run extends Rated<Run>>(
   requests: number,
   seconds: number,
   play: (system: S, requests: number) => Promise<Run>,
 ): (system: S) => Promise<Run> {
-  const sizes = new Map<S, number>();
-  return async (system) => {
-    const round = await play(system, sizes.get(system) ?? requests);
-    sizes.set(system, Math.ceil(round.throughput * seconds));
-    return round;
+  const rates = new Map<S, number>();
+  const playBatch = async (system: S, size: number): Promise<Batch<Run>> => {
+    const figures = await play(system, size);
+    rates.set(system, figures.throughput);
+    return { size, figures };
   };
+  return async (system) => {
+    if (!rates.has(system)) return (await playBatch(system, requests)).figures;
+    const batches: Batch<Run>[] = [];
+    do {
+      const planned = Math.max(seconds - secondsOf(batches), LEAST_BATCH_SHARE * seconds);
+      batches.push(await playBatch(system, Math.ceil(rates.get(system)! * planned)));
+    } while (secondsOf(batches) < seconds);
+    return combined(batches);
+  };
+}
+
+function secondsOf(batches: readonly Batch<Pick<Figures, 'throughput'>>[]): number {
+  return batches.reduce((sum, { size, figures }) => sum + size / figures.throughput, 0);
+}
+
+/** Weights each batch by its requests. For percentiles that gives only an estimate. */
+function combined<Run extends Rated<Run>>(batches: readonly Batch<Run>[]): Run {
+  const requests = batches.reduce((sum, { size }) => sum + size, 0);
+  const means = (Object.keys(batches[0].figures) as (keyof Run)[]).map((field) => [
+    field,
+    batches.reduce((sum, { size, figures }) => sum + size * figures[field], 0) / requests,
+  ]);
+  return { ...Object.fromEntries(means), throughput: requests / secondsOf(batches) };
 }
 
 /** Runs `play` until `seconds` have passed, and at least once. Returns the number of runs. */

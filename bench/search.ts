@@ -34,10 +34,11 @@ const options = new Command('npm run bench -- search')
   .option('--nodes <n>', 'of each part', Number, 3)
   .option('--memory-limit <size>', 'of each node', 'auto')
   .option('--dry', 'do not write the tables into RESULTS.md')
+  .option('--save', 'write the tables although only some parts run')
   .parse()
   .opts<
     Record<'parts' | 'documents' | 'memoryLimit', string> &
-      Record<'nodes' | 'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true }
+      Record<'nodes' | 'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true; save?: true }
   >();
 const sizes = options.documents.split(',').map(Number);
 const report = new Report();
@@ -229,7 +230,7 @@ async function broad(system: System, client: RespConnection): Promise<void> {
   const heads = ['processor ms (of the first query)', ...sizes.map((size) => `${whole(size)} documents`)];
   const figures = table(heads, [...rows.values()]);
   say(`\n${figures}`);
-  if (!options.dry) savePart('broad', figures);
+  if (isSaved) savePart('broad', figures);
 }
 
 async function vectors({ ports, pids }: System, client: RespConnection): Promise<void> {
@@ -296,7 +297,10 @@ const names = new Set(options.parts.split(','));
 const hasBroad = names.delete('broad');
 if (![...names].every((name) => PARTS.has(name)))
   throw new Error(`the parts are ${[...PARTS.keys()].join(', ')} and broad`);
+if (options.save && names.size > 0 && names.size < PARTS.size)
+  throw new Error(`--save needs all or none of ${[...PARTS.keys()].join(', ')}`);
+const isSaved = !options.dry && (options.save || (hasBroad && names.size === PARTS.size));
 if (names.size > 0) report.head('load', 'result');
 for (const name of names) await onNodes(PARTS.get(name)!);
-if (!options.dry && names.size === PARTS.size) report.save('search');
+if (isSaved && names.size > 0) report.save('search');
 if (hasBroad) await onNodes(broad);

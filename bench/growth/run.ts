@@ -6,7 +6,7 @@ import { head, row, savePart, say, whole } from '../report.js';
 import { Clients, QUEUES, REQUESTS } from './clients.js';
 import { type GrowingCluster, GrowingRing, RedisMasters, WORK } from './clusters.js';
 import { costOf } from './cost.js';
-import { AT_LEADER, GrowthSummary, IDLE, type Measurement } from './summary.js';
+import { AT_LEADER, coversCosts, GrowthSummary, IDLE, type Measurement } from './summary.js';
 
 const SYSTEMS: Readonly<Record<string, () => GrowingCluster>> = {
   shards: () => new GrowingRing('Shards', {}),
@@ -59,6 +59,16 @@ const sizes = [...new Set([FIRST_SIZE, ...options.sizes.map(Number)])].sort((a, 
 if (!sizes.every((size) => Number.isInteger(size) && size >= FIRST_SIZE))
   command.error(`--sizes takes whole numbers of at least ${FIRST_SIZE}`);
 if (!(options.requests >= 1)) command.error('--requests takes a number of at least 1');
+const fillsSummary =
+  sizes.length > 1 &&
+  options.systems[0] !== 'redis' &&
+  options.idle > 0 &&
+  coversCosts(options.clients, options.loads);
+if (options.save && !fillsSummary)
+  command.error(
+    '--save needs the loads SET and GET, both kinds of clients, an idle time, ' +
+      `a size above ${FIRST_SIZE}, and shards or dynamo as the first system`,
+  );
 
 const summary = new GrowthSummary();
 /** The size at which the system under measurement last got its first warm-up. */

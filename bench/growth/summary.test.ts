@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AT_LEADER, GrowthSummary } from './summary.js';
+import { AT_LEADER, coversCosts, GrowthSummary } from './summary.js';
 
 it('compares each system with its own three nodes, and both kinds of clients with those at the leader', () => {
   const summary = new GrowthSummary();
@@ -18,4 +18,10 @@ it('compares each system with its own three nodes, and both kinds of clients wit
     '| Redis, routing clients | 3.00 |',
   ]);
   expect(costs).toContain('| plain `SET`: µs of all nodes | 300 | 1,200 |');
+});
+
+it('the table of costs needs SET and GET from both kinds of clients', () => {
+  expect(coversCosts(['routing', 'plain'], ['SET', 'GET'])).toBe(true);
+  expect(coversCosts(['routing'], ['SET', 'GET'])).toBe(false);
+  expect(coversCosts(['routing', 'plain'], ['SET', 'EVAL'])).toBe(false);
 });

@@ -40,6 +40,11 @@ const COSTS: readonly [title: string, clients: string, load: string, cell: (cost
   ],
 ];
 
+/** Whether these kinds of clients and loads give every row about requests in the table of costs. */
+export function coversCosts(kinds: readonly string[], loads: readonly string[]): boolean {
+  return COSTS.every(([, kind, load]) => load === IDLE || (kinds.includes(kind) && loads.includes(load)));
+}
+
 /** The measurements of a run, in which each system begins with its smallest size. */
 export class GrowthSummary {
   private readonly all: Measurement[] = [];

@@ -30,7 +30,7 @@ const command = new Command('npm run bench -- work')
   .option('--delay <ms>', 'added to each message between nodes', Number, 0)
   .option('--slow-sync <ms>', 'added to each sync, also of the peers', Number, 0)
   .option('--rounds <n>', 'of each load', Number, 3)
-  .option('--seconds <n>', 'of a round', Number, 2)
+  .option('--seconds <n>', 'that a round takes at least', Number, 2)
   .option('--only <pattern>', 'loads whose titles match', '')
   .option('--beside-one', 'compare with a single node of this build too')
   .option('--no-peers', 'measure RingKV alone')
@@ -51,7 +51,7 @@ const options = command.opts<{
 }>();
 
 type Measured = System & { readonly build?: CountedBuild };
-type Run = Figures & { readonly busiest: number; readonly counts: readonly number[] };
+type Run = Figures & Counts & { readonly busiest: number };
 
 const folder = temporaryFolder();
 const systems: Measured[] = [];
@@ -125,7 +125,7 @@ async function compare(load: Load): Promise<string[]> {
     ...rest.map((runs) => (runs.length === 0 ? '' : pairedRatio(own, runs, 'throughput').toFixed(2))),
     cell(({ cpu }) => cpu),
     cell(({ busiest }) => busiest),
-    ...COUNTS.map((_, i) => cell(({ counts }) => counts[i])),
+    ...COUNTS.map((name) => cell((run) => run[name])),
   ];
 }
 
@@ -154,9 +154,9 @@ async function counted(system: Measured, load: Load, requests: number): Promise<
   });
   const busiest = Math.max(...system.pids.map((pid, i) => mainThreadMicros(pid) - mains[i])) / requests;
   const after = await system.build?.counts(system.pids);
-  return {
-    ...figures,
-    busiest,
-    counts: before && after ? COUNTS.map((name) => (after[name] - before[name]) / requests) : [],
-  };
+  const counts = COUNTS.map((name) => [
+    name,
+    before && after ? (after[name] - before[name]) / requests : Number.NaN,
+  ]);
+  return { ...figures, busiest, ...Object.fromEntries(counts) };
 }
