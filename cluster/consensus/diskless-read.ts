@@ -62,9 +62,9 @@ export class DisklessRead implements ReadOwner, KeySource {
   };
 
   private read(from: number): void {
-    const { places, request, needed: aboveMajority } = this.operation;
+    const { places, request, neededInRegister } = this.operation;
     const topology = this.world.topology();
-    const level: Level = request.readLevel === SERIAL || aboveMajority > 0 ? ALL : QUORUM;
+    const level: Level = request.readLevel === SERIAL || neededInRegister > 0 ? ALL : QUORUM;
     const needed = topology.needed(places[0]?.slot ?? ONLY_GROUP, level, level);
     this.unanswered = places.length - from + 1;
     for (const [i, { db, slot, key }] of places.slice(from).entries())

@@ -529,12 +529,13 @@ export class Registers implements SerialOperations {
 
   private end(task: Task, failure: Failure | null): void {
     this.keepNotices(task);
-    const { request, needed } = task.operation;
+    const { operation, entries } = task;
     // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
     // are up for its consistency level.
-    const isOpen = failure !== null && failure !== TOO_LARGE && request.step?.id.isRetry;
-    if (isOpen && needed <= this.options.topology().liveReplicas(task.entries[0]?.slot ?? ONLY_GROUP))
+    const isOpen = failure !== null && failure !== TOO_LARGE && operation.request.step?.id.isRetry;
+    const slot = entries[0]?.slot ?? ONLY_GROUP;
+    if (isOpen && operation.neededInRegister <= this.options.topology().liveReplicas(slot))
       this.world.move(task, failure, IN_DOUBT);
     else endTask(this.options, task, failure);
   }

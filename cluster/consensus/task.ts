@@ -214,7 +214,8 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
       'a write whose proposal may be chosen is not called "not applied"',
     );
   }
-  const needsMore = failure === null && replay === undefined && operation.wrote && operation.needed > 0;
+  const needsMore =
+    failure === null && replay === undefined && operation.wrote && operation.neededInRegister > 0;
   if (needsMore) confirm(operation, entries);
   for (const entry of entries) store.unpin(entry);
   if (needsMore) return;
@@ -224,7 +225,7 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failu
     return operation.move(failure, NOT_JOINT);
   // The reply log does not record how many replicas have the earlier attempt's write, so a level above a
   // majority cannot be confirmed.
-  if (failure === null && replay !== undefined && operation.isWrite && operation.needed > 0)
+  if (failure === null && replay !== undefined && operation.isWrite && operation.neededInRegister > 0)
     return operation.end(NOT_ON_ALL);
   if (failure === null && replay !== undefined)
     return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);

@@ -161,7 +161,7 @@ export class Coordinator extends Versioning {
       // Queue the operation in the register at once, to keep its order. The collection pages that it needs
       // usually load while the previous consensus round is running.
       if (path !== undefined) this.coldPages.load(path, () => {});
-      return this.agree(operation, topology);
+      return this.registers!.begin(operation);
     }
     if (path !== undefined) {
       operation.pending++;
@@ -174,13 +174,9 @@ export class Coordinator extends Versioning {
     this.sequencer.waits(operation);
   }
 
-  private agree(operation: Operation, topology: Topology): void {
-    operation.needed = this.neededInRegister(operation, topology);
-    this.registers!.begin(operation);
-  }
-
   /** Returns how many replicas the operation's level needs, or 0 if its register's majority is enough. */
-  neededInRegister({ request }: Operation, topology = this.topology()): number {
+  neededInRegister({ request }: Operation): number {
+    const topology = this.topology();
     const keepsLevel = topology.hasSteps
       ? request.isWrite || request.step
       : request.isWrite && topology.hasSerialWrites;
@@ -194,7 +190,6 @@ export class Coordinator extends Versioning {
    * operation's level asks for more replicas than a majority.
    */
   confirm(operation: Operation, entries: readonly RecordEntry[]): void {
-    // The ring may have changed during the round.
     operation.needed = this.neededBy(operation);
     const { needed } = operation;
     const reachable = this.topology().reachable(entries[0].slot, needed);
@@ -351,7 +346,7 @@ export class Coordinator extends Versioning {
     operation.endSuspension();
     this.release(operation);
     for (let i = 0; i < operation.count; i++) operation.places[i].entry = undefined;
-    this.agree(operation, this.topology());
+    this.registers!.begin(operation);
   }
 
   /** Replaces the whole record of the operation's `index`th key. */

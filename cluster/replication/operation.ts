@@ -254,10 +254,7 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   pending = 1;
   failure: string | null = null;
-  /**
-   * The number of replicas that must confirm the write. For an operation in a register, 0 means that a
-   * majority is enough.
-   */
+  /** The number of replicas that must confirm the write's shipment. */
   needed = 0;
   wrote = false;
   /**
@@ -316,9 +313,12 @@ export class Operation implements LoadWaiter, ReadOwner {
     return this.places.length;
   }
 
-  /** Renews `needed` after a wait in a register's queue, during which the ring may have changed. */
-  recountNeeded(): void {
-    this.needed = this.owner.neededInRegister(this);
+  /**
+   * How many replicas the operation's level needs, or 0 if its register's majority is enough. The number
+   * follows the ring, which may change while the operation is queued or proposed.
+   */
+  get neededInRegister(): number {
+    return this.owner.neededInRegister(this);
   }
 
   /**

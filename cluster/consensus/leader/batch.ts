@@ -355,11 +355,11 @@ export abstract class Batch {
    * Returns an error if the operation's level needs more than a majority, and too few replicas are up for it.
    */
   private unreachable(operation: Operation, slot: number): Failure | null {
-    if (operation.needed === 0) return null;
-    operation.recountNeeded();
+    const needed = operation.neededInRegister;
+    if (needed === 0) return null;
     const live = this.world.topology().liveReplicas(slot);
-    if (live >= operation.needed) return null;
-    return notApplied(tooFewReachable(live, operation.needed), operation);
+    if (live >= needed) return null;
+    return notApplied(tooFewReachable(live, needed), operation);
   }
 
   private refusalReason({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {

@@ -1,14 +1,26 @@
 import { expect, it } from 'vitest';
 import { tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
+import { LONG_SCRIPT } from '../commands/long-scripts.js';
+import { COMMANDS_DB } from '../commands/sim-server.js';
 import { grow } from '../growth/cut-scenes.js';
 import { SimRandom } from '../world/sim-random.js';
-import { Shards } from './scenes.js';
+import type { SimWorld } from '../world/sim-world.js';
+import { LAST, Shards, topologyOf } from './scenes.js';
+
+function settle(world: SimWorld): void {
+  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
+}
+
+function setReplicas(world: SimWorld, count: number): void {
+  world.operator.wants({ what: 'replicas', count });
+  settle(world);
+  expect(topologyOf(world.nodes[0]).sizeOf(0)).toBe(count);
+}
 
 // A moving shard has four replicas, and a request that is under way at the end of the move finds three.
 it('requests at level ALL succeed while a node joins and leaves', () => {
-  const scene = new Shards(1);
-  const { world } = scene;
+  const { world } = new Shards(1);
   const random = new SimRandom('delays');
   world.network.delay = () => random.between(10, 80);
   const errors: string[] = [];
@@ -27,7 +39,25 @@ it('requests at level ALL succeed while a node joins and leaves', () => {
     }
   grow(world, 1);
   world.operator.wants({ what: 'leave', node: world.nodes[3] });
-  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
+  settle(world);
   expect(errors).toEqual([]);
   expect(served).toBeGreaterThan(100);
+});
+
+it('a script at level ALL waits for a replica that was added while it ran', () => {
+  const { world } = new Shards(1);
+  setReplicas(world, 2);
+  const before = world.replicasOf(LAST);
+  const added = world.nodes.find((node) => !before.includes(node))!;
+  let atReply: object | undefined;
+  const script = ['EVAL', LONG_SCRIPT, '1', LAST, ...Array<string>(600).fill(`INCR ${LAST}`)];
+  new ClientLink(before[0], 'ALL').send([script], (replies) => {
+    const record = added.instance!.store.logged(COMMANDS_DB, LAST);
+    atReply = { replied: replies.flat().at(-1), isOnAdded: record != null };
+  });
+  setReplicas(world, 3);
+  expect(atReply).toBeUndefined();
+  for (const { address } of before) world.network.lag(address, added.address, 100);
+  world.runUntil(() => atReply !== undefined, 60_000);
+  expect(atReply).toEqual({ replied: 600, isOnAdded: true });
 });
