@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { MEASURED } from './measured.js';
-import { LIMITS, type Plan, RESOURCES } from './plan.js';
+import { costUs, LIMITS, type Plan, RESOURCES } from './plan.js';
 import { countOf, rateOf, shareOf, sizeOf } from './quantity.js';
 import { type Answers, planned } from './request.js';
 
@@ -68,6 +69,28 @@ describe('the plan', () => {
     [{ memory: '100MB' }, /^No number of such machines is enough/],
   ])('%j is refused', (answers, why) => {
     expect(planned(answers)).toMatch(why);
+  });
+
+  it('uses the figures of bench/RESULTS.md', () => {
+    const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
+    /** The number in a row, so many cells after its title. */
+    const cell = (title: string, column: number): number => {
+      const row = results.split('\n').find((line) => line.startsWith(`| ${title} |`))!;
+      return Number(row.split('|')[column + 1].replaceAll(',', ''));
+    };
+    const [six, twelve] = [6, 12].map((nodes) => costUs({ valueBytes: 100, replicas: 3 }, nodes));
+    // Later runs differ a little, and need not change the plan. docs/planning.md tells the costs that differ
+    // more.
+    for (const [assumed, measured] of [
+      [MEASURED.readUs, cell('GET', 3)],
+      [MEASURED.writeUs, cell('SET', 3)],
+      [MEASURED.writeUsPerKb, (cell('SET of 100 KB', 3) - cell('SET', 3)) / 100],
+      [six.read, cell('plain `GET`: µs of all nodes', 3)],
+      [six.write, cell('plain `SET`: µs of all nodes', 3)],
+      [twelve.write, cell('plain `SET`: µs of all nodes', 4)],
+      [MEASURED.fillKeysPerSecond, 2_000_000 / cell('RingKV, 2,000,000', 2)],
+    ])
+      expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
   });
 });
 

@@ -166,7 +166,7 @@ const recordBytes = ({ keyBytes, valueBytes }: Work): number => keyBytes + value
 const isWithin = (loads: Loads): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
 
 /** Returns the CPU time of all nodes for one request. */
-function costUs(
+export function costUs(
   work: Pick<Work, 'valueBytes' | 'replicas'>,
   machines: number,
 ): { read: number; write: number } {
