@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
 import { Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
-import { ClientState } from '../../services/client/index.js';
+import { ClientState, isStackExchange } from '../../services/client/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
@@ -103,7 +103,7 @@ export class Listener {
 
   /**
    * Closes the chosen clients' connections without waiting for a pause. They take no further command, and
-   * close once the accepted ones are answered. Calls `done` when they are gone, or after `EXPEL_MS`.
+   * close once the accepted ones are answered. Calls `done` when none `mayStillAnswer`, or after `EXPEL_MS`.
    */
   expel(isChosen: (client: ClientState) => boolean, done?: () => void): void {
     const { preciseNow, setTimer } = this.drainingClock;
@@ -113,7 +113,7 @@ export class Listener {
     const check = (): void => {
       const open = chosen.filter(({ session }) => this.connections.has(session));
       for (const { client } of open) if (client.blocked?.isBlocked) client.blocked.end('stopping');
-      if (open.length === 0 || preciseNow() >= deadline) done?.();
+      if (!open.some(mayStillAnswer) || preciseNow() >= deadline) done?.();
       else setTimer(EXPEL_CHECK_MS, check);
     };
     check();
@@ -322,3 +322,11 @@ function shownAddress(host = '?', port = 0): string {
 
 /** Redis's limit on the number of arguments in one command. `client-query-buffer-limit` limits their size. */
 const MAX_MULTIBULK = 2 ** 31 - 1;
+
+/**
+ * Whether the client may still count on a connection that this node is closing. StackExchange.Redis does
+ * until it has closed its own side. Others are not waited for, since a pool does not read an idle connection.
+ */
+function mayStillAnswer({ client, ended, unread }: Connection): boolean {
+  return !ended || unread > 0 || isStackExchange(client);
+}
