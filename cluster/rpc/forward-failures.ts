@@ -7,7 +7,7 @@ export const NO_REPLICA = Failure.of(
   Effect.NotApplied,
 );
 export const LEADERLESS = Failure.of(
-  'NOQUORUM no reachable replica can coordinate this key: check the nodes for full disks and broken connections',
+  'NOQUORUM no reachable replica can coordinate this key: check the nodes for full disks and broken connections, and for clocks that were set back',
   Effect.NotApplied,
 );
 export const TOO_OLD = Failure.of(
