@@ -24,8 +24,8 @@ describe('preference lists', () => {
   it.each([1, 2, 3, 7, 50])('of %i members name each of them once', (count) => {
     const { preference } = buildRing(members(count), VNODES);
     expect(preference).toHaveLength(SLOTS);
-    for (const list of preference)
-      expect([...list].sort((a, b) => a - b)).toEqual(members(count).map((_, i) => i));
+    const sorted = new Set(preference.map((list) => list.toSorted().join()));
+    expect([...sorted]).toEqual([[...Array(count).keys()].join()]);
   });
 
   it('of no members are empty', () => {
@@ -35,7 +35,7 @@ describe('preference lists', () => {
   it('name every rack before any rack a second time', () => {
     const racks = 4;
     const { preference } = buildRing(members(10, racks), VNODES);
-    for (const list of preference)
+    for (const list of new Set(preference))
       expect(new Set([...list.subarray(0, racks)].map((member) => member % racks)).size).toBe(racks);
   });
 
@@ -101,7 +101,12 @@ describe('a single change of the members', () => {
   function changes(before: readonly RingMember[], after: readonly RingMember[], n: number) {
     const [was, is] = [before, after].map((all) => buildRing(all, 8, n).preference);
     const found = new Map<string, { out: string[]; in: string[] }>();
+    // Many slots share their lists.
+    const compared = new Map<Uint16Array, Set<Uint16Array>>();
     for (let slot = 0; slot < SLOTS; slot++) {
+      const partners = compared.get(was[slot]) ?? new Set();
+      if (partners.has(is[slot])) continue;
+      compared.set(was[slot], partners.add(is[slot]));
       const [old, now] = [
         Array.from(was[slot], (i) => before[i].name),
         Array.from(is[slot], (i) => after[i].name),

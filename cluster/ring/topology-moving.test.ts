@@ -108,7 +108,14 @@ describe('while the ring changes', () => {
   it('replicas are the old ones, both, both, then the new ones; a slot that stays has the same throughout', () => {
     const [stable, copying, joint, sealed, clearing, after] = topologiesOf(3, 4);
     let moved = 0;
+    const seen = new Set<string>();
     for (const slot of slots) {
+      const lists = [stable, copying, joint, sealed, clearing, after].map((one) => one.replicas(slot));
+      const counts = [joint.sizeOf(slot), joint.majorityOf(slot), joint.needed(slot, 1, 1)];
+      if (joint.sizeOf(slot) !== 3) moved++;
+      const name = [...lists, joint.sources(slot), counts].join(' ');
+      if (seen.has(name)) continue;
+      seen.add(name);
       const [old, then] = [[...stable.replicas(slot)], [...after.replicas(slot)]];
       expect([...copying.replicas(slot)]).toEqual(old);
       expect([...clearing.replicas(slot)]).toEqual(then);
@@ -116,10 +123,7 @@ describe('while the ring changes', () => {
       expect(new Set(joint.replicas(slot))).toEqual(new Set([...old, ...then]));
       expect([...joint.sources(slot)]).toEqual(old);
       if (joint.sizeOf(slot) === 3) expect(joint.majorityOf(slot)).toBe(2);
-      else {
-        moved++;
-        expect([joint.sizeOf(slot), joint.majorityOf(slot), joint.needed(slot, 1, 1)]).toEqual([4, 3, 2]);
-      }
+      else expect(counts).toEqual([4, 3, 2]);
     }
     expect(moved).toBeGreaterThan(SLOTS / 2);
   });
@@ -162,8 +166,10 @@ describe('while the ring changes', () => {
       const isSteady = ['stable', 'clearing'].includes(ring.phase) && ring.current.length === 5;
       const standing = slots.filter((slot) => topology.setOf(slot).fallbackFor !== -1);
       expect([ring.phase, standing.length > 0]).toEqual([ring.phase, isSteady]);
-      for (const slot of standing.length > 0 ? [] : slots)
-        expect(topology.firstLive[slot] === 4 && topology.isReplica[slot] === 0).toBe(false);
+      if (standing.length > 0) continue;
+      expect(
+        slots.filter((slot) => topology.firstLive[slot] === 4 && topology.isReplica[slot] === 0),
+      ).toEqual([]);
     }
   });
 

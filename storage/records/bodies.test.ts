@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { collectionVersion, type LargeVersion } from '../values/collections/collection-version.js';
 import { UnreadablePage } from '../values/collections/tree-nodes.js';
@@ -127,7 +128,7 @@ describe('a sorted set that is changed all over, and fits into the cache', () =>
   function expectStored(from: Bench): void {
     const elements = elementsOf(from.stored('scores'))!;
     expect(elementsOf(record)!.differencesTo(elements)).toEqual([]);
-    expect([...elements.scores]).toEqual([...elementsOf(record)!.scores]);
+    deepStrictEqual([...elements.scores], [...elementsOf(record)!.scores]);
   }
 
   beforeEach(() => {

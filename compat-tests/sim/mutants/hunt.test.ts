@@ -10,7 +10,7 @@ import { shardMutants } from '../shards/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
-import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
+import { type Catch, hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
 import { serviceMutants } from './service-mutants.js';
@@ -30,6 +30,26 @@ const SLOW = [
   'group set back by a merge',
   'delivery without a trace',
 ];
+
+/** Seeds that are known to show a mutant. An outdated one only costs time. */
+const FIRST_SEEDS: Readonly<Record<string, number>> = {
+  'fork frees too much': 3,
+  'live page freed': 2,
+  'reached as it was': 4,
+  'growth: promises dropped': 2,
+  'sealed in name only': 2,
+  'scores left behind': 2,
+  'handover without waiting': 2,
+  'unsharded: a quorum read for each key': 5,
+  'database taken at its word': 7,
+};
+
+const catches = new Map<string, Catch>();
+
+function huntOnce(name: string): Catch {
+  if (!catches.has(name)) catches.set(name, hunt(name, 30, SHORT_RUN_SECONDS, FIRST_SEEDS[name]));
+  return catches.get(name)!;
+}
 
 describe('a deliberate mistake in the protocol is found (all of them: npm run simulate -- --mutants)', () => {
   it('the list of mutants is long enough', () => {
@@ -91,7 +111,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {
-    expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
+    expect(huntOnce(name)).toMatchObject(FOUND);
   });
 
   it.each([
@@ -103,7 +123,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ['refused frame left', 'a refused batch leaves nothing in the log'],
     ['frames behind a gap', 'a replay of the log skips no frame'],
   ])('"%s" breaks the assertion that %s', (name, assertion) => {
-    expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject({ assertion });
+    expect(huntOnce(name)).toMatchObject({ assertion });
   });
 
   it.runIf(IS_LONG)('new replicas not written to, which takes longer runs', () => {

@@ -29,9 +29,15 @@ export interface Catch {
 
 /**
  * Runs seed after seed with the mistake in, until the checker finds something wrong. A broken assertion is
- * only noted, so that the checker has to find the mistake by its effect.
+ * only noted, so that the checker has to find the mistake by its effect. The seeds below `firstSeed` come
+ * last.
  */
-export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSITIVE_INFINITY): Catch {
+export function hunt(
+  name: string,
+  mostSeeds: number,
+  mostSeconds = Number.POSITIVE_INFINITY,
+  firstSeed = 1,
+): Catch {
   const mutant = MUTANTS.get(name);
   if (mutant === undefined) throw new Error(`there is no mutant called ${name}`);
   const { mistake } = mutant;
@@ -39,7 +45,8 @@ export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSIT
   const note = (invariant: string): void => {
     assertion ||= invariant;
   };
-  for (let seed = 1; seed <= mostSeeds; seed++) {
+  for (let tried = 0; tried < mostSeeds; tried++) {
+    const seed = 1 + ((firstSeed - 1 + tried) % mostSeeds);
     const run = (): readonly string[] =>
       mutant.scenario?.(seed) ?? simulate(planFor(mutant, seed, mostSeconds)).violations;
     const violation = firstViolation(
