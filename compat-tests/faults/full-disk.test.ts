@@ -243,8 +243,9 @@ describe.skipIf(!mounted)(`a full disk${note}`, () => {
 describe.skipIf(!mounted).each(BOTH_MODES)(`a disk of %s that stays full${note}`, (layout) => {
   /** A node tries its disk again several times in this period. */
   const FULL_MS = 10_000;
+  const tags = layout === 'three nodes' ? [] : ['long'];
 
-  it('costs no client of any node a command', async () => {
+  it('costs no client of any node a command', { tags }, async () => {
     const ring = await startAs(layout);
     const full = layout === 'three nodes' ? await leaderOf(ring.nodes) : ring.nodes[0];
     const small = join(folder.path, 'member');

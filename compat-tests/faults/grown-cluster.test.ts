@@ -2,7 +2,7 @@
 // One cluster with default settings grows under the workload. Each test goes on where the last one ended.
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestOptions } from 'vitest';
 import { readRdb } from '../../server/services/rdb/index.js';
 import { leaderOf, MOVE_MS, replicasOf, ringFields, stableRing } from '../harness/cluster-sight.js';
 import { IS_LONG } from '../harness/long.js';
@@ -63,8 +63,8 @@ afterAll(async () => {
 });
 
 /** A test that runs under the workload, and then reads all data through every node. */
-function stage(title: string, procedure: () => Promise<unknown>): void {
-  it(title, { timeout: 600_000 }, async ({ skip }) => {
+function stage(title: string, procedure: () => Promise<unknown>, options: TestOptions = {}): void {
+  it(title, { ...options, timeout: 600_000 }, async ({ skip }) => {
     skip(hasFailed, 'an earlier stage has failed');
     hasFailed = true;
     await workload.through(procedure);
@@ -78,6 +78,16 @@ async function growTo(size: number): Promise<void> {
   const newcomers = size - running().length;
   await cluster.add(newcomers);
   await stableRing(running(), newcomers * MOVE_MS);
+}
+
+/** A stage for the long tests. They run without the other stages, so the cluster may have yet to grow. */
+function longStage(title: string, procedure: () => Promise<unknown>): void {
+  const atFullSize = async (): Promise<void> => {
+    for (const size of [4, FULL_SIZE]) if (running().length < size) await growTo(size);
+    await workload.passesEveryNode();
+    await procedure();
+  };
+  stage(title, atFullSize, { tags: ['long'] });
 }
 
 async function ringkv({ port }: RingNode, ...args: string[]): Promise<void> {
@@ -200,9 +210,9 @@ describe(`counters and queues stay exact on ${FULL_SIZE} nodes`, () => {
     }
   });
 
-  stage('while a link is broken', breakLink);
+  longStage('while a link is broken', breakLink);
 
-  stage('in a split into halves', splitInHalves);
+  longStage('in a split into halves', splitInHalves);
 
   stage('in a backup', async () => {
     const folder = temporaryFolder();
@@ -217,7 +227,7 @@ describe(`counters and queues stay exact on ${FULL_SIZE} nodes`, () => {
     for (const [key, count] of before) expect(saved.get(key) ?? 0, key).toBeGreaterThanOrEqual(count);
   });
 
-  stage('through a rolling restart', async () => {
+  longStage('through a rolling restart', async () => {
     for (const node of running()) {
       expect(await stop(node, 'SIGTERM')).toBe(0);
       await startAgain(node);

@@ -66,19 +66,19 @@ class Clients {
   }
 }
 
-describe('kill -9 of a node under the load of clients of another one', { timeout: 120_000 }, () => {
-  it.each(
-    andIfLong<[string, number, Record<string, string>, number]>(
-      [
-        // Without handovers the lead does not move to the clients' node, so the leader dies.
-        ['one of three', 3, { 'handover-min-writes': '0' }, 1],
-        ['one of three sharded nodes', 3, { sharding: 'yes', sloppy: 'no' }, 1],
-        // With fallbacks a second one may die once the first is known to be dead.
-        ['two of five, with fallbacks', 5, { sloppy: 'yes' }, 2],
-      ],
-      [['one of five', 5, { sloppy: 'no' }, 1]],
-    ),
-  )('%s: no SET, GET or walk fails', async (_, count, settings, deaths) => {
+describe.each(
+  andIfLong<[string, number, Record<string, string>, number]>(
+    [
+      // Without handovers the lead does not move to the clients' node, so the leader dies.
+      ['one of three', 3, { 'handover-min-writes': '0' }, 1],
+      ['one of three sharded nodes', 3, { sharding: 'yes', sloppy: 'no' }, 1],
+      // With fallbacks a second one may die once the first is known to be dead.
+      ['two of five, with fallbacks', 5, { sloppy: 'yes' }, 2],
+    ],
+    [['one of five', 5, { sloppy: 'no' }, 1]],
+  ),
+)('kill -9 of %s, under the load of clients of another node', (_, count, settings, deaths) => {
+  it('no SET, GET or walk fails', { tags: count === 3 ? [] : ['long'], timeout: 120_000 }, async () => {
     cluster = await RingCluster.start(count, settings);
     const nodes = await leaderFirst(cluster.nodes);
     const node = nodes[count - 1];

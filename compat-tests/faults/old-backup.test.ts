@@ -12,7 +12,9 @@ afterEach(() => cluster?.stop());
 
 /** riak_kv#679: the node has forgotten writes of its own which others still have. */
 describe.each(BOTH_MODES)('one of %s whose data folder was set back to an old backup', (layout) => {
-  it('continues under a new incarnation, and hides no acknowledged write', async () => {
+  const tags = layout === 'three nodes' ? [] : ['long'];
+
+  it('continues under a new incarnation, and hides no acknowledged write', { tags }, async () => {
     cluster = await startAs(layout);
     const [first, second, third] = await leaderFirst(cluster.nodes);
     const before = await first.connect();
@@ -41,7 +43,9 @@ describe.each(BOTH_MODES)('one of %s whose data folder was set back to an old ba
     expect(siblings.filter((reply) => !reply.includes('new'))).toEqual([]);
   });
 
-  it('brings no key back whose tombstone is forgotten, though the copy is of its last run', async () => {
+  it('brings no key back whose tombstone is forgotten, though the copy is of its last run', {
+    tags,
+  }, async () => {
     cluster = await startAs(layout, { 'gc-grace': '1' });
     const [first, second] = await leaderFirst(cluster.nodes);
     const [deleted, kept] = [KEYS.slice(0, 100), KEYS.slice(100)];

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { Balancer } from '../harness/balancer.js';
 import { RespConnection } from '../harness/connection.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { type Layout, startAs } from '../harness/layouts.js';
 import type { RingCluster } from '../harness/servers.js';
 
 const HOST = '127.0.0.1';
@@ -110,50 +110,49 @@ afterEach(async () => {
   await cluster.stop();
 });
 
-it.each(BOTH_MODES)(
-  'a rolling restart of %s costs applications no error, with or without a load balancer',
-  {
-    timeout: 240_000,
-  },
-  async (layout) => {
-    balancer = new Balancer(() => cluster.nodes.map(({ port }) => port));
-    const port = await balancer.listen();
-    cluster = await startAs(layout, { 'moving-endpoint': `${HOST}:${port}` });
-    // One library sends again what was under way when its connection ended, the other leaves when it is told
-    // to.
-    const repeating = [...cluster.nodes, { port }].map(
-      (at, i) => new App(`repeating ${i}`, ioredis(at.port)),
-    );
-    const moving = [
-      new App('none', await nodeRedis(port, 'none')),
-      new App('internal', await nodeRedis(port, 'internal-ip')),
-    ];
-    const untold = new App('untold', await nodeRedis(port));
-    const apps = [...repeating, ...moving, untold];
-    const plain = new PlainApps(port);
+async function restartUnderLoad(layout: Layout): Promise<void> {
+  balancer = new Balancer(() => cluster.nodes.map(({ port }) => port));
+  const port = await balancer.listen();
+  cluster = await startAs(layout, { 'moving-endpoint': `${HOST}:${port}` });
+  // One library sends again what was under way when its connection ended, the other leaves when it is told
+  // to.
+  const repeating = [...cluster.nodes, { port }].map((at, i) => new App(`repeating ${i}`, ioredis(at.port)));
+  const moving = [
+    new App('none', await nodeRedis(port, 'none')),
+    new App('internal', await nodeRedis(port, 'internal-ip')),
+  ];
+  const untold = new App('untold', await nodeRedis(port));
+  const apps = [...repeating, ...moving, untold];
+  const plain = new PlainApps(port);
 
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const node of cluster.nodes) {
-        await pause(BETWEEN_MS);
-        expect(await node.process.stop('SIGTERM')).toBe(0);
-        await node.start();
-        await node.serves();
-        const before = apps.map(({ counted }) => counted);
-        await expect
-          .poll(() => apps.every(({ counted }, i) => counted > before[i] + 20), { timeout: 20_000 })
-          .toBe(true);
-      }
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const node of cluster.nodes) {
+      await pause(BETWEEN_MS);
+      expect(await node.process.stop('SIGTERM')).toBe(0);
+      await node.start();
+      await node.serves();
+      const before = apps.map(({ counted }) => counted);
+      await expect
+        .poll(() => apps.every(({ counted }, i) => counted > before[i] + 20), { timeout: 20_000 })
+        .toBe(true);
     }
-    plain.stop();
-    const sums = await Promise.all(apps.map((app) => app.stop()));
-    expect([...repeating, ...moving].flatMap(({ errors }) => errors)).toEqual([]);
-    // What is sent again may be counted twice.
-    for (const [i, { counted }] of apps.entries()) expect(sums[i]).toBeGreaterThanOrEqual(counted);
-    for (const app of moving) expect(sums[apps.indexOf(app)]).toBe(app.counted);
-    // It sends the next command at the moment of a reply, and does not send again what was lost with a
-    // connection.
-    expect(untold.errors.length).toBeLessThanOrEqual(ROUNDS * cluster.nodes.length);
-    // A busy machine may hold a client up for longer than its pause.
-    expect(plain.unanswered).toBeLessThanOrEqual(PLAIN / 3);
-  },
-);
+  }
+  plain.stop();
+  const sums = await Promise.all(apps.map((app) => app.stop()));
+  expect([...repeating, ...moving].flatMap(({ errors }) => errors)).toEqual([]);
+  // What is sent again may be counted twice.
+  for (const [i, { counted }] of apps.entries()) expect(sums[i]).toBeGreaterThanOrEqual(counted);
+  for (const app of moving) expect(sums[apps.indexOf(app)]).toBe(app.counted);
+  // It sends the next command at the moment of a reply, and does not send again what was lost with a
+  // connection.
+  expect(untold.errors.length).toBeLessThanOrEqual(ROUNDS * cluster.nodes.length);
+  // A busy machine may hold a client up for longer than its pause.
+  expect(plain.unanswered).toBeLessThanOrEqual(PLAIN / 3);
+}
+
+describe('a rolling restart costs applications no error, with or without a load balancer', {
+  timeout: 240_000,
+}, () => {
+  it('on three nodes', () => restartUnderLoad('three nodes'));
+  it('on three sharded nodes', { tags: ['long'] }, () => restartUnderLoad('three sharded nodes'));
+});

@@ -29,9 +29,11 @@ function actors(tally: Tally): Actor[] {
   });
 }
 
-describe('20 clients fight for SET lock id NX PX 2000', { timeout: 120_000 }, () => {
-  // Three nodes are unsharded, and five are sharded.
-  it.each([3, 5])('across a partition of %i nodes that moves every second', async (count) => {
+// Three nodes are unsharded, and five are sharded.
+describe.each([3, 5])('20 clients of %i nodes fight for SET lock id NX PX 2000', (count) => {
+  const tags = count === 3 ? [] : ['long'];
+
+  it('across a partition that moves every second', { tags, timeout: 120_000 }, async () => {
     cluster = await WiredCluster.start(count);
     const tally = new Tally();
     const fight = new LockFight('lock', LOCK_MS);

@@ -119,7 +119,7 @@ it.runIf(OLDER)(
 
 it.runIf(REFUSED)(
   'a cluster from before 0.14.0 upgrades only with all nodes stopped',
-  { timeout: 120_000 },
+  { tags: ['long'], timeout: 120_000 },
   async () => {
     const cluster = await clusterOf(mainOf(REFUSED!));
     const [first, second] = cluster.nodes;
@@ -146,7 +146,7 @@ it.runIf(REFUSED)(
 
 it.runIf(OLDER && REFUSED)(
   'a node that has skipped 0.14.0 returns with that version',
-  { timeout: 120_000 },
+  { tags: ['long'], timeout: 120_000 },
   async () => {
     const { nodes } = await clusterOf(mainOf(REFUSED!));
     await restart(nodes[0], MAIN);

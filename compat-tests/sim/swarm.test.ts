@@ -12,7 +12,8 @@ describe.each([
   { name: 'steps over slots, and long scripts', seeds: 4, options: { nodes: 3, minutes: 0.1, steps: true } },
   { name: 'handovers', seeds: 4, options: { minutes: 0.3, handovers: true, serial: true, waiting: true } },
 ])('any faults, any settings: $name', ({ seeds, options }) => {
-  it.each(Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', async (seed) => {
-    expect((await runSeed({ seed, nodes: 5, lines: 0, twice: false, ...options })).violations).toEqual([]);
-  });
+  for (let seed = 1; seed <= seeds; seed++)
+    it(`seed ${seed}`, { tags: seed <= 2 ? [] : ['long'] }, async () => {
+      expect((await runSeed({ seed, nodes: 5, lines: 0, twice: false, ...options })).violations).toEqual([]);
+    });
 });

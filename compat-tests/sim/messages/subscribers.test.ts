@@ -286,9 +286,10 @@ it('messages arrive while the cluster level rises, and are resent from then on',
   expect(subscriber.state).toEqual(['open', numbers(200)]);
 });
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'no connected subscriber has a gap under random faults, seed %i',
-  (seed) => {
+for (const seed of [1, 2, 3, 4, 5, 6, 7, 8])
+  it(`no connected subscriber has a gap under random faults, seed ${seed}`, {
+    tags: [1, 5].includes(seed) ? [] : ['long'],
+  }, () => {
     const scene = new Scene(seed);
     const { nodes, network, random } = scene.world;
     const published: { channel: string; text: string }[] = [];
@@ -324,8 +325,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
         expect(heard.slice(heard.length - due.length)).toEqual(due.map(({ text }) => text));
         expect(new Set(heard).size).toBe(heard.length);
       }
-  },
-);
+  });
 
 describe.each(['first', 'second'] as const)('a write of a client of the %s node', (place) => {
   const PUBLISH = "redis.call('publish','news',ARGV[1])";

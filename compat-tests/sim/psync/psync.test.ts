@@ -154,9 +154,10 @@ class Scene extends ThreeNodes {
   }
 }
 
-it.each(SEEDS)(
-  'a replica sees whole steps in order, and misses none, under faults: seed %i',
-  async (seed) => {
+for (const seed of SEEDS)
+  it(`a replica sees whole steps in order, and misses none, under faults: seed ${seed}`, {
+    tags: seed === 1 ? [] : ['long'],
+  }, async () => {
     const scene = new Scene(seed, { repairIntervalSeconds: 2 });
     const { nodes, network, random } = scene.world;
     const any = (): SimNode => random.pick(nodes);
@@ -179,8 +180,7 @@ it.each(SEEDS)(
       if (!node.running) node.start();
     }
     await scene.expectEqual();
-  },
-);
+  });
 
 it('neither a broken link, a restarted follower nor the traffic of another node needs a new copy', async () => {
   const scene = new Scene(1, { handoverMinWrites: 1 });

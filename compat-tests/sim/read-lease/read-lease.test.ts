@@ -5,12 +5,15 @@ import { Takeovers } from './takeovers.js';
 
 const SCRIPT = "return(redis.call('get',KEYS[1])) 1 k";
 
-it.each([1, 2, 3, 4, 5, 6])('no read is stale when another node takes the lead: seed %i', (seed) => {
-  const run = new Takeovers(seed);
-  expect(run.violations).toEqual([]);
-  expect(run.leasedReads).toBeGreaterThan(20);
-  expect(run.acknowledged).toBeGreaterThan(0);
-});
+for (const seed of [1, 2, 3, 4, 5, 6])
+  it(`no read is stale when another node takes the lead: seed ${seed}`, {
+    tags: seed <= 2 ? [] : ['long'],
+  }, () => {
+    const run = new Takeovers(seed);
+    expect(run.violations).toEqual([]);
+    expect(run.leasedReads).toBeGreaterThan(20);
+    expect(run.acknowledged).toBeGreaterThan(0);
+  });
 
 it('the lease covers every kind of quorum read, and no read that must be linearizable', () => {
   const scene = new LeaseScene(1);

@@ -203,7 +203,7 @@ it.each([
   [222, 2, 'a fallback gave its copy to a replica that had one already, after the hint window'],
   [8076, 3, 'a fallback was left with a record and no hint, when the disk was full and the node died'],
   [7, 2, 'after a full disk nothing was swept until a client wrote again'],
-])('swarm seed %i: %s minutes in which %s', async (seed, minutes) => {
+])('swarm seed %i: %s minutes in which %s', { tags: ['long'] }, async (seed, minutes) => {
   const { violations } = runSeed({ seed, minutes, nodes: 5, logged: false, lines: 0, twice: false });
   expect(violations).toEqual([]);
 });

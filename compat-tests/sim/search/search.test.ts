@@ -11,11 +11,12 @@ const SEARCHES = [
   [SCRIPT, '[1 doc:1]'],
 ];
 
-it.each([1, 2, 3, 4])('searches under faults are exact and fresh: seed %i', (seed) => {
-  const { violations, steps } = simulate(swarmPlan({ seed, nodes: 3, minutes: 0.1, search: true }));
-  expect(violations).toEqual([]);
-  expect(steps).toBeGreaterThan(0);
-});
+for (const seed of [1, 2, 3, 4])
+  it(`searches under faults are exact and fresh: seed ${seed}`, { tags: seed <= 2 ? [] : ['long'] }, () => {
+    const { violations, steps } = simulate(swarmPlan({ seed, nodes: 3, minutes: 0.1, search: true }));
+    expect(violations).toEqual([]);
+    expect(steps).toBeGreaterThan(0);
+  });
 
 it('cached searches follow expiries and flushes', () => {
   expect(cachedSearches(1)).toEqual([]);

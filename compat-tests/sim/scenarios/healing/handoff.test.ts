@@ -57,19 +57,23 @@ describe.each([
   [5, { sloppy: false }],
   [5, { sloppy: true }],
 ])('%i nodes, %o', (nodes, settings) => {
-  it.each([1, 2, 3])('seed %i: hints alone restore the writes that one node missed', (seed) => {
-    const world = worldOf(seed, nodes, { ...SLOW, ...settings });
-    writeKeys(world, 'before');
-    world.nodes[0].crash();
-    world.runFor(NOTICED_MS);
-    writeKeys(world, 'meanwhile');
-    expect(hintsIn(world)).toBeGreaterThan(20);
-    expectHealed(world);
-  });
+  for (const seed of [1, 2, 3])
+    it(`seed ${seed}: hints alone restore the writes that one node missed`, {
+      tags: seed === 1 ? [] : ['long'],
+    }, () => {
+      const world = worldOf(seed, nodes, { ...SLOW, ...settings });
+      writeKeys(world, 'before');
+      world.nodes[0].crash();
+      world.runFor(NOTICED_MS);
+      writeKeys(world, 'meanwhile');
+      expect(hintsIn(world)).toBeGreaterThan(20);
+      expectHealed(world);
+    });
 
-  it.each([11, 12, 13, 14])(
-    'seed %i: holders and receiver die time and again before and during the delivery',
-    (seed) => {
+  for (const seed of [11, 12, 13, 14])
+    it(`seed ${seed}: holders and receiver die time and again before and during the delivery`, {
+      tags: seed === 11 ? [] : ['long'],
+    }, () => {
       const world = worldOf(seed, nodes, { ...SLOW, ...settings });
       const [victim, ...others] = world.nodes;
       victim.crash();
@@ -93,22 +97,22 @@ describe.each([
       }
       expect(hintsIn(world)).toBeLessThanOrEqual(before);
       expectHealed(world);
-    },
-  );
+    });
 });
 
-it.each([21, 22, 23])('seed %i: two nodes away at once, and clients go on', (seed) => {
-  const world = worldOf(seed, 5, { ...SLOW, sloppy: true });
-  world.nodes[1].crash();
-  world.nodes[3].crash();
-  world.runFor(NOTICED_MS);
-  writeKeys(world, 'meanwhile');
-  world.nodes[1].start();
-  expect(world.runUntil(() => world.nodes[1].instance?.node.ready === true)).toBe(true);
-  world.runFor(NOTICED_MS);
-  writeKeys(world, 'later');
-  expectHealed(world);
-});
+for (const seed of [21, 22, 23])
+  it(`seed ${seed}: two nodes away at once, and clients go on`, { tags: seed === 21 ? [] : ['long'] }, () => {
+    const world = worldOf(seed, 5, { ...SLOW, sloppy: true });
+    world.nodes[1].crash();
+    world.nodes[3].crash();
+    world.runFor(NOTICED_MS);
+    writeKeys(world, 'meanwhile');
+    world.nodes[1].start();
+    expect(world.runUntil(() => world.nodes[1].instance?.node.ready === true)).toBe(true);
+    world.runFor(NOTICED_MS);
+    writeKeys(world, 'later');
+    expectHealed(world);
+  });
 
 it.each([31, 32])('seed %i: a full disk on the receiver only delays the hints', (seed) => {
   const world = worldOf(seed, 3, SLOW);
