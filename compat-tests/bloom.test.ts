@@ -10,7 +10,7 @@ type Line = string | string[];
 const numbers = (count: number): string => Array.from({ length: count }, (_, i) => i).join(' ');
 const hex = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('hex');
 
-describe.each([1, 3])('on %d nodes', (count) => {
+function testsOn(count: number): void {
   let ring: RingCluster;
   let turn = 0;
   beforeAll(async () => {
@@ -177,4 +177,7 @@ describe.each([1, 3])('on %d nodes', (count) => {
     }
     expect(await last('BF.MEXISTS huge a b')).toEqual([1, 0]);
   });
-});
+}
+
+describe('on one node', { tags: ['long'] }, () => testsOn(1));
+describe('on three nodes', () => testsOn(3));

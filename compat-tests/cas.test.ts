@@ -9,12 +9,7 @@ import { settles } from './harness/waiting.js';
  * What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two
  * hold nothing of a key.
  */
-describe.each([
-  ['one node', 1, false],
-  ['three nodes', 3, false],
-  ['three sharded nodes', 3, true],
-  ['five sharded nodes', 5, true],
-])('on %s', (_, count, isSharded) => {
+function testsOn(count: number, isSharded: boolean): void {
   let ring: RingCluster;
   let clients: RespConnection[];
   let asked = 0;
@@ -173,7 +168,12 @@ describe.each([
     expect(total).toBeGreaterThan(0);
     expect(parseReply(`${await ask('KV.AT SERIAL GET sum')}\r\n`).text).toBe(`${total}`);
   });
-});
+}
+
+describe('on one node', () => testsOn(1, false));
+describe('on three nodes', () => testsOn(3, false));
+describe('on three sharded nodes', { tags: ['long'] }, () => testsOn(3, true));
+describe('on five sharded nodes', () => testsOn(5, true));
 
 /**
  * Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what

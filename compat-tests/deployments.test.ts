@@ -164,7 +164,7 @@ it('takes REDIS_PASSWORD only where it would refuse to start without', async () 
   expect(await status()).toBe(0);
 });
 
-it.each([1, 3])('has 255 databases on %i nodes, also after a restart and in a backup', async (count) => {
+async function expectAllDatabases(count: number): Promise<void> {
   const [ring, redis] = await Promise.all([
     RingCluster.start(count, { databases: '255' }),
     RedisServer.start('--databases', '255'),
@@ -194,4 +194,10 @@ ${count === 1 ? ';SWAPDB 15 16' : ''}`.replace('\n', ''),
   expect(await ring.nodes[0].command('INFO', 'keyspace')).not.toContain('keys=');
   expect(await ringkv(['restore', file, ...at]).ended()).toBe(0);
   await inEach(read);
-});
+}
+
+it('has 255 databases on one node, also after a restart and in a backup', { tags: ['long'] }, () =>
+  expectAllDatabases(1),
+);
+
+it('has 255 databases on three nodes, also after a restart and in a backup', () => expectAllDatabases(3));

@@ -28,10 +28,11 @@ interface Setup {
   readonly serial?: true;
   /** A few elements make a collection paged, and hardly any page stays in memory. */
   readonly tinyPages?: true;
+  readonly tags?: string[];
 }
 
-describe.each<Setup>([
-  { title: 'a node alone', layout: 'one node', keyspace: true, share: 1, settings: {} },
+const SETUPS: readonly Setup[] = [
+  { title: 'a node alone', layout: 'one node', keyspace: true, share: 1, settings: {}, tags: ['long'] },
   { title: 'three nodes', layout: 'three nodes', keyspace: true, share: 0.75, settings: {} },
   {
     title: 'a node with tiny pages',
@@ -40,6 +41,7 @@ describe.each<Setup>([
     share: 0.3,
     settings: {},
     tinyPages: true,
+    tags: ['long'],
   },
   {
     title: 'three nodes with tiny pages',
@@ -56,6 +58,7 @@ describe.each<Setup>([
     keyspace: true,
     share: 0.15,
     settings: { 'write-quorum': 'all' },
+    tags: ['long'],
   },
   {
     title: 'three sharded nodes, all at SERIAL',
@@ -65,9 +68,10 @@ describe.each<Setup>([
     settings: {},
     serial: true,
   },
-])(
-  'random commands get what redis-server answers: $title',
-  ({ layout, keyspace, share, settings, serial, tinyPages }) => {
+];
+
+for (const { title, layout, keyspace, share, settings, serial, tinyPages, tags = [] } of SETUPS)
+  describe(`random commands get what redis-server answers: ${title}`, { tags }, () => {
     const sharded = layout === SHARDED;
     const sequences = SEQUENCES * share;
     let redis: RedisServer;
@@ -120,5 +124,4 @@ describe.each<Setup>([
       // At SERIAL also what would be cut per key.
       expect(crossSlot).toBeLessThan(3 + sequences / (serial ? 5 : 10));
     });
-  },
-);
+  });

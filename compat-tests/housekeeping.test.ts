@@ -11,6 +11,20 @@ const JOBS = { bullmq: 1200, bull: 1200, sidekiq: 100 };
 /** With so many jobs one script calls 40,000 commands or more, and runs long. */
 const LONG: Record<string, number> = { 'bullmq-removeOnComplete': 20_000, 'bullmq-removeDelayedFlow': 5000 };
 const KILL_AFTER_MS = 300;
+/** These cover each library and each kind of operation. The others are long tests. */
+const SAMPLE = [
+  'bullmq-clean',
+  'bullmq-obliterate',
+  'bullmq-retryJobs',
+  'bullmq-promoteJobs',
+  'bullmq-removeDelayedFlow',
+  'bullmq-checkStalled',
+  'bullmq-addBulk',
+  'bull-removeOnComplete',
+  'bull-empty',
+  'sidekiq-enqueueScheduled',
+  'sidekiq-clearScheduled',
+];
 
 const usable = available(OPERATIONS);
 const named = (name: string): Operation => OPERATIONS.find((operation) => operation.name === name)!;
@@ -48,27 +62,30 @@ async function problemsOf(
 }
 
 describe('on three default nodes', { timeout: 2 * OPERATION_WAIT_MS }, () => {
-  it.for(OPERATIONS.map(({ name }) => name))('workers go on through %s', async (name, context) => {
-    const operation = named(name);
-    expect(await problemsOf(context, operation, LONG[name] ?? JOBS[operation.library])).toEqual([]);
-  });
+  for (const { name } of OPERATIONS)
+    it(`workers go on through ${name}`, { tags: SAMPLE.includes(name) ? [] : ['long'] }, async (context) => {
+      const operation = named(name);
+      expect(await problemsOf(context, operation, LONG[name] ?? JOBS[operation.library])).toEqual([]);
+    });
 
-  it.for([
-    ['bullmq-removeOnComplete', 20_000],
-    ['bullmq-clean', 15_000],
-  ] as const)('workers go on when the leader is killed during %s', async ([name, jobs], context) => {
-    expect(await problemsOf(context, named(name), jobs, KILL_AFTER_MS)).toEqual([]);
-  });
+  for (const { name, problem, tags } of [
+    { name: 'bullmq-clean', problem: '10 jobs were not removed, such as pile-0', tags: ['long'] },
+    { name: 'bullmq-retryJobs', problem: '10 jobs are lost, such as pile-0', tags: [] },
+  ])
+    it(`the trial notices when ${name} does nothing`, { tags }, async (context) => {
+      const real = named(name);
+      const idle: Operation = {
+        ...real,
+        open: (scene) => Object.assign(real.open(scene), { operate: async () => {} }),
+      };
+      expect(await problemsOf(context, idle, 10)).toEqual([problem]);
+    });
 
-  it.for([
-    ['bullmq-clean', '10 jobs were not removed, such as pile-0'],
-    ['bullmq-retryJobs', '10 jobs are lost, such as pile-0'],
-  ])('the trial notices when %s does nothing', async ([name, problem], context) => {
-    const real = named(name);
-    const idle: Operation = {
-      ...real,
-      open: (scene) => Object.assign(real.open(scene), { operate: async () => {} }),
-    };
-    expect(await problemsOf(context, idle, 10)).toEqual([problem]);
-  });
+  for (const { name, jobs, tags } of [
+    { name: 'bullmq-removeOnComplete', jobs: 20_000, tags: [] },
+    { name: 'bullmq-clean', jobs: 15_000, tags: ['long'] },
+  ])
+    it(`workers go on when the leader is killed during ${name}`, { tags }, async (context) => {
+      expect(await problemsOf(context, named(name), jobs, KILL_AFTER_MS)).toEqual([]);
+    });
 });

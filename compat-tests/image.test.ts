@@ -33,6 +33,8 @@ describe('the container image', () => {
     const filter = (path: string): boolean => !/\.test(-support)?\.ts$/.test(path);
     for (const source of COPIED) cpSync(source, join(app, source), { recursive: true, filter });
     symlinkSync(resolve('node_modules'), join(app, 'node_modules'));
+    // The Lua binary takes seconds to build, and is up to date.
+    for (const path of ['dist/lua', 'dist/.lua-stamp']) cpSync(path, join(app, path), { recursive: true });
     execFileSync(process.execPath, ['build.js'], { cwd: app });
     mkdirSync(bin);
     symlinkSync(process.execPath, join(bin, 'node'));

@@ -123,7 +123,10 @@ describe.each(LAYOUTS)('JSON documents on %s', (layout) => {
       expect(bytesOf(info, 'json') + bytesOf(info, 'record')).toBeLessThanOrEqual(1 << 20);
     });
 
-  it('may be long, take many edits in a transaction, and survive the death of all nodes', async () => {
+  const tags = layout === 'one node' ? ['long'] : [];
+  it('may be long, take many edits in a transaction, and survive the death of all nodes', {
+    tags,
+  }, async () => {
     await writer.json.set('long', '$', LONG);
     expect(await reader.json.get('long', { path: '$.count' })).toEqual([0]);
     const edits = writer.multi();

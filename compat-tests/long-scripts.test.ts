@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
-import { LAYOUTS, startAs } from './harness/layouts.js';
+import { BOTH_MODES, type Layout, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 
 const REPLY_POLLING = { timeout: 20_000, interval: 10 };
@@ -83,7 +83,7 @@ async function killed(
   return replies.map((reply) => reply.replace(/(duration_ms\r\n:)\d+/, '$1'));
 }
 
-describe.each(LAYOUTS)('long scripts on %s', (layout) => {
+function testsOn(layout: Layout): void {
   const count = layout === 'one node' ? 1 : 3;
   const sharded = layout === 'three sharded nodes';
   let redis: RedisServer;
@@ -432,4 +432,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     await ring.nodes[0].process.stop('SIGTERM');
     expect(await end).toMatch(/^-ERR the node is stopping; nothing of the script was applied/);
   });
-});
+}
+
+describe('long scripts on one node', { tags: ['long'] }, () => testsOn('one node'));
+describe.each(BOTH_MODES)('long scripts on %s', testsOn);

@@ -7,11 +7,7 @@ const LENGTH = 5 << 20;
 const LONG = Array.from({ length: LENGTH / 8 }, (_, i) => i.toString(36).padStart(8, '.')).join('');
 const MEMBERS = Array.from({ length: 5000 }, (_, i) => [String(i), `member ${i}`]).flat();
 
-describe.each([
-  ['one node', 1, 'auto'],
-  ['three nodes', 3, 'auto'],
-  ['four sharded nodes', 4, 'yes'],
-])('on %s', (_, count, sharding) => {
+function testsOn(count: number, sharding: string): void {
   let ring: RingCluster;
   let redis: RedisServer;
   let turn = 0;
@@ -84,4 +80,8 @@ describe.each([
   it('clients cannot stage a value', async () => {
     expect(await ring.nodes[0].command('KV.STAGE', 'name', '0', 'x')).toMatch(/^-ERR KV.STAGE is only for/);
   });
-});
+}
+
+describe('on one node', { tags: ['long'] }, () => testsOn(1, 'auto'));
+describe('on three nodes', () => testsOn(3, 'auto'));
+describe('on four sharded nodes', () => testsOn(4, 'yes'));

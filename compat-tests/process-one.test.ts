@@ -44,17 +44,22 @@ describe.each([
   ['an ordinary process', []],
   ['process 1 of a container', UNSHARE],
 ])('a node with a stuck thread, as %s,', (_, before) => {
-  it.runIf(before.length === 0 || hasNamespaces).each(FAULTS)('ends after %s', async (_, code, lastWords) => {
-    const { path, remove } = temporaryFolder();
-    writeFileSync(join(path, 'fault.mjs'), faultModule(code));
-    const [program, ...args] = [...before, process.execPath, '--import', './fault.mjs', DIST_MAIN];
-    const node = new TestProcess(program, [...args, 'server', '--port', '0'], {}, path);
-    onTestFinished(() => node.stop('SIGKILL').then(remove));
-    await expect.poll(() => node.running).toBe(false);
-    // A supervisor restarts the node after these.
-    expect([1, null]).toContain(await node.ended());
-    expect(node.output).toMatch(lastWords);
-  });
+  const isOrdinary = before.length === 0;
+  for (const [name, code, lastWords] of FAULTS) {
+    // Process 1 is the harder case. Where it can be tested, one fault stands for the ordinary process.
+    const tags = isOrdinary && hasNamespaces && name !== 'an uncaught error' ? ['long'] : [];
+    it.runIf(isOrdinary || hasNamespaces)(`ends after ${name}`, { tags }, async () => {
+      const { path, remove } = temporaryFolder();
+      writeFileSync(join(path, 'fault.mjs'), faultModule(code));
+      const [program, ...args] = [...before, process.execPath, '--import', './fault.mjs', DIST_MAIN];
+      const node = new TestProcess(program, [...args, 'server', '--port', '0'], {}, path);
+      onTestFinished(() => node.stop('SIGKILL').then(remove));
+      await expect.poll(() => node.running).toBe(false);
+      // A supervisor restarts the node after these.
+      expect([1, null]).toContain(await node.ended());
+      expect(node.output).toMatch(lastWords);
+    });
+  }
 });
 
 it('a crash of the bundled server names the lines of the sources', async () => {

@@ -61,6 +61,7 @@ async function shownBy(server: Readable, look: Commands): Promise<string> {
 describe.each(Object.keys(SETUPS))('%s', { timeout: 120_000 + 1000 * SEQUENCES }, (title) => {
   const { layout, programs, isNewest = false, hasTinyPages } = SETUPS[title];
   const hasModules = programs.includes('ringkv');
+  const longIfAlone = { tags: layout === 'one node' ? ['long'] : [] };
   const firstSeed = FIRST_SEED + 10_000 * Object.keys(SETUPS).indexOf(title);
   const followed = new Followed(SETUPS[title]);
   // A HyperLogLog would have thousands of tiny chunks.
@@ -121,7 +122,7 @@ describe.each(Object.keys(SETUPS))('%s', { timeout: 120_000 + 1000 * SEQUENCES }
     await followed.mustBeEqual('the stories');
   });
 
-  it('through random commands, transactions and scripts', async () => {
+  it('through random commands, transactions and scripts', longIfAlone, async () => {
     for (let seed = firstSeed; seed < firstSeed + SEQUENCES; seed++) {
       const options = { oneSlot: false, layout, keyspace: false, newest: isNewest && seed % 2 === 0 };
       await ask('FLUSHALL');
@@ -131,7 +132,7 @@ describe.each(Object.keys(SETUPS))('%s', { timeout: 120_000 + 1000 * SEQUENCES }
     }
   });
 
-  it('through random edits of the same values', async () => {
+  it('through random edits of the same values', longIfAlone, async () => {
     for (let round = 0; round < SEQUENCES; round++) {
       await followed.pipeline(edits.next());
       await followed.mustBeEqual(`round ${round}`);
@@ -157,7 +158,7 @@ describe.each(Object.keys(SETUPS))('%s', { timeout: 120_000 + 1000 * SEQUENCES }
     await followed.mustBeEqual('the odd changes');
   });
 
-  it('through changes of thousands of elements', async () => {
+  it('through changes of thousands of elements', longIfAlone, async () => {
     const many = Array.from({ length: hasTinyPages ? 600 : 4000 }, (_, i) => String(i));
     await mustSucceed([
       ['RPUSH', 'l', ...many.map((text) => text.slice(-1))],

@@ -6,7 +6,7 @@ import { RingCluster } from './harness/servers.js';
 const MANY_FIELDS = Array.from({ length: 3000 }, (_, i) => `field${i} value${i}`).join(' ');
 const PATIENCE = { timeout: 30_000 };
 
-describe.each([1, 3])('%i node(s)', (count) => {
+function testsOn(count: number): void {
   let cluster: RingCluster;
   let client: RespConnection;
 
@@ -89,4 +89,7 @@ describe.each([1, 3])('%i node(s)', (count) => {
     };
     await expect.poll(agree, PATIENCE).toBe(true);
   });
-});
+}
+
+describe('on one node', { tags: ['long'] }, () => testsOn(1));
+describe('on three nodes', () => testsOn(3));
