@@ -117,6 +117,7 @@ it('names what RingKV cannot take, and fails', async () => {
 });
 
 it('brings back collections that are too large for one RESTORE', {
+  tags: ['long'],
   timeout: 2 * TRANSFER_WAIT_MS,
 }, async () => {
   const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);

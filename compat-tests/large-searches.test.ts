@@ -1,3 +1,4 @@
+// @module-tag long
 // Searches whose replies take nearly all the memory of one request. The heap has no room for a second copy.
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { RingCluster } from './harness/servers.js';

@@ -209,7 +209,7 @@ async function withSlowSnapshots({ port }: RingNode): Promise<AddressInfo> {
   return proxy.address() as AddressInfo;
 }
 
-it('new snapshots leave no gap, and old ones are deleted', async () => {
+it('new snapshots leave no gap, and old ones are deleted', { tags: ['long'] }, async () => {
   const { nodes, dir } = await started(1);
   const [node] = nodes;
   const stop = await load(node);
