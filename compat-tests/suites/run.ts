@@ -65,6 +65,7 @@ async function restPasses(): Promise<boolean> {
   buildOlder();
   await installFromConda();
   if (suite === 'ci') chooseShare();
+  else delete process.env['LONG_SHARE'];
   const projects = [...(suite === 'ci' ? QUICK : []), ...inSuite(WITH_SERVERS)];
   const hasIdleClass = spawnSync('chrt', ['--idle', '0', 'true']).status === 0;
   if (!hasIdleClass || filters.length > 0) return passes([...inSuite([SIMULATOR]), ...projects]);
