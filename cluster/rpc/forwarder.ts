@@ -423,7 +423,9 @@ export class Forwarder {
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, JOINT_REFUSED);
     if (bounce === IN_DOUBT) request.lose();
-    if (request.serial && bounce !== OUT_OF_TURN) request.passedBy = new Set(request.passedBy).add(owner);
+    // A node that returns a step may have been deposed by one that had declined it.
+    if (bounce === OUT_OF_TURN) request.passedBy?.clear();
+    else if (request.serial) request.passedBy = new Set(request.passedBy).add(owner);
     if (!this.isLate(request)) this.counters.retried++;
     this.again(request, bounce === IN_DOUBT ? CALL_FAILURES.timeout : NO_OWNER);
   }

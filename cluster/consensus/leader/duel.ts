@@ -1,4 +1,7 @@
+import { isStep, type Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
+import type { RetryQueue } from './retry-queue.js';
+import { giveBack } from './waiting.js';
 
 /**
  * The length of a leader's pause after its first loss to a rival's higher ballot, in ms. Later pauses are
@@ -48,4 +51,19 @@ export class Duel {
     this.defeats = 0;
     this.untilMs = 0;
   }
+}
+
+/**
+ * Returns a long script, and the steps around it, once a rival has the lead and this node is not the
+ * coordinator. Each round of the coordinator would spoil the script here, and each new start would depose the
+ * coordinator, so no long script would end on either node.
+ */
+export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): void {
+  const { firstLive, self } = world.topology();
+  if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return;
+  giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
+}
+
+function isMovableScript({ operation }: Task): boolean {
+  return operation.suspension !== null && operation.request.moved !== undefined;
 }

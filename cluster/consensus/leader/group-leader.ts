@@ -1,11 +1,11 @@
 import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
-import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
+import { lacksWriters } from '../../rpc/index.js';
 import { highestHlc } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
-import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
+import { entriesOf, isRead, isStep, type Task } from '../task.js';
 import { Chain } from './chain.js';
 import { ReadBatch, TenureCheck } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
@@ -17,7 +17,7 @@ import type { Question } from './prepare-phase.js';
 import { RoundDelay } from './round-delay.js';
 import { isMajority } from './round-time.js';
 import type { Ask, LeaderRound } from './rounds.js';
-import { noteProgress } from './waiting.js';
+import { giveBack, noteProgress } from './waiting.js';
 
 /**
  * A reply log that no step has used for this long is dropped from memory, in ms. It is reloaded from its key
@@ -166,10 +166,14 @@ export class GroupLeader extends Leader {
     if (world.topology().firstLive[this.slot] === world.topology().self) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
-    else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
+    else giveBack(world, this.queue, (task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology(), this.slot)) {
       this.doubts.returnSteps(world);
-      this.giveBack(({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry);
+      giveBack(
+        world,
+        this.queue,
+        ({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry,
+      );
     }
     super.advance();
   }
@@ -269,12 +273,6 @@ export class GroupLeader extends Leader {
     this.beforeCheck = Math.max(0, this.beforeCheck - count);
     this.beforeRound = Math.max(0, this.beforeRound - count);
     return this.confirming.splice(0, count);
-  }
-
-  /** Returns waiting tasks to their senders, which route them anew. */
-  private giveBack(isMeant: (task: Task) => boolean): void {
-    for (const task of this.queue.takeOut(this.queue.requeueAll().filter(isMeant)))
-      this.world.move(task, tooLate(task), OUT_OF_TURN);
   }
 
   /**

@@ -13,7 +13,7 @@ import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Tas
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
-import { Duel } from './duel.js';
+import { Duel, yieldLongScript } from './duel.js';
 import { HeldKeys } from './held-keys.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import { KnownKeys } from './known-keys.js';
@@ -159,6 +159,7 @@ export abstract class Leader {
 
   /** Starts the leader's next piece of work, unless it is still waiting for the previous one. */
   advance(): void {
+    if (this.suspended !== null) yieldLongScript(this.world, this.slot, this.queue);
     if (this.isWoken) this.queue.unpark();
     this.isWoken = false;
     this.park();

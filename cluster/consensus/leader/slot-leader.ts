@@ -52,7 +52,8 @@ export class SlotLeader extends Leader {
   }
 
   protected runNext(): void {
-    for (const task of this.scanningSteps.splice(0)) this.lacks(task);
+    // A step that has gone back to its sender has nothing left to obtain.
+    for (const task of this.scanningSteps.splice(0)) if (task.operation.obtain !== null) this.lacks(task);
     const first = this.freshTasks(this.queue.first());
     const steps = first.filter(isInOrder);
     const others = first.filter((task) => !task.isHeld && !isInOrder(task));

@@ -42,6 +42,12 @@ export function expireTasks(
   endInDoubt(world, [...takeFrom(round?.tasks ?? [], isOver), ...doubts.takeOut(isOver)]);
 }
 
+/** Returns waiting tasks to their senders, which route them anew. */
+export function giveBack(world: LeaderWorld, queue: RetryQueue, isMeant: (task: Task) => boolean): void {
+  for (const task of queue.takeOut(queue.requeueAll().filter(isMeant)))
+    world.move(task, tooLate(task), OUT_OF_TURN);
+}
+
 /**
  * Ends tasks that were proposed. Steps go back to their senders, which can ask another leader for the
  * outcome.

@@ -5,7 +5,7 @@ import { LONG_SCRIPT } from './long-scripts.js';
 
 /** A directed scenario. It returns the violations that it found. */
 type Scene = (seed: number) => readonly string[];
-export type Mode = 'unsharded' | 'sharded';
+export type Mode = 'unsharded' | 'sharded' | 'cut into shards';
 export type Outage = 'dies' | 'hands over' | 'is cut off' | 'has a rival';
 
 /** The commands of a long script. It runs for about two seconds. */
@@ -22,6 +22,8 @@ const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item);
 const longScript = (lines: readonly string[]): Command => ['EVAL', LONG_SCRIPT, '1', '{t}declared', ...lines];
 const COUNTING = longScript(times(CALLS, 'INCR {t}n'));
 
+const SHARDING = { unsharded: 'auto', sharded: 'yes', 'cut into shards': 'consensus' } as const;
+
 /** Three nodes in the order in which they lead the slot of `{t}`. */
 class Stage extends ThreeNodes {
   readonly leader: SimNode;
@@ -29,9 +31,9 @@ class Stage extends ThreeNodes {
   readonly last: SimNode;
 
   constructor(seed: number, mode: Mode = 'unsharded', cacheBytes = 64 << 20) {
-    super(seed, { sharding: mode === 'sharded' ? 'yes' : 'auto', cacheBytes });
+    super(seed, { sharding: SHARDING[mode], cacheBytes });
     [this.leader, this.next, this.last] =
-      mode === 'sharded' ? this.world.replicasOf('{t}') : [this.first, this.second, this.third];
+      mode === 'unsharded' ? [this.first, this.second, this.third] : this.world.replicasOf('{t}');
   }
 
   /** Sends a pipeline. The returned function waits for its replies, but not for ever. */
@@ -47,7 +49,11 @@ class Stage extends ThreeNodes {
   }
 
   /** Starts a client that repeats a command. The returned function stops it, and tells how it has fared. */
-  repeat(node: SimNode, line: string): () => { replies: number; errors: string; longestMs: number } {
+  repeat(
+    node: SimNode,
+    line: string,
+    pauseMs = 20,
+  ): () => { replies: number; errors: string; longestMs: number } {
     const { queue } = this.world;
     const link = new ClientLink(node);
     const fared = { replies: 0, errors: '', longestMs: 0 };
@@ -58,7 +64,7 @@ class Stage extends ThreeNodes {
         fared.errors ||= errorIn(reply) ?? '';
         fared.replies++;
         fared.longestMs = Math.max(fared.longestMs, queue.now - askedAt);
-        if (state === 'on') queue.after(20, ask);
+        if (state === 'on') queue.after(pauseMs, ask);
         else state = 'over';
       });
     };
@@ -75,6 +81,15 @@ class Stage extends ThreeNodes {
     const counts = Array.isArray(reply) ? reply : [];
     const isWhole = counts.length === CALLS && counts.every((count, i) => count === counts[0] + i);
     this.expect('the increments of the script', isWhole ? 'in a row' : String(reply), 'in a row');
+  }
+
+  /** Checks that a `COUNTING` under way ends, although a client of `leader` writes its key now and then. */
+  expectEndBeside(leader: SimNode, script: () => readonly Reply[]): readonly string[] {
+    const writer = this.repeat(leader, 'KV.AT SERIAL INCRBY {t}n 0', BEGUN_MS);
+    this.expectCounted(script()[0]);
+    this.expect("the writer's errors", writer().errors, '');
+    this.expect('the count', this.ask(leader, 'GET {t}n'), String(CALLS));
+    return this.violations;
   }
 
   sum(of: (instance: NonNullable<SimNode['instance']>) => number): number {
@@ -128,6 +143,41 @@ export function leaderFails(outage: Outage, mode: Mode = 'unsharded'): Scene {
     world.runFor(NOTICED_MS);
     for (const node of world.nodes) stage.expect('the count', stage.ask(node, 'GET {t}n'), `${CALLS + 1000}`);
     return stage.violations;
+  };
+}
+
+/** A long script reaches a node just after the lead has left it. */
+export const lateAtOldLeader: Scene = (seed) => {
+  const stage = new Stage(seed);
+  const { world, leader, next, last } = stage;
+  world.network.lag(last.address, leader.address, PROMPT_MS);
+  const script = stage.begin(last, COUNTING);
+  world.runFor(1);
+  stage.putFirst(next);
+  return stage.expectEndBeside(next, script);
+};
+
+/** In Dynamo mode a lone script of the leader's own client is no step. That leader becomes slow. */
+export const leftAtSlowLeader: Scene = (seed) => {
+  const stage = new Stage(seed, 'sharded');
+  const { world, leader, next, last } = stage;
+  const script = stage.begin(leader, COUNTING);
+  world.runFor(PROMPT_MS);
+  for (const { address } of [next, last]) world.network.lag(leader.address, address, BEGUN_MS);
+  return stage.expectEndBeside(next, script);
+};
+
+/** The leader declines a long script once, as after a hiccup of its disk, and stays the leader. */
+export function declinedOnce(mode: Mode, sender: 'next' | 'last'): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { node } = stage.leader.instance!;
+    const { takeForwarded } = node;
+    node.takeForwarded = (_, call) => {
+      node.takeForwarded = takeForwarded;
+      call.decline();
+    };
+    return stage.expectEndBeside(stage.leader, stage.begin(stage[sender], COUNTING));
   };
 }
 

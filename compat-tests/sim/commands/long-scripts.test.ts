@@ -4,9 +4,12 @@ import {
   busyAndKilled,
   computedKeys,
   connectionsTakeTurns,
+  declinedOnce,
   firstStepOfLeader,
   flushInTheMiddle,
+  lateAtOldLeader,
   leaderFails,
+  leftAtSlowLeader,
   plainWriteElsewhere,
   readsWithFullDisks,
   renewedUnderReaders,
@@ -32,7 +35,16 @@ it.each(SEEDS)('a long script takes effect once if its leader hands over (seed %
   expect(leaderFails('hands over')(seed)).toEqual([]);
 });
 
+it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
+  'a long script that was declined once finds its way to the leader, in a cluster that is %s',
+  (mode) => {
+    for (const sender of ['next', 'last'] as const) expect(declinedOnce(mode, sender)(1), sender).toEqual([]);
+  },
+);
+
 it.each([
+  ['a long script that reaches the last leader finds its way to the next', lateAtOldLeader],
+  ['a long script of a slow leader finds its way to the next', leftAtSlowLeader],
   ['a flush leaves all writes of a long script or none', flushInTheMiddle],
   ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
   ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
