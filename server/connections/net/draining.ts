@@ -66,6 +66,11 @@ export type DrainedConnection = Pick<
   'ended' | 'atRest' | 'unread' | 'watcher' | 'end' | 'finish' | 'destroy'
 > & { readonly client: Pick<ClientState, 'lastCommand'> };
 
+/** False once the node has closed its side of the connection and sent every reply. */
+export function mayStillReply({ ended, unread }: DrainedConnection): boolean {
+  return !ended || unread > 0;
+}
+
 export interface DrainingClock extends Pick<ServerContext, 'preciseNow' | 'setTimer'> {
   /** Calls `run` right after all data that has reached this machine has been read. */
   afterReading(run: () => void): void;
@@ -109,7 +114,7 @@ export class Draining {
     const lasted = now - this.beganAt;
     const connections = [...this.connections()];
     const isAwaited = lasted < this.lastCommandsMs && this.arriving() > 0;
-    if (isAwaited || connections.some(({ ended, unread }) => !ended || unread > 0)) this.lastOpenAt = now;
+    if (isAwaited || connections.some(mayStillReply)) this.lastOpenAt = now;
     const areGone = connections.length === 0 && !isAwaited;
     if (areGone || lasted >= this.patienceMs || now - this.lastOpenAt >= LINGER_MS) {
       for (const connection of connections) connection.destroy();

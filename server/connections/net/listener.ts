@@ -2,13 +2,13 @@ import type { Socket } from 'node:net';
 import type { Turn } from '../../../cluster/turn.js';
 import { Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
-import { ClientState, isStackExchange } from '../../services/client/index.js';
+import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
 import { type ClientPorts, clientsThatFit } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
-import { Draining, type DrainingClock, tellToMove } from './draining.js';
+import { Draining, type DrainingClock, mayStillReply, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
 
@@ -22,6 +22,12 @@ export interface ListenerHost extends Omit<SessionHost, 'admission' | 'wake'> {
  * A dismissed connection that still has commands in progress after this many ms is closed without replies.
  */
 const DISMISS_MS = 10_000;
+interface ExpelWait {
+  /** Whether to wait until this client has closed its side too. */
+  mustClose(client: ClientState): boolean;
+  done(): void;
+}
+
 /** How long `expel` waits for connections to close, and how often it looks, in ms. */
 const EXPEL_MS = 500;
 const EXPEL_CHECK_MS = 2;
@@ -103,9 +109,9 @@ export class Listener {
 
   /**
    * Closes the chosen clients' connections without waiting for a pause. They take no further command, and
-   * close once the accepted ones are answered. Calls `done` when none `mayStillAnswer`, or after `EXPEL_MS`.
+   * close once the accepted ones are answered. The wait for that ends after `EXPEL_MS`.
    */
-  expel(isChosen: (client: ClientState) => boolean, done?: () => void): void {
+  expel(isChosen: (client: ClientState) => boolean, wait?: ExpelWait): void {
     const { preciseNow, setTimer } = this.drainingClock;
     const deadline = preciseNow() + EXPEL_MS;
     const chosen = [...this.connections.values()].filter(({ client }) => isChosen(client));
@@ -113,7 +119,8 @@ export class Listener {
     const check = (): void => {
       const open = chosen.filter(({ session }) => this.connections.has(session));
       for (const { client } of open) if (client.blocked?.isBlocked) client.blocked.end('stopping');
-      if (!open.some(mayStillAnswer) || preciseNow() >= deadline) done?.();
+      const isOver = !open.some((one) => mayStillReply(one) || wait?.mustClose(one.client));
+      if (isOver || preciseNow() >= deadline) wait?.done();
       else setTimer(EXPEL_CHECK_MS, check);
     };
     check();
@@ -322,11 +329,3 @@ function shownAddress(host = '?', port = 0): string {
 
 /** Redis's limit on the number of arguments in one command. `client-query-buffer-limit` limits their size. */
 const MAX_MULTIBULK = 2 ** 31 - 1;
-
-/**
- * Whether the client may still count on a connection that this node is closing. StackExchange.Redis does
- * until it has closed its own side. Others are not waited for, since a pool does not read an idle connection.
- */
-function mayStillAnswer({ client, ended, unread }: Connection): boolean {
-  return !ended || unread > 0 || isStackExchange(client);
-}

@@ -29,10 +29,11 @@ export class SingleMaster implements NodePart {
     cluster.node.addPart(this);
   }
 
-  tell(client: ClientState, isAsked = false): Role {
+  tell(client: ClientState, namesSection = false): Role {
     const current = this.monitor.refresh();
     this.follow(current);
-    client.hasAskedRole ||= isAsked;
+    client.hasAskedRole ||= client.lastCommand === 'role';
+    client.hasAskedReplication ||= namesSection;
     const isKeptOff = this.vacating > 0 && mindsTwoMasters(client);
     client.toldRole = isKeptOff ? 'slave' : this.role;
     if (current === undefined || isKeptOff) return STRANDED;
@@ -60,13 +61,14 @@ export class SingleMaster implements NodePart {
     this.follow(view);
     if (this.role !== 'master' || !replicasIn(view!).some(({ isUp }) => isUp)) return moveLead();
     this.vacating++;
-    this.listener.expel(mindsTwoMasters, () => {
+    const done = (): void => {
       this.vacating--;
       moveLead();
       // The lead may have stayed here, so the clients that were kept off meanwhile must ask again.
       for (const client of this.listener.clients.values())
         if (this.role === 'master' && client.toldRole === 'slave') this.outdated.add(client);
-    });
+    };
+    this.listener.expel(mindsTwoMasters, { mustClose: looksLikeStackExchange, done });
   }
 
   private follow(view: View | undefined): void {
@@ -105,9 +107,19 @@ function isApplication({ via, isImporting, syncOptions }: ClientState): boolean 
 
 /**
  * Whether the client may be StackExchange.Redis, which can stop writing for good if it meets a second master
- * while its connection to the first still answers. A user without the right to CLIENT names no library.
- * Other libraries fare better if they hear of the switch first, and are closed in a pause.
+ * while its connection to the first still answers. Other libraries fare better if they hear of the switch
+ * first, and are closed in a pause.
  */
 function mindsTwoMasters(client: ClientState): boolean {
-  return isApplication(client) && (isStackExchange(client) || (client.hasAskedRole && client.libName === ''));
+  if (!isApplication(client)) return false;
+  return looksLikeStackExchange(client) || (client.libName === '' && client.hasAskedRole);
+}
+
+/**
+ * StackExchange.Redis counts on a connection until it has closed its own side. Without the right to CLIENT it
+ * names no library, but sends INFO replication. Sidekiq sends only ROLE, and is not waited for: its pool does
+ * not read an idle connection, so it would not close in time.
+ */
+function looksLikeStackExchange(client: ClientState): boolean {
+  return isStackExchange(client) || (client.libName === '' && client.hasAskedReplication);
 }

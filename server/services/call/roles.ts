@@ -46,7 +46,7 @@ export const STRANDED: Role = {
  */
 export class Roles {
   /** Decides alone if `single-master` is on. */
-  singleMaster: { tell(client: ClientState, isAsked: boolean): Role } | undefined;
+  singleMaster: { tell(client: ClientState, namesSection: boolean): Role } | undefined;
   /** The node that the Sentinel port names as primary, or undefined if that is this node. */
   primary: Endpoint | undefined;
   /** When each host last asked for replicas, Unix ms. */
@@ -68,8 +68,7 @@ export class Roles {
    * may share its host with a client that wants a replica, and must still find a master.
    */
   tell(client: ClientState, mayBeBalancer = false): Role {
-    if (this.singleMaster !== undefined)
-      return this.singleMaster.tell(client, mayBeBalancer || client.lastCommand === 'role');
+    if (this.singleMaster !== undefined) return this.singleMaster.tell(client, mayBeBalancer);
     if (this.availability.isOutOfService(client)) return STRANDED;
     const master: Role = { name: 'master', replicas: this.replicas.connected };
     if (mayBeBalancer || this.primary === undefined) return master;

@@ -88,8 +88,10 @@ export class ClientState {
    * With `single-master`, the role that this node last reported to the client, or null if it reported none.
    */
   toldRole: 'master' | 'slave' | null = null;
-  /** With `single-master`, true once the client has asked for the role itself, not just in a ready check. */
+  /** With `single-master`, true once the client has sent ROLE. */
   hasAskedRole = false;
+  /** With `single-master`, true once it has asked INFO for the role by section, which no ready check does. */
+  hasAskedReplication = false;
   closeAfterReply = false;
   /** True once the connection has ended, or the client has closed its sending side. */
   hasLeft = false;
