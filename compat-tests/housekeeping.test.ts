@@ -15,6 +15,7 @@ const KILL_AFTER_MS = 300;
 const SAMPLE = [
   'bullmq-clean',
   'bullmq-obliterate',
+  'bullmq-removeOnComplete',
   'bullmq-retryJobs',
   'bullmq-promoteJobs',
   'bullmq-removeDelayedFlow',

@@ -10,7 +10,6 @@ import type { RingCluster } from '../harness/servers.js';
 const HOST = '127.0.0.1';
 /** Keys of an application: on all nodes. */
 const COUNTERS = 20;
-const ROUNDS = 2;
 /** Between two restarts, ms. */
 const BETWEEN_MS = 500;
 /** Plain connections, and how long each pauses between two commands, ms. */
@@ -110,7 +109,7 @@ afterEach(async () => {
   await cluster.stop();
 });
 
-async function restartUnderLoad(layout: Layout): Promise<void> {
+async function restartUnderLoad(layout: Layout, rounds: number): Promise<void> {
   balancer = new Balancer(() => cluster.nodes.map(({ port }) => port));
   const port = await balancer.listen();
   cluster = await startAs(layout, { 'moving-endpoint': `${HOST}:${port}` });
@@ -125,7 +124,7 @@ async function restartUnderLoad(layout: Layout): Promise<void> {
   const apps = [...repeating, ...moving, untold];
   const plain = new PlainApps(port);
 
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < rounds; round++) {
     for (const node of cluster.nodes) {
       await pause(BETWEEN_MS);
       expect(await node.process.stop('SIGTERM')).toBe(0);
@@ -145,7 +144,7 @@ async function restartUnderLoad(layout: Layout): Promise<void> {
   for (const app of moving) expect(sums[apps.indexOf(app)]).toBe(app.counted);
   // It sends the next command at the moment of a reply, and does not send again what was lost with a
   // connection.
-  expect(untold.errors.length).toBeLessThanOrEqual(ROUNDS * cluster.nodes.length);
+  expect(untold.errors.length).toBeLessThanOrEqual(rounds * cluster.nodes.length);
   // A busy machine may hold a client up for longer than its pause.
   expect(plain.unanswered).toBeLessThanOrEqual(PLAIN / 3);
 }
@@ -153,6 +152,8 @@ async function restartUnderLoad(layout: Layout): Promise<void> {
 describe('a rolling restart costs applications no error, with or without a load balancer', {
   timeout: 240_000,
 }, () => {
-  it('on three nodes', () => restartUnderLoad('three nodes'));
-  it('on three sharded nodes', { tags: ['long'] }, () => restartUnderLoad('three sharded nodes'));
+  for (const layout of ['three nodes', 'three sharded nodes'] as const) {
+    it(`on ${layout}`, () => restartUnderLoad(layout, 1));
+    it(`twice on ${layout}`, { tags: ['long'] }, () => restartUnderLoad(layout, 2));
+  }
 });
