@@ -29,5 +29,8 @@ export const WITH_LONG_TESTS: readonly string[] = filesWith(/@module-tag long\b|
 export const SHARES = 8;
 
 /** The files whose long tests belong to one share, from 0 to `SHARES` - 1. */
-export const shareOfLong = (share: number): string[] =>
-  WITH_LONG_TESTS.filter((_, i) => i % SHARES === share);
+export function shareOfLong(share: number): string[] {
+  const files = WITH_LONG_TESTS.filter((_, i) => i % SHARES === share);
+  if (files.length === 0) throw new Error(`LONG_SHARE must be a whole number from 0 to ${SHARES - 1}`);
+  return files;
+}
