@@ -102,6 +102,7 @@ export class RegistersBench {
       reads: () => ({ start: () => {} }),
       missedBy: () => {},
       diskLags: () => {},
+      scriptSpoiled: () => {},
       currentHold: () => null,
       isLeased: () => false,
       replyRoom: { holdsBackInRegister: () => false, ran: () => {} },

@@ -268,6 +268,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
       ...(said.hasLargeWork === true && { hasLargeWork: true }),
+      ...(said.hasRival === true && { hasRival: true }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),

@@ -20,6 +20,8 @@ export interface MemberFacts {
   readonly diskFails?: boolean | undefined;
   /** True while the member runs, stores or waits for a large request, which delays its answers. */
   readonly hasLargeWork?: boolean | undefined;
+  /** True from when a long script of the member is spoiled during a broken link, until no link is broken. */
+  readonly hasRival?: boolean | undefined;
   /**
    * The names of the members that this member finds slow, possibly including itself. The list may be cut
    * short (see `slow-members.ts`).

@@ -79,9 +79,9 @@ export interface SlowMembersOptions extends NodeContext {
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
-  /** Returns the live members to which this node's link is broken. */
-  readonly brokenLinks: () => readonly PeerId[];
-  /** Gossips at once, after a change of `accused`, `isDiskFailing` or `hasLargeWork`. */
+  /** Returns the live members to which the member's link is broken. */
+  readonly cutFrom: (member: PeerId) => readonly PeerId[];
+  /** Gossips at once, after a change of `SlowMembers.facts`. */
   readonly tell: () => void;
 }
 
@@ -107,7 +107,7 @@ interface Sign {
  * for comparison.
  *
  * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
- * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
+ * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth(
@@ -118,9 +118,13 @@ export class SlowMembers implements NodePart {
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */
   private found: readonly PeerId[] = [];
-  isDiskFailing = false;
+  private isDiskFailing = false;
   /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
-  hasLargeWork = false;
+  private hasLargeWork = false;
+  /** Gossiped, so that the ends of a broken link leave the lead to others. */
+  private hasRival = false;
+  /** Becomes `hasRival` at the next tick, if a link is broken then. */
+  private isScriptSpoiled = false;
   private isCopying = false;
   private isUnfit = false;
   /**
@@ -139,11 +143,15 @@ export class SlowMembers implements NodePart {
 
   constructor(private readonly options: SlowMembersOptions) {}
 
-  /**
-   * The names of up to `MAX_NAMED` members that this node finds slow, possibly including itself, for gossip.
-   */
-  get accused(): readonly string[] {
-    return this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
+  /** What this node gossips. `slow` has up to `MAX_NAMED` members, possibly including this one. */
+  get facts(): Pick<MemberFacts, 'diskFails' | 'hasLargeWork' | 'hasRival' | 'slow'> {
+    const slow = this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
+    return {
+      diskFails: this.isDiskFailing || undefined,
+      hasLargeWork: this.hasLargeWork || undefined,
+      hasRival: this.hasRival || undefined,
+      slow: slow.length > 0 ? slow : undefined,
+    };
   }
 
   private get named(): readonly PeerId[] {
@@ -175,7 +183,8 @@ export class SlowMembers implements NodePart {
     this.countFailingDisks(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
-    if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
+    this.checkRival(topology());
+    this.checkFitness(topology());
     this.avoidSlowMembers(this.accusations(topology()), topology());
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
   }
@@ -259,20 +268,41 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
+  /** Call when a long script must start anew. That counts only while a link between any members is broken. */
+  scriptSpoiled(): void {
+    this.isScriptSpoiled = true;
+  }
+
+  private checkRival({ self, peers, alive }: Topology): void {
+    if (!this.isScriptSpoiled) return;
+    const { cutFrom, tell } = this.options;
+    this.isScriptSpoiled = [self, ...peers].some(
+      (member) => alive[member] === 1 && cutFrom(member).length > 0,
+    );
+    if (this.isScriptSpoiled === this.hasRival) return;
+    this.hasRival = this.isScriptSpoiled;
+    tell();
+  }
+
   /**
    * Leaves the lead of shards to others while this node cannot vote, or its link to another member is broken.
    * That member would use another leader, and the two leaders would keep deposing each other.
+   *
+   * Other kinds of cluster keep their leaders, because short commands get through all the same. A long script
+   * would never end, so both ends of the link give way once one has been spoiled.
    */
   private checkFitness(topology: Topology): void {
-    const { brokenLinks, log, tell } = this.options;
-    const { voteless, self, shards } = topology;
-    const [cut] = brokenLinks();
-    if ((shards > 1 && (cut !== undefined || voteless.has(self))) === this.isUnfit) return;
+    const { cutFrom, factsOf, log, tell } = this.options;
+    const { voteless, self, peers, alive, shards } = topology;
+    const isDuel = (end: PeerId): boolean =>
+      this.hasRival || peers.some((peer) => (peer === end || alive[peer] === 1) && factsOf(peer)?.hasRival);
+    const cut = cutFrom(self).find((end) => shards > 1 || isDuel(end));
+    if ((cut !== undefined || (shards > 1 && voteless.has(self))) === this.isUnfit) return;
     this.isUnfit = !this.isUnfit;
     if (this.isUnfit && cut !== undefined)
       log.warn(
         { address: topology.members[cut].name },
-        'this node cannot reach a member that others reach: other replicas lead its shards meanwhile; check the network between the two',
+        'this node cannot reach a member that others reach: other replicas lead in its place meanwhile; check the network between the two',
       );
     tell();
   }

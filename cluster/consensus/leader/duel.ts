@@ -54,13 +54,14 @@ export class Duel {
 }
 
 /**
- * Returns a long script, and the steps around it, once a rival has the lead and this node is not the
- * coordinator. Each round of the coordinator would spoil the script here, and each new start would depose the
- * coordinator, so no long script would end on either node.
+ * Sends a long script, and the steps around it, back to their senders once a rival has the lead and this node
+ * is not the coordinator. Each round of the coordinator would spoil the script here, and each new start would
+ * depose the coordinator, so no long script would end on either node.
  */
 export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): void {
   const { firstLive, self } = world.topology();
   if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return;
+  world.scriptSpoiled();
   giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
 }
 

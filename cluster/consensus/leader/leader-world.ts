@@ -25,6 +25,8 @@ export interface LeaderContext
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
+  /** Reports that a long script must start anew, usually because a rival has led meanwhile. */
+  scriptSpoiled(): void;
   /** Reports that these replicas may lack a chosen proposal, so that WAIT does not count them. */
   missedBy(replicas: Iterable<number>): void;
   /** Whether the read lease covers this request, so that no majority need confirm what it has read. */

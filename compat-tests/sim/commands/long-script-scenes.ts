@@ -6,6 +6,7 @@ import { LONG_SCRIPT } from './long-scripts.js';
 /** A directed scenario. It returns the violations that it found. */
 type Scene = (seed: number) => readonly string[];
 export type Mode = 'unsharded' | 'sharded' | 'cut into shards';
+type Place = 'leader' | 'next' | 'last';
 export type Outage = 'dies' | 'hands over' | 'is cut off' | 'has a rival';
 
 /** The commands of a long script. It runs for about two seconds. */
@@ -178,6 +179,31 @@ export function declinedOnce(mode: Mode, sender: 'next' | 'last'): Scene {
       call.decline();
     };
     return stage.expectEndBeside(stage.leader, stage.begin(stage[sender], COUNTING));
+  };
+}
+
+/** The ends of a broken link use different leaders. They give way once that has spoiled a long script. */
+export function brokenLink(mode: Mode, sender: Place, writer: Place): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { world, leader, next, last } = stage;
+    // The members are listed as `last` numbers them, itself first.
+    const expectSlow = (when: string, due: string): void =>
+      stage.expect(`the slow members ${when}`, last.instance!.node.topology.slow.join(''), due);
+    stage.begin(leader, longScript(times(CALLS, 'INCR {t}earlier')))();
+    for (const isLong of [false, true, false]) {
+      world.network.reset(leader.address, next.address);
+      world.network.cutBoth(leader.address, next.address);
+      world.runFor(NOTICED_MS);
+      if (isLong) stage.expectEndBeside(stage[writer], stage.begin(stage[sender], COUNTING));
+      else for (const node of [next, leader, next]) stage.ask(node, 'KV.AT SERIAL INCR {t}short');
+      world.runFor(BEGUN_MS);
+      expectSlow('during the cut', isLong || mode === 'cut into shards' ? '011' : '000');
+      world.network.healAll();
+      world.runFor(SCRIPT_WAIT_MS);
+      expectSlow('after the cut', '000');
+    }
+    return stage.violations;
   };
 }
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   besideWriters,
+  brokenLink,
   busyAndKilled,
   computedKeys,
   connectionsTakeTurns,
@@ -39,6 +40,14 @@ it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
   'a long script that was declined once finds its way to the leader, in a cluster that is %s',
   (mode) => {
     for (const sender of ['next', 'last'] as const) expect(declinedOnce(mode, sender)(1), sender).toEqual([]);
+  },
+);
+
+it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
+  'a long script ends beside a writer across a broken link, in a cluster that is %s',
+  (mode) => {
+    expect(brokenLink(mode, 'leader', 'next')(1)).toEqual([]);
+    expect(brokenLink(mode, 'next', 'last')(1)).toEqual([]);
   },
 );
 

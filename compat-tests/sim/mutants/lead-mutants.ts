@@ -1,5 +1,7 @@
 import { LeaderCatchUp } from '../../../cluster/handover/leader-catch-up.js';
 import { Succession } from '../../../cluster/handover/succession.js';
+import { SlowMembers } from '../../../cluster/membership/slow-members.js';
+import { brokenLink } from '../commands/long-script-scenes.js';
 import { followerReturns, leaderReturns, writersReturn } from '../scenarios/ring/lead-scenes.js';
 import { inScene, type Mutant, replace } from './mutant.js';
 
@@ -13,5 +15,11 @@ export const leadMutants: readonly Mutant[] = [
   ),
   inScene('lead while behind', 'the writers bring the lead to a node that lacks keys', writersReturn, () =>
     replace(LeaderCatchUp.prototype, 'catchUp', () => () => true),
+  ),
+  inScene(
+    'lead across a broken link',
+    'two leaders go on spoiling a long script',
+    brokenLink('unsharded', 'leader', 'next'),
+    () => replace(SlowMembers.prototype, 'scriptSpoiled', () => () => {}),
   ),
 ];
