@@ -26,7 +26,7 @@ export const LONG_FILES: readonly string[] = filesWith(/@module-tag long\b/);
 /** The files in which at least one test is long. */
 export const WITH_LONG_TESTS: readonly string[] = filesWith(/@module-tag long\b|\btags\b.*'long'/);
 
-export const SHARES = 8;
+export const SHARES = 16;
 
 /** The files whose long tests belong to one share, from 0 to `SHARES` - 1. */
 export function shareOfLong(share: number): string[] {
