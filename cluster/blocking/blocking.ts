@@ -85,7 +85,7 @@ export class Blocking implements NodePart {
       // Treat an unreadable record as empty. Its repair is reported as another change.
       stockOf: (record) => ifReadable(() => stockOf(record, clock.now(), store.writers)) ?? UNREAD,
       call: ({ peer, id }, slot) => this.call(peer, id, slot),
-      now: () => clock.now(),
+      now: () => store.writers.timeScale.hybridMs(clock.now()),
       // Flush with the turn's commands, so that a woken client's pop starts in the same turn.
       plan: turn.addOnDemand('commands', () => this.queues.flush()),
       watch: (isNeeded) =>

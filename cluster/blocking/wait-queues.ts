@@ -56,7 +56,7 @@ export interface WaitQueuesHost {
   stockOf(record: KeyRecord | null): Stock;
   /** Tells the client's node that it is the client's turn in that slot. */
   call(waiter: Waiter, slot: number): void;
-  /** The wall-clock time, in Unix ms. */
+  /** The time of the hybrid clock, in Unix ms. It does not fall behind tickets from a clock that was ahead. */
   now(): number;
   /** Requests a call of `flush` at the end of this event-loop turn. */
   plan(): void;

@@ -15,4 +15,5 @@ export { LeasedReads } from './read-lease/leased-reads.js';
 export { ReadLeases } from './read-lease/read-leases.js';
 export { VoteRecovery } from './recovery/vote-recovery.js';
 export { Registers } from './registers.js';
+export { replyLogLifeMs } from './reply-log.js';
 export { SerialNames } from './serial-names.js';

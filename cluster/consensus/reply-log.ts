@@ -1,6 +1,6 @@
 import { assert } from '../../storage/invariants.js';
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
-import type { StepId } from '../rpc/index.js';
+import { MAX_WAIT_MS, type StepId } from '../rpc/index.js';
 
 /**
  * A saved reply longer than this many bytes goes into a separate key if possible, because each save rewrites
@@ -26,6 +26,14 @@ const MAX_GAP = 1024;
 export const NOT_KEPT = '';
 /** Stored in place of a reply that was moved to a separate key. */
 export const IN_OWN_KEY = '@';
+
+/**
+ * How long a reply log is kept after its last write. A step may be retried for `MAX_WAIT_MS`, and its last
+ * attempt may wait as long again.
+ */
+export function replyLogLifeMs(requestTimeoutMs: number): number {
+  return 2 * (MAX_WAIT_MS + requestTimeoutMs);
+}
 
 class Note {
   /**

@@ -1,5 +1,5 @@
 import type { DataKey } from '../../storage/records/index.js';
-import { fnv1a, hlcToMs, type KeyRecord, type Version } from '../../storage/values/index.js';
+import { fnv1a, type KeyRecord, type Version } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { StoredKey } from '../replication/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
@@ -125,19 +125,19 @@ export class KeyUses {
     // receives the key.
     const isEarlier =
       born === undefined ||
-      (!this.isRestored(place) && this.idleAt(place, now) > idleSince(born, now) + 2 * TIME_MS);
+      (!this.isRestored(place) && this.idleAt(place, now) > this.idleSince(born, now) + 2 * TIME_MS);
     if (isEarlier) this.table!.remove(place);
   }
 
   idleMs(db: number, hash: number, version: Written, now: number): number {
     const place = this.placeOf(db, hash);
-    return place < 0 ? idleSince(version, now) : this.idleAt(place, now, hlcToMs(version.hlc));
+    return place < 0 ? this.idleSince(version, now) : this.idleAt(place, now, this.writtenMs(version));
   }
 
   /** Returns the key's logarithmic LFU counter, as Redis defines it. */
   frequency(db: number, hash: number, version: Written, now: number): number {
     const place = this.placeOf(db, hash);
-    return place < 0 ? this.decayed(LFU_FIRST, idleSince(version, now), now) : this.countAt(place, now);
+    return place < 0 ? this.decayed(LFU_FIRST, this.idleSince(version, now), now) : this.countAt(place, now);
   }
 
   /**
@@ -206,6 +206,14 @@ export class KeyUses {
     return (this.table!.times[place] & RESTORED) !== 0;
   }
 
+  private writtenMs({ hlc }: Written): number {
+    return this.context.store.writers.timeScale.timeOf(hlc);
+  }
+
+  private idleSince(version: Written, now: number): number {
+    return Math.max(0, now - this.writtenMs(version));
+  }
+
   private idleAt(place: number, now: number, writtenMs = 0): number {
     const idleMs = Math.max(0, (timeOf(now) - (this.table!.times[place] & ~RESTORED)) >> 1) * TIME_MS;
     return this.isRestored(place) ? idleMs : Math.min(idleMs, Math.max(0, now - writtenMs));
@@ -234,10 +242,6 @@ export class KeyUses {
 
 function timeOf(unixMs: number): number {
   return Math.floor(unixMs / TIME_MS) << 1;
-}
-
-function idleSince({ hlc }: Written, now: number): number {
-  return Math.max(0, now - hlcToMs(hlc));
 }
 
 /**

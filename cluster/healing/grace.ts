@@ -1,3 +1,4 @@
+import type { TimeScale } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import type { ClusterSettings } from '../settings.js';
 
@@ -72,14 +73,17 @@ export class Grace {
     return 2 * this.settings.maxClockDrift() + this.settings.requestTimeout();
   }
 
-  /** Counts a new row of the tombstone index, and returns the time under which to file it. */
-  index(): number {
+  /**
+   * Counts a new row of the tombstone index, and returns the time under which to file it. That is the time of
+   * the hybrid clock, so rows that were filed while the wall clock was ahead stay in order with later ones.
+   */
+  index(timeScale: TimeScale): number {
     const elapsed = this.clock.elapsed();
     if (elapsed >= this.secondEndsAt) {
       this.secondEndsAt = elapsed + 1000;
       this.indexed = 0;
     }
     if (++this.indexed >= (this.settings.hurryAt ?? HURRY_AT)) this.hurriedUntil = elapsed + USUAL_GRACE_MS;
-    return tombstoneSince(this.clock.now(), this.isShort ? this.shortestMs : this.longMs);
+    return tombstoneSince(timeScale.hybridMs(this.clock.now()), this.isShort ? this.shortestMs : this.longMs);
   }
 }

@@ -122,10 +122,10 @@ export class Sweeper {
      */
     private readonly sweepFields: (entry: RecordEntry) => boolean,
     /**
-     * Returns true if a sibling's later expiry keeps a version alive. That version is then rewritten instead
-     * of swept.
+     * Returns true if an expired version must not be swept yet, as when a sibling's later expiry keeps it
+     * alive.
      */
-    private readonly renews: (entry: RecordEntry) => boolean,
+    private readonly spares: (entry: RecordEntry) => boolean,
   ) {}
 
   /**
@@ -272,7 +272,7 @@ export class Sweeper {
       if (!this.sweepFields(entry)) this.expects(expireAt);
       return;
     }
-    if (this.renews(entry)) return;
+    if (this.spares(entry)) return;
     const left = record == null ? undefined : withoutExpired(record, expireAt);
     if (left !== undefined) {
       this.store.put(entry, left);

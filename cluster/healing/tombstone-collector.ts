@@ -14,11 +14,12 @@ import {
   isGone,
   type KeyRecord,
   newestOf,
+  type TimeScale,
 } from '../../storage/values/index.js';
 import type { Forgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
-import { digestA, digestB, highestHlc, hlcToMs } from '../versions/index.js';
+import { digestA, digestB, highestHlc } from '../versions/index.js';
 import { type Grace, tombstoneSince, USUAL_GRACE_MS } from './grace.js';
 import {
   DROP,
@@ -132,7 +133,7 @@ export class TombstoneCollector {
   private cursor: Buffer | null = null;
   /**
    * The current pass covers the index times between `from` and `until`. `firstLeft` is the time of the first
-   * row that it has left for later. All are Unix ms.
+   * row that it has left for later. All are times of the hybrid clock, in Unix ms.
    */
   private from = 0;
   private until = 0;
@@ -194,6 +195,10 @@ export class TombstoneCollector {
     this.abandon();
   }
 
+  private get timeScale(): TimeScale {
+    return this.context.store.writers.timeScale;
+  }
+
   private get mayCollect(): boolean {
     const { ring, peers, alive } = this.context.topology();
     if (this.options.grace.isShort && this.elapsedMs - this.disturbedAt < ALL_UP_MS) return false;
@@ -227,7 +232,7 @@ export class TombstoneCollector {
     const isWhole = !grace.isHurried || this.elapsedMs >= this.wholeWalkAt;
     if (isWhole) this.wholeWalkAt = this.elapsedMs + USUAL_GRACE_MS;
     this.from = isWhole ? 0 : Math.max(this.firstLeft, this.until - LOOK_BACK_MS);
-    this.until = Math.max(0, this.nowMs - grace.ms);
+    this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - grace.ms));
     this.firstLeft = this.until;
   }
 
@@ -305,7 +310,8 @@ export class TombstoneCollector {
   private postpone({ key, value }: Entry): void {
     const { store } = this.context;
     const { slot, db, hash, key: name } = parseTombstoneKey(key);
-    const since = tombstoneSince(this.nowMs + this.options.grace.longMs, this.options.grace.longMs);
+    const { longMs } = this.options.grace;
+    const since = tombstoneSince(this.timeScale.hybridMs(this.nowMs + longMs), longMs);
     store.putRow(tombstoneKey(since, dataKey(slot, db, hash, name)), value);
     store.putRow(key, null);
   }
@@ -315,7 +321,7 @@ export class TombstoneCollector {
    * reliable, since this node's clock may have been behind.
    */
   private ageOf(record: KeyRecord): number {
-    return this.nowMs - hlcToMs(highestHlc(record));
+    return this.nowMs - this.timeScale.timeOf(highestHlc(record));
   }
 
   private isDue(entry: RecordEntry): boolean {

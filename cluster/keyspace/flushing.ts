@@ -5,7 +5,7 @@ import { READ_LEASE_MS } from '../paxos/index.js';
 import type { WritePause } from '../replication/index.js';
 import { majority } from '../ring/index.js';
 import type { CallDone, Peers } from '../rpc/index.js';
-import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versions/index.js';
+import type { FlushMarks, HybridClock } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 
 /**
@@ -151,7 +151,8 @@ export class Flushing {
         // Read the local clock again, because this node kept writing while it waited.
         mark = Math.max(mark, this.aboveAll());
         // Estimate the slowest clock at this moment by adding the time since the clocks were requested.
-        const slowest = hlcToMs(earliest) + tookMs;
+        const { timeScale } = this.hlc;
+        const slowest = timeScale.timeOf(earliest) + tookMs;
         // Refuse a mark too far ahead of the slowest clock. That node would accept it only later, and would
         // then lose the writes made in between.
         if (this.hlc.isTooFarAhead(mark, slowest)) return done(NOTHING_FLUSHED);
@@ -160,8 +161,8 @@ export class Flushing {
         // ahead; that is less than a flush takes.
         const leadMs = Math.min(tookMs, MAX_LEAD_MS);
         const above = Math.max(
-          hlcFromMs(hlcToMs(mark) + leadMs),
-          hlcFromMs(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
+          timeScale.readingAt(timeScale.timeOf(mark) + leadMs),
+          timeScale.readingAt(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
         );
         done(Math.max(mark, Math.min(above, this.hlc.furthest(slowest))));
       });
@@ -193,7 +194,7 @@ export class Flushing {
    * the hybrid clock, so a wrong wall clock has no lasting effect.
    */
   aboveAll(): number {
-    return Math.max(hlcFromMs(this.clock.now()), this.hlc.highest);
+    return Math.max(this.hlc.timeScale.readingAt(this.clock.now()), this.hlc.highest);
   }
 
   /**

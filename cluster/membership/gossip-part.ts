@@ -205,7 +205,9 @@ export class GossipPart implements NodePart, Names {
 
   private checkClock(peer: PeerId, theirs: number, askedAt: number): void {
     const { clocks, transport, node, clock } = this.options;
-    node.calls.answered(peer, clock.now() - askedAt);
+    const tookMs = clock.now() - askedAt;
+    // If the clock was set back meanwhile, the peer's next calls would look younger than they are.
+    if (tookMs >= 0) node.calls.answered(peer, tookMs);
     const objection = clocks.measured(this.nameOf(peer), theirs, askedAt);
     if (objection !== null) transport.drop(peer, objection);
   }

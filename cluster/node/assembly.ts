@@ -55,8 +55,9 @@ import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { ClusterLevel } from '../ring/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { Snapshots } from '../snapshot/index.js';
-import { OwnClock, serialWriterId } from '../versions/index.js';
+import { type OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
+import { addClockParts, isSparedReplyLog } from './clock-parts.js';
 import { Deliveries } from './deliveries.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LargeTurns, TURN_QUERY } from './large-turns.js';
@@ -91,7 +92,7 @@ export class Assembly {
   readonly keyspace: ClusterKeyspace;
   readonly deliveries: Deliveries;
   readonly loads: Loads;
-  private readonly names: SerialNames;
+  readonly names: SerialNames;
   private readonly ownClock: OwnClock;
   readonly urgentCopies: UrgentCopies;
   readonly registers: Registers;
@@ -163,7 +164,7 @@ export class Assembly {
       this.records.writers.index(serialWriterId(inputs.nodeId, inputs.startNumber)),
       () => this.records.writers.index(serialWriterId(randomId(random), 0)),
     );
-    this.ownClock = this.add(this.makeOwnClock());
+    this.ownClock = addClockParts(this.context, this, this.clocks, settings.maxClockDrift);
     this.urgentCopies = new UrgentCopies(store, this.node.replica.bases, this.node.calls);
     this.registers = this.add(this.makeRegisters());
     this.node.coordinator.registers = this.registers;
@@ -175,7 +176,7 @@ export class Assembly {
       clock,
       () => this.ownClock.isRight,
       this.fieldSweeper.sweep,
-      (entry) => renews(this.context, sweepWrites, entry),
+      (entry) => isSparedReplyLog(entry, this.ownClock, settings) || renews(this.context, sweepWrites, entry),
     );
     this.forgetting = this.makeForgetting();
     this.tombstoneCollector = this.forgetting.collector;
@@ -320,19 +321,6 @@ export class Assembly {
       isWhole: () => this.voteRecovery.complete,
       idOf: (peer) => this.node.members.memberByGreeting(peer)?.nodeId,
       factsOf: (peer) => this.gossip.factsOf(peer),
-    });
-  }
-
-  private makeOwnClock(): OwnClock {
-    const { clock } = this.context;
-    return new OwnClock({
-      ...{ clock, hlc: this.records.hlc, guard: this.clocks, maxDriftMs: this.inputs.settings.maxClockDrift },
-      topology: () => (this.node.ready ? this.node.topology : undefined),
-      latestFlush: () => Math.max(...this.records.marks.all),
-      rename: () => {
-        this.records.lostSome();
-        this.names.renew();
-      },
     });
   }
 

@@ -1,4 +1,3 @@
-import { hlcFromMs } from '../../storage/values/index.js';
 import { type Filling, OldFolder, OldFolderWitness, TombstoneCollector } from '../healing/index.js';
 import type { Outlived } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
@@ -44,7 +43,7 @@ export class ForgettingParts {
       ...{ ...context, marks },
       isFilling: () => filling.isFilling,
       isReady: () => node.ready,
-      latestReading: () => Math.max(hlc.highest, hlcFromMs(clock.now())),
+      latestReading: () => Math.max(hlc.highest, hlc.timeScale.readingAt(clock.now())),
       fellShort: (shortfall) => this.outlived({ life: 0, incarnation: 0, shortfall }),
     });
     node.addPart(witness);

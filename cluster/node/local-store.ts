@@ -10,7 +10,7 @@ import {
   SummaryJournal,
 } from '../../storage/indexes/index.js';
 import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
-import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
+import { type KeyRecord, SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderMarks, randomId } from '../membership/index.js';
 import {
@@ -18,6 +18,7 @@ import {
   digestB,
   FlushMarks,
   HybridClock,
+  highestHlc,
   OwnWriters,
   ReplicaEntry,
   SiblingWatch,
@@ -76,7 +77,9 @@ export class LocalStore {
     const writer = this.writers.index(writerId(nodeId, incarnation));
     this.own = new OwnWriters(writer, () => this.writers.index(writerId(randomId(random), 0)));
     this.marks = new FlushMarks(storedDatabases(settings.databases).at(-1)! + 1, saved.marks);
-    this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, saved.abandoned);
+    this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, this.writers.timeScale);
+    this.hlc.noteStored(saved.stored);
+    if (saved.slew !== undefined) this.writers.timeScale.adopt(saved.slew);
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
     this.grace = new Grace(settings, clock);
     const newNumber = (): number => Math.floor(random.next() * 2 ** 48);
@@ -100,9 +103,9 @@ export class LocalStore {
       turnBytes: settings.turnWriteBytes,
       plan: () => turn.plan(),
       newBody: newNumber,
-      admit: (db, record) => this.marks.admit(db, record),
+      admit: (db, record) => this.admit(db, record),
       flushedUpTo: (db) => this.marks.all[db] ?? 0,
-      tombstoneSince: () => this.grace.index(),
+      tombstoneSince: () => this.grace.index(this.writers.timeScale),
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       isOnlyReplica: events.isOnlyReplica,
       expires: events.expires,
@@ -133,6 +136,23 @@ export class LocalStore {
    */
   get isUnharmed(): boolean {
     return !this.events.hasFoundDamage() && this.store.counters.failedCommits === 0;
+  }
+
+  /** Sees every record that is read from the disk or arrives from a peer. */
+  private admit(db: number, record: KeyRecord): KeyRecord | null {
+    this.hlc.noteStored(highestHlc(record));
+    return this.marks.admit(db, record);
+  }
+
+  /**
+   * The highest reading of the flush marks and of the versions on the disk, which need not have been read
+   * since the start. The summaries of a database may not know theirs.
+   */
+  get highestOnDisk(): number {
+    let highest = Math.max(...this.marks.all);
+    for (const newest of this.summaries.newest)
+      if (newest > highest && Number.isFinite(newest)) highest = newest;
+    return highest;
   }
 
   tick(elapsedMs: number, isCalm: boolean, isMended: boolean): void {

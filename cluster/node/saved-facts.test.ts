@@ -99,8 +99,8 @@ describe("a node's saved state", () => {
 
   it('with a damaged clock fails the first start, and is read without the clock at the second', async () => {
     const engine = await disk({});
-    await new Promise((done) => writeFacts(engine, { latest: 5, abandoned: 7 }, undefined, done));
-    expect(await read(engine)).toMatchObject({ clock: 5, abandoned: 7 });
+    await new Promise((done) => writeFacts(engine, { latest: 5, stored: 7 }, undefined, done));
+    expect(await read(engine)).toMatchObject({ clock: 5, stored: 7 });
     const broken = await disk({ clock: damaged(checked(Buffer.alloc(8))) });
     await expect(read(broken)).rejects.toThrow(/last clock reading/);
     expect((await read(broken)).clock).toBe(0);
@@ -110,7 +110,7 @@ describe("a node's saved state", () => {
     const kept = { counts: Buffer.from('counts'), trees: Buffer.from('trees'), keys: Buffer.from('keys') };
     const again = async (change: (rows: Record<string, Buffer>) => void): Promise<string | undefined> => {
       const first = await disk({});
-      await new Promise((done) => writeFacts(first, { latest: 5, abandoned: 0 }, kept, done));
+      await new Promise((done) => writeFacts(first, { latest: 5, stored: 0 }, kept, done));
       const names = ['counts', 'trees', 'keys'];
       const rows = await new Promise<(Buffer | undefined)[]>((resolve) => {
         first.getMany(names.map(metaKey), (_, found) => resolve(found));

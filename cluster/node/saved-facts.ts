@@ -13,6 +13,7 @@ import {
   parseJsonRow,
   verifiedContent,
 } from '../../storage/records/index.js';
+import type { Slew } from '../../storage/values/index.js';
 import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
@@ -29,9 +30,10 @@ import {
 import { CROSS_SLOT_ROW, forgetMemory, RING_VOTES_ROW, readVotes, type Votes } from '../rebalance/index.js';
 import { parseSavedRing, type SavedRing } from '../ring/index.js';
 import type { HybridClock } from '../versions/index.js';
+import { SLEW_ROW } from './clock-slews.js';
 
 const CLOCK_ROW = metaKey('clock');
-const ABANDONED_ROW = metaKey('abandoned clock');
+const STORED_ROW = metaKey('abandoned clock');
 const TREES_ROW = metaKey('trees');
 /**
  * The row with the summary of which keys can be on disk. It starts with the checksums of the key counts and
@@ -57,11 +59,9 @@ export class LostClock extends DamagedRow {
 /** The state about itself that a node reads from disk at startup. */
 export interface SavedFacts {
   readonly clock: number;
-  /**
-   * The highest reading of the hybrid clock before it was last reset to an earlier time. See
-   * `HybridClock.abandoned`.
-   */
-  readonly abandoned: number;
+  /** `HybridClock.stored`, if it was ever above the clock at a clean stop. Otherwise 0. */
+  readonly stored: number;
+  readonly slew: Slew | undefined;
   readonly marks: readonly number[] | undefined;
   /** The databases whose flushed records are not all deleted yet. */
   readonly flushing: readonly number[];
@@ -115,14 +115,15 @@ export function readFacts(
     COUNTS_ROW,
     TREES_ROW,
     FLUSHING_ROW,
-    ABANDONED_ROW,
+    STORED_ROW,
     KEYS_ROW,
     CROSS_SLOT_ROW,
+    SLEW_ROW,
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
     const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, ...own] = values;
-    const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
+    const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew] = own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
@@ -153,7 +154,8 @@ export function readFacts(
       try {
         facts = {
           clock: reading,
-          abandoned: (abandoned && (parseJsonRow(abandoned) as number | undefined)) ?? 0,
+          stored: (stored && (parseJsonRow(stored) as number | undefined)) ?? 0,
+          slew: slew && (parseJsonRow(slew) as Slew | undefined),
           marks: marks && readMarks(marks, latestMark),
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
           ring: members && readRing(members),
@@ -196,7 +198,7 @@ export function forgetFacts(engine: StorageEngine, done: Done): void {
  */
 export function writeFacts(
   engine: StorageEngine,
-  { latest, abandoned }: Pick<HybridClock, 'latest' | 'abandoned'>,
+  { latest, stored }: Pick<HybridClock, 'latest' | 'stored'>,
   summaries: SavedSummaries | undefined,
   done: Done,
 ): void {
@@ -204,7 +206,7 @@ export function writeFacts(
   reading.writeDoubleBE(latest);
   const batch = engine.batch();
   batch.put(CLOCK_ROW, checked(reading));
-  if (abandoned > 0) batch.put(ABANDONED_ROW, jsonRow(abandoned));
+  if (stored > latest) batch.put(STORED_ROW, jsonRow(stored));
   if (summaries === undefined) batch.del(COUNTS_ROW);
   else {
     batch.put(COUNTS_ROW, summaries.counts);

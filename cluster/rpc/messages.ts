@@ -347,4 +347,6 @@ export const Message = {
   ChangedTo: 108,
   /** session:u32 number:u32 mark:f64 -- Tells a subscriber that the sender has applied a flush. */
   Flushed: 109,
+  /** from:f64 until:f64 -- Shares the cluster's latest slew of the hybrid clocks (`node/clock-slews.ts`). */
+  Slew: 110,
 } as const;

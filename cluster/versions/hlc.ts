@@ -1,4 +1,4 @@
-import { hlcFromMs, hlcToMs } from '../../storage/values/index.js';
+import { hlcFromMs, hlcToMs, TimeScale } from '../../storage/values/index.js';
 
 export { hlcFromMs, hlcToMs };
 
@@ -11,25 +11,34 @@ export { hlcFromMs, hlcToMs };
  * writes under a new incarnation, so even a clock that was set back cannot repeat a dot.
  */
 export class HybridClock {
+  private highestStored = 0;
+
   /** `last` is the reading saved at the last clean stop, or 0 on a new disk. */
   constructor(
     private last: number,
     private readonly maxDriftMs: () => number,
-    /** The highest reading from before `restart` set the clock back. Existing dots may be as high as this. */
-    private left = 0,
+    readonly timeScale = new TimeScale(),
   ) {}
 
-  get abandoned(): number {
-    return this.left;
+  /**
+   * The highest reading that this node is known to have stored. It exceeds `latest` after a crash, and after
+   * `restart` has set the clock back.
+   */
+  get stored(): number {
+    return this.highestStored;
+  }
+
+  noteStored(reading: number): void {
+    if (reading > this.highestStored) this.highestStored = reading;
   }
 
   get latest(): number {
     return this.last;
   }
 
-  /** An upper bound on the readings of all dots that this node has issued or observed. */
+  /** An upper bound on the readings of this node's versions, and of those that it has observed. */
   get highest(): number {
-    return Math.max(this.last, this.left);
+    return Math.max(this.last, this.highestStored);
   }
 
   /** Makes all later readings higher than `reading`, which comes from this node's own disk. */
@@ -39,7 +48,7 @@ export class HybridClock {
 
   /** Returns a new reading that is higher than `latest` and than `floor`. */
   next(nowMs: number, floor: number): number {
-    const physical = hlcFromMs(nowMs);
+    const physical = this.timeScale.readingAt(nowMs);
     let reading = this.last + 1;
     if (physical > reading) reading = physical;
     if (floor >= reading) reading = floor + 1;
@@ -74,7 +83,7 @@ export class HybridClock {
 
   /** The highest reading that is accepted from other nodes at the time `nowMs`. */
   furthest(nowMs: number): number {
-    return hlcFromMs(nowMs + this.maxDriftMs());
+    return this.timeScale.readingAt(nowMs + this.maxDriftMs());
   }
 
   /**
@@ -82,7 +91,6 @@ export class HybridClock {
    * the caller must switch to new writer names (`own-clock.ts`).
    */
   restart(nowMs: number, floor: number): void {
-    this.left = this.highest;
-    this.last = Math.max(hlcFromMs(nowMs), floor);
+    this.last = Math.max(this.timeScale.readingAt(nowMs), floor);
   }
 }

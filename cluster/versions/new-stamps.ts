@@ -3,7 +3,6 @@ import {
   COUNTER,
   type Dot,
   hasExpired,
-  hlcFromMs,
   isCollection,
   type KeyRecord,
   reconciled,
@@ -58,7 +57,11 @@ export function newStamps(
   for (const one of reconciled(siblings, writers)) {
     const { begunAt, valueAt, expirySetAt } = stampsOf(one);
     const hasEnded = one.type === TOMBSTONE ? one.expireAt !== 0 : hasExpired(one, now);
-    stamps.begunAt = Math.max(stamps.begunAt, begunAt, hasEnded ? hlcFromMs(one.expireAt) : 0);
+    stamps.begunAt = Math.max(
+      stamps.begunAt,
+      begunAt,
+      hasEnded ? writers.timeScale.readingAt(one.expireAt) : 0,
+    );
     stamps.expirySetAt = Math.max(stamps.expirySetAt, expirySetAt);
     if (one.type === type) stamps.valueAt = Math.max(stamps.valueAt, valueAt);
   }

@@ -16,6 +16,8 @@ let peers: number[];
 let alive: number[];
 let latestFlush: number;
 let renamed: number;
+let slews: number;
+let comparisons: number;
 let guard: ClockGuard;
 let hlc: HybridClock;
 let own: OwnClock;
@@ -27,12 +29,17 @@ beforeEach(() => {
   alive = [1, 1, 1, 1, 1];
   latestFlush = 0;
   renamed = 0;
+  slews = 0;
+  comparisons = 0;
   const clock = { now: () => now, elapsed: () => elapsed } as Clock;
   guard = new ClockGuard(() => DRIFT_MS, clock.now, QUIET);
   hlc = new HybridClock(0, () => DRIFT_MS);
   own = new OwnClock({
     ...{ clock, guard, hlc, maxDriftMs: () => DRIFT_MS, latestFlush: () => latestFlush },
     topology: () => ({ peers, alive, n: 3, members: NAMES.map((name) => ({ name })) }) as unknown as Topology,
+    highestStored: () => 0,
+    slew: () => void slews++,
+    compare: () => void comparisons++,
     rename: () => void renamed++,
   });
 });
@@ -100,4 +107,28 @@ it('a trusted clock pulls the hybrid clock back from far ahead, but never behind
   expect([hlc.latest, renamed]).toEqual([latestFlush, 1]);
   own.tick(now);
   expect(renamed).toBe(1);
+});
+
+it('only a trusted clock begins a slew, and only for a reading that is stored', () => {
+  hlc.noteStored(hlcFromMs(now + HOUR_MS));
+  own.tick(now);
+  expect(slews).toBe(0);
+  answered('n2', 'n3');
+  own.tick(now);
+  expect(slews).toBe(1);
+  pass(HOUR_MS);
+  hlc.startAbove(hlcFromMs(now + HOUR_MS));
+  own.tick(now);
+  expect([slews, renamed]).toEqual([1, 1]);
+});
+
+it('after a jump the peers are asked for their time once, a moment later', () => {
+  now += HOUR_MS;
+  own.tick(now);
+  expect(comparisons).toBe(0);
+  for (let i = 0; i < 20; i++) {
+    pass(100);
+    own.tick(now);
+  }
+  expect(comparisons).toBe(1);
 });

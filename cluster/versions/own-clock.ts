@@ -15,6 +15,12 @@ const ALONE_WAITS_MS = 10_000;
  */
 const FORSAKEN_WAITS_MS = 3_600_000;
 
+/**
+ * After a jump the peers' clocks are read this many ms later. The delay lets clocks that are set together
+ * arrive, since a peer whose clock is off gets disconnected.
+ */
+const COMPARE_AFTER_MS = 100;
+
 export interface OwnClockOptions {
   readonly clock: Clock;
   readonly hlc: HybridClock;
@@ -27,13 +33,19 @@ export interface OwnClockOptions {
    * flushed.
    */
   readonly latestFlush: () => number;
+  /** Returns the highest reading that the node has stored without telling the hybrid clock. */
+  readonly highestStored: () => number;
+  /** Begins a slew above the hybrid clock's readings, if it can. */
+  readonly slew: (nowMs: number) => void;
+  /** Asks all peers for their time. */
+  readonly compare: () => void;
   /** Switches this node to writer names that have never been used. */
   readonly rename: () => void;
 }
 
 /**
- * Decides whether this node's wall clock can be trusted for irreversible actions, and resets the hybrid clock
- * after the wall clock was ahead.
+ * Decides whether this node's wall clock can be trusted for irreversible actions, and brings the hybrid
+ * clock in line after the wall clock was ahead.
  *
  * Peers exclude a node with a wrong clock, but only once they notice. So the clock is trusted only if most
  * members have agreed with it since its last jump. It then stays trusted, even if those members die.
@@ -45,6 +57,8 @@ export class OwnClock {
   private readonly startedAt: number;
   private wasSetAhead = false;
   private isConfirmed = false;
+  private compareAt = Number.POSITIVE_INFINITY;
+  private setAheadAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: OwnClockOptions) {
     const { clock } = options;
@@ -58,8 +72,10 @@ export class OwnClock {
     const offset = clock.now() - elapsed;
     if (Math.abs(offset - this.offset) > maxDriftMs()) {
       this.wasSetAhead = offset > this.offset;
+      if (this.wasSetAhead) this.setAheadAt = elapsed;
       this.offset = offset;
       this.setAt = elapsed;
+      this.compareAt = elapsed + COMPARE_AFTER_MS;
       this.isConfirmed = false;
       guard.ownWasSet();
     }
@@ -78,6 +94,11 @@ export class OwnClock {
     return (!this.isRight && this.wasSetAhead) || hlc.isTooFarAhead(hlc.latest, clock.now());
   }
 
+  /** Whether the wall clock has jumped ahead within the last `ms`. */
+  wasSetAheadWithin(ms: number): boolean {
+    return this.options.clock.elapsed() - this.setAheadAt < ms;
+  }
+
   private majorityAgrees(elapsed: number): boolean {
     const topology = this.options.topology();
     if (topology === undefined) return false;
@@ -92,14 +113,29 @@ export class OwnClock {
     return 2 * (1 + agreeing.length) > 1 + present.length;
   }
 
-  /**
-   * Sets the hybrid clock back once a wall clock that was ahead has been corrected. Otherwise peers would
-   * refuse this node's writes until their clocks caught up. This is skipped with one replica per key: no peer
-   * refuses writes then, and each write of an affected key would push the clock ahead again.
-   */
+  /** A single node serves at once, and its first flush must already cover what it has stored. */
+  formed(): void {
+    this.tick(this.options.clock.now());
+  }
+
   tick(nowMs: number): void {
-    const { hlc, topology, latestFlush, rename } = this.options;
-    if (!hlc.isTooFarAhead(hlc.latest, nowMs) || !this.isRight || topology()!.n === 1) return;
+    const { hlc, clock, highestStored, compare } = this.options;
+    hlc.noteStored(highestStored());
+    if (this.isRight) this.bringInLine(nowMs);
+    else if (clock.elapsed() >= this.compareAt) {
+      this.compareAt = Number.POSITIVE_INFINITY;
+      compare();
+    }
+  }
+
+  /** Without this, peers would refuse the readings of a clock that was ahead until their own had caught up. */
+  private bringInLine(nowMs: number): void {
+    const { hlc, topology, latestFlush, slew, rename } = this.options;
+    // Later writes and flushes must be above what is stored, so all hybrid clocks have to go on from there.
+    if (hlc.isTooFarAhead(hlc.stored, nowMs)) slew(nowMs);
+    // No slew covers these readings, so the hybrid clock is set back. With one replica per key it stays: no
+    // peer refuses writes then, and each write of an affected key would push the clock ahead again.
+    if (!hlc.isTooFarAhead(hlc.latest, nowMs) || topology()!.n === 1) return;
     const floor = latestFlush();
     if (hlc.isTooFarAhead(floor, nowMs)) return;
     hlc.restart(nowMs, floor);

@@ -46,7 +46,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   'bgsave.test.ts has its cases': ['Scheduled backups'],
   'undo.test.ts carries it out': ['Continuous backups', 'Undoing a mistake'],
   'replicas.test.ts carries it out': ['Changing the number of replicas'],
-  "the simulator's clocks.test.ts carries it out": ['After a clock was ahead'],
+  "the simulator's slews.test.ts carries it out": ['After a clock was ahead'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };

@@ -14,6 +14,7 @@ import {
   RING_STEP_FAULTS,
   ROUND_FAULTS,
   SICKNESS_FAULTS,
+  TIME_SOURCE_FAULTS,
 } from './faults/all.js';
 import { withReplicaChanges } from './faults/replica-plan.js';
 import { searchPlan } from './search/search-plan.js';
@@ -387,6 +388,7 @@ function withScripts(plan: Plan, random: SimRandom): Plan {
 function plainPlan({ seed, nodes, minutes, sloppy }: SwarmOptions): Plan {
   const random = new SimRandom(`swarm ${seed}`);
   const faults = [...FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
+  if (faults.includes('clock jumps ahead')) faults.push(...TIME_SOURCE_FAULTS.keys());
   const everyMs = between(random, 300, 20_000);
   const { settings, levels } = chooseSettings(random);
   const seconds = minutes * 60;

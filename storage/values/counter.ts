@@ -1,5 +1,5 @@
 import { addDecimals, type Decimal, decimalOf, negated } from './decimal.js';
-import { hlcFromMs } from './hlc-time.js';
+import type { TimeScale } from './hlc-time.js';
 import { WRITER_BYTES } from './writers.js';
 
 /**
@@ -77,9 +77,9 @@ function isNothing({ hlc }: Base): boolean {
  * Whether `base` started from a missing key after `other` had already been written, deleted or expired. Its
  * writer then did not know of `other`.
  */
-export function isUnaware(base: Base, other: Base): boolean {
+export function isUnaware(base: Base, other: Base, timeScale: TimeScale): boolean {
   if (!isNothing(base) || isNothing(other)) return false;
-  return -base.hlc > other.hlc && -base.hlc >= hlcFromMs(other.expiredAt);
+  return -base.hlc > other.hlc && -base.hlc >= timeScale.readingAt(other.expiredAt);
 }
 
 /** The base (starting point) of a counter whose key has seen writes up to `hlc`, but has no version left. */

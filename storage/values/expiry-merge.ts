@@ -1,6 +1,5 @@
 import { swept } from './collections/collection-merge.js';
 import { expiringAt } from './collections/collection-version.js';
-import { hlcFromMs } from './hlc-time.js';
 import { isDeletion, type Version } from './key-record.js';
 import { isUnitable } from './sketch-siblings.js';
 import { stampsOf, typeBefore } from './stamps.js';
@@ -46,10 +45,10 @@ export function withLatestExpiry(
   const latest = latestSetter(version, siblings);
   if (latest === version || latest.expireAt === version.expireAt) return version;
   const isLonger = version.expireAt !== 0 && (latest.expireAt === 0 || latest.expireAt > version.expireAt);
-  if (!isLonger) return shortened(version, latest);
+  if (!isLonger) return shortened(version, latest, writers);
   // If the other side wrote after this version expired, the partition outlasted the expiry. The result must
   // not depend on whether the sweeper has run yet.
-  const hasEnded = version.type === TOMBSTONE || latest.hlc >= hlcFromMs(version.expireAt);
+  const hasEnded = version.type === TOMBSTONE || latest.hlc >= writers.timeScale.readingAt(version.expireAt);
   if (!hasEnded) return expiringLike(version, latest);
   // The string that a linearizable write has replaced never comes back.
   const isFinal = isSerial(writers, version.writer) && replacesValue(version, latest);
@@ -85,8 +84,8 @@ function expiryAppliesTo(setter: Version, version: Version): boolean {
  * before that expiry. Returns any other version unchanged. Merged collections and counters end at their
  * earliest expiry anyway.
  */
-function shortened(version: Version, setter: Version): Version {
-  const isBefore = stampsOf(version).valueAt < hlcFromMs(setter.expireAt);
+function shortened(version: Version, setter: Version, { timeScale }: WriterTable): Version {
+  const isBefore = stampsOf(version).valueAt < timeScale.readingAt(setter.expireAt);
   const hides = stampsOf(version).valueAt > stampsOf(setter).valueAt;
   if (!isBefore || !hides || isCollection(typeBefore(version))) return version;
   const ending = expiringLike(version, setter);

@@ -166,7 +166,7 @@ export {
   nextLayer,
 } from './filter-layout.js';
 export { freeMemory } from './free-memory.js';
-export { hlcFromMs, hlcToMs } from './hlc-time.js';
+export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hlcFromMs } from './hlc-time.js';
+import { hlcFromMs, TimeScale } from './hlc-time.js';
 import { NEVER_WRITTEN, type Version } from './record.js';
 import { REGISTERS, Sketch } from './sketch.js';
 import { unitedSketch } from './sketch-siblings.js';
@@ -23,7 +23,7 @@ const deleted = (second: number, expired = 0): Version => at(second, '', expired
 
 /** Which registers are raised. */
 function shown(...newestFirst: readonly Version[]): Record<number, number> | undefined {
-  const united = unitedSketch(newestFirst);
+  const united = unitedSketch(newestFirst, new TimeScale());
   if (united === undefined) return undefined;
   const registers = Sketch.of(united.payload).registers();
   expect(registers.length).toBe(REGISTERS);
@@ -54,14 +54,14 @@ describe('HyperLogLogs that both sides of a partition have added to', () => {
   });
 
   it('expire together, whoever knew of it, and whether or not it was swept', () => {
-    expect(unitedSketch([at(2, left), at(1, right, 9)])?.expireAt).toBe(START + 9000);
-    expect(unitedSketch([at(2, left, 8), at(1, right, 9)])?.expireAt).toBe(START + 8000);
-    expect(unitedSketch([at(2, left), deleted(1, 9)])?.expireAt).toBe(START + 9000);
+    expect(unitedSketch([at(2, left), at(1, right, 9)], new TimeScale())?.expireAt).toBe(START + 9000);
+    expect(unitedSketch([at(2, left, 8), at(1, right, 9)], new TimeScale())?.expireAt).toBe(START + 8000);
+    expect(unitedSketch([at(2, left), deleted(1, 9)], new TimeScale())?.expireAt).toBe(START + 9000);
   });
 
   it('keep what was added after the others had expired', () => {
     for (const expired of [at(2, right, 5), deleted(2, 5)]) {
-      const united = unitedSketch([at(6, left), expired, at(1, right)]);
+      const united = unitedSketch([at(6, left), expired, at(1, right)], new TimeScale());
       expect(united?.expireAt).toBe(0);
       expect(shown(at(6, left), expired, at(1, right))).toEqual({ 1: 3, 2: 5 });
     }

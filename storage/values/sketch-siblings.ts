@@ -1,5 +1,5 @@
 import { expiringAt } from './collections/collection-version.js';
-import { hlcToMs } from './hlc-time.js';
+import type { TimeScale } from './hlc-time.js';
 import { isDeletion, isNeverWritten, type Version } from './key-record.js';
 import { isSketch, unionOfSketches } from './sketch.js';
 import { writtenAt } from './stamps.js';
@@ -15,8 +15,8 @@ export function isUnitable(version: Version): boolean {
  * partition count. Of Bloom filters it merges only the expiry, because their bits may be on disk
  * (`filter-union.ts`). Returns undefined if the newest version is neither, or there is nothing to merge.
  */
-export function unitedSketch(siblings: readonly Version[]): Version | undefined {
-  const parts = partsOfUnion(siblings);
+export function unitedSketch(siblings: readonly Version[], timeScale: TimeScale): Version | undefined {
+  const parts = partsOfUnion(siblings, timeScale);
   if (parts === undefined) return undefined;
   const { versions, expireAt } = parts;
   const [newest] = versions;
@@ -35,16 +35,17 @@ export function unitedSketch(siblings: readonly Version[]): Version | undefined 
  */
 export function partsOfUnion(
   siblings: readonly Version[],
+  timeScale: TimeScale,
 ): { readonly versions: readonly Version[]; readonly expireAt: number } | undefined {
   const written = siblings.filter((version) => !isNeverWritten(version));
   const [newest] = written;
   if (newest === undefined || written.length < 2 || !isUnitable(newest)) return undefined;
-  const newestAt = hlcToMs(writtenAt(newest));
+  const newestAt = timeScale.timeOf(writtenAt(newest));
   const endedAt = Math.max(0, ...written.map(({ expireAt }) => (expireAt <= newestAt ? expireAt : 0)));
   const versions = [newest];
   let { expireAt } = newest;
   for (const version of written.slice(1)) {
-    if (hlcToMs(writtenAt(version)) < endedAt || isDeletion(version)) break;
+    if (timeScale.timeOf(writtenAt(version)) < endedAt || isDeletion(version)) break;
     if (version.expireAt !== 0 && (expireAt === 0 || version.expireAt < expireAt))
       expireAt = version.expireAt;
     if (version.type !== newest.type || !isUnitable(version)) break;

@@ -159,14 +159,16 @@ export function together(versions: readonly Version[], now: number, writers: Wri
 
 function ofReconciled(siblings: readonly Version[], now: number, writers: WriterTable): Together {
   if (siblings.length === 1) return unmerged(siblings[0], now, writers);
-  const sketch = unitedSketch(siblings);
+  const sketch = unitedSketch(siblings, writers.timeScale);
   if (sketch !== undefined) return unmerged(sketch, now, writers);
   const all = siblings.map((version) => unmerged(version, now, writers));
   // Find the newest base (the value that increments start from) first, and merge afterwards. Versions that
   // expired at the same time share one base, which ranks as the newest of them.
   const newest = all.reduce((best, next) => (isNewerBase(next.base, best.base) ? next : best));
   const known = all.filter(({ base }) => sameBase(base, newest.base)).reduce(joined);
-  const unaware = all.filter(({ base, counter }) => counter !== undefined && isUnaware(base, newest.base));
+  const unaware = all.filter(
+    ({ base, counter }) => counter !== undefined && isUnaware(base, newest.base, writers.timeScale),
+  );
   const start = unaware.length > 0 ? countedFrom(known, now) : undefined;
   if (start === undefined) return known;
   const version = unaware[0].version.hlc > known.version.hlc ? unaware[0].version : known.version;
@@ -260,8 +262,8 @@ function withOlderFilters(
   writers: WriterTable,
 ): Version {
   const texts = textsAmong(reconciled(siblings, writers), now);
-  const filters =
-    partsOfUnion(texts.slice(texts.findIndex(({ type }) => type === BLOOM_FILTER)))?.versions ?? [];
+  const fromFirstFilter = texts.slice(texts.findIndex(({ type }) => type === BLOOM_FILTER));
+  const filters = partsOfUnion(fromFirstFilter, writers.timeScale)?.versions ?? [];
   return filters.length < 2 || filters.some(isHead) ? shown : unitedFilter(shown, filters, siblings, writers);
 }
 
@@ -306,7 +308,7 @@ function presenceOfAll(versions: readonly Version[], now: number, writers: Write
   const siblings = reconciled(versions, writers);
   const { text, newest } = contenders(siblings, now, writers);
   if (newest === undefined || !hasElements(siblings, newest, now, writers)) return text;
-  return withoutPayload(newest, earliestExpiry(partiesOf(siblings, newest, now).alive));
+  return withoutPayload(newest, earliestExpiry(partiesOf(siblings, newest, now, writers).alive));
 }
 
 /**
@@ -321,7 +323,7 @@ function hasElements(
   now: number,
   writers: WriterTable,
 ): boolean {
-  const { alive, cut } = partiesOf(siblings, newest, now);
+  const { alive, cut } = partiesOf(siblings, newest, now, writers);
   // A disk scan sees only the head records of large values, without their elements. It cannot tell which
   // fields have expired, or which elements an expiry has removed since those records were written.
   if (alive.some(isHead)) return !alive.some(isEmptiedHead) && alive.some(({ hlc }) => hlc >= cut);

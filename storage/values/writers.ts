@@ -1,3 +1,5 @@
+import { TimeScale } from './hlc-time.js';
+
 /**
  * The length of a writer id. A writer is one incarnation of one node: a 16-byte node id and a 2-byte
  * incarnation. A node takes a new incarnation after every unclean stop. It may have lost unsynced writes of
@@ -9,6 +11,8 @@
 export const WRITER_BYTES = 18;
 
 export class WriterTable {
+  /** Says when the writers issued their readings. Every merge needs it beside their ids, to judge expiries. */
+  readonly timeScale = new TimeScale();
   private readonly ids: string[] = [];
   private readonly rawIds: Buffer[] = [];
   private readonly indexes = new Map<string, number>();

@@ -91,6 +91,15 @@ export class PendingProposals {
     return size;
   }
 
+  /** The highest timestamp of the proposals. A proposal's last key was written last. */
+  get highestHlc(): number {
+    let highest = 0;
+    this.forEach(({ proposal }) => {
+      highest = Math.max(highest, proposal.keys.at(-1)?.hlc ?? 0);
+    });
+    return highest;
+  }
+
   /** Whether any proposal is still neither merged into the records nor dropped. */
   get isAnyOpen(): boolean {
     for (const list of this.bySlot.values()) if (list.some(isOpen)) return true;

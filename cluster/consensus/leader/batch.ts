@@ -18,11 +18,11 @@ import {
   Overlay,
 } from '../../replication/index.js';
 import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
-import { Effect, Failure, MAX_WAIT_MS, type StepId, tooFewReachable } from '../../rpc/index.js';
+import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
-import { NOT_KEPT, ReplyLog } from '../reply-log.js';
+import { NOT_KEPT, ReplyLog, replyLogLifeMs } from '../reply-log.js';
 import { knowsMoreSerial } from '../serial-names.js';
 import { isInOrder, notApplied, type Task } from '../task.js';
 import { answerKey, type ReplyLogEntries } from './internal-keys.js';
@@ -156,12 +156,9 @@ export abstract class Batch {
     }
   }
 
-  /**
-   * When a reply log written in this batch expires, in Unix ms. A step may be retried for `MAX_WAIT_MS`, and
-   * its last attempt may wait as long again.
-   */
+  /** When a reply log written in this batch expires, in Unix ms. */
   private get replyLogExpiry(): number {
-    return this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
+    return this.world.now() + replyLogLifeMs(this.world.requestTimeout());
   }
 
   /**

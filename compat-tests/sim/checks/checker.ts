@@ -66,6 +66,8 @@ export class Checker {
   reads = 0;
   /** Number of reads that were also checked for staleness. */
   freshReads = 0;
+  /** When the hybrid clock readings of slews were issued, in Unix ms. */
+  readonly slewedTimes = new Map<number, number>();
   private flushedBefore = -1;
   private readonly issued = new Map<string, Issued>();
   private readonly versionsOf = new Map<string, Issued[]>();

@@ -1,5 +1,5 @@
 import { busyFaults } from './busy-faults.js';
-import { clockFaults } from './clock-faults.js';
+import { clockFaults, clocksJumpTogether } from './clock-faults.js';
 import { coordinatorFaults } from './coordinator-faults.js';
 import { diskFaults, logFaults } from './disk-faults.js';
 import type { Fault } from './fault.js';
@@ -21,6 +21,9 @@ export const FAULTS: ReadonlyMap<string, Fault> = byName([
   ...diskFaults,
   ...clockFaults,
 ]);
+
+/** Faults that strike the clocks of all nodes. */
+export const TIME_SOURCE_FAULTS: ReadonlyMap<string, Fault> = byName([clocksJumpTogether]);
 
 /** Cuts among the replicas of a busy slot. They strike only while all nodes are connected. */
 export const SLOT_CUTS: ReadonlyMap<string, Fault> = byName(slotCuts);

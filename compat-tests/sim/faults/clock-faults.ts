@@ -43,6 +43,24 @@ export const clockFaults: readonly Fault[] = [
   },
 ];
 
+/** A wrong time source. Each clock takes the wrong time, and later the right one, at its own moment. */
+export const clocksJumpTogether: Fault = {
+  name: 'clocks jump together',
+  strike(world) {
+    const { random, nodes } = world;
+    const ms = random.between(LITTLE_MS, FAR_MS);
+    const spreadMs = random.pick([1, 100, 2000]);
+    const first = random.pick(nodes);
+    set(world, first, ms);
+    // No clock may follow once the faults are healed.
+    for (const node of nodes) later(world, 0, spreadMs, () => first.skewMs === ms && set(world, node, ms));
+    later(world, spreadMs, FAR_MS, () => {
+      for (const node of nodes) later(world, 0, spreadMs, () => set(world, node, 0));
+    });
+    return true;
+  },
+};
+
 function set(world: SimWorld, node: SimNode, ms: number): void {
   world.tell(`the clock of ${node.address} is off by ${Math.round(ms)} ms`);
   node.skewMs = ms;

@@ -65,7 +65,7 @@ export class SerialWorkload {
   ) {
     const { level = SERIAL, thinkMs = THINK_MS } = plan;
     this.level = level;
-    this.objects = makeObjects(plan);
+    this.objects = makeObjects(plan, (dot) => timeOfDot(dot, world));
     this.mixedKeys = this.objects.filter(({ linearizable }) => !linearizable).flatMap(({ keys }) => keys);
     this.clients = Array.from(
       { length: plan.clients },
@@ -107,16 +107,10 @@ export class SerialWorkload {
   }
 }
 
-function makeObjects({
-  registers,
-  pairs,
-  counters,
-  banks,
-  locks,
-  mixed,
-  scripted = 0,
-  slots,
-}: SerialPlan): SharedObject[] {
+function makeObjects(
+  { registers, pairs, counters, banks, locks, mixed, scripted = 0, slots }: SerialPlan,
+  timeOf: (dot: string) => number,
+): SharedObject[] {
   let made = 0;
   const key = (name: string): string => `${name}{serial${made % slots}}`;
   const several = (count: number, make: (i: number) => SharedObject): SharedObject[] =>
@@ -144,7 +138,8 @@ function makeObjects({
   ];
 }
 
-/** Extracts the hybrid clock reading from a dot, as Unix ms. */
-function timeOf(dot: string): number {
-  return hlcToMs(Number(dot.slice(dot.lastIndexOf('@') + 1)));
+/** Returns the time of a dot's hybrid clock reading, in Unix ms. */
+function timeOfDot(dot: string, { checker }: SimWorld): number {
+  const reading = Number(dot.slice(dot.lastIndexOf('@') + 1));
+  return checker.slewedTimes.get(reading) ?? hlcToMs(reading);
 }

@@ -1,3 +1,4 @@
+import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
@@ -38,6 +39,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
   [
     quorumMutants,
     versionMutants,
+    clockMutants,
     contextMutants,
     collectionMutants,
     streamMutants,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
+import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
@@ -97,6 +98,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ...(IS_LONG ? SLOW : []),
     ...serviceMutants.map(({ name }) => name),
     ...[
+      ...clockMutants,
       ...commandMutants,
       ...groupMutants,
       ...leaseMutants,

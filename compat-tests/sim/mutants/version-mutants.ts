@@ -1,9 +1,7 @@
-import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
 import { ProcessStarts } from '../../../cluster/membership/process-starts.js';
 import type { Coordinator } from '../../../cluster/replication/coordinator.js';
 import type { Operation } from '../../../cluster/replication/operation.js';
 import { Versioning } from '../../../cluster/replication/versioning.js';
-import { HybridClock } from '../../../cluster/versions/hlc.js';
 import { OwnWriters } from '../../../cluster/versions/own-writers.js';
 import { type FolderStart, folderStarts } from '../../../storage/folder/folder-starts.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
@@ -82,31 +80,6 @@ export const versionMutants: readonly Mutant[] = [
     faults: [],
     scenario: folderUsedTwice,
     make: () => replace(ProcessStarts.prototype, 'objection', () => () => null),
-  },
-  {
-    name: 'any clock is right',
-    mistake: 'nodes whose clocks are far off are let in, and their readings taken over',
-    faults: ['clock jumps ahead'],
-    // Often enough, and it has happened to everybody's clock in the end.
-    everyMs: 40_000,
-    make: () => {
-      const observe = replace<{ last: number }, [number, number], boolean>(
-        HybridClock.prototype,
-        'observe',
-        () =>
-          function (reading) {
-            this.last = Math.max(this.last, reading);
-            return true;
-          },
-      );
-      const greeted = replace(ClockGuard.prototype, 'greeted', () => () => null);
-      const measured = replace(ClockGuard.prototype, 'measured', () => () => null);
-      return () => {
-        observe();
-        greeted();
-        measured();
-      };
-    },
   },
 ];
 

@@ -109,7 +109,7 @@ it.each([1000, 100_000, 5_000_000])(
   },
 );
 
-it('versions that a node wrote with a fast clock do not advance its clock after the correction', () => {
+it('a key that a node wrote with a fast clock takes writes after a crash and the correction', () => {
   const world = new SimWorld(1, 3);
   world.form();
   const [first] = world.replicasOf(KEY);
@@ -119,8 +119,7 @@ it('versions that a node wrote with a fast clock do not advance its clock after 
   first.skewMs = 0;
   world.startAll();
   world.runFor(LONG_MS);
-  const { failure } = world.ask(first, { kind: 'set', keys: [KEY], value: 'two' });
-  expect(failure).toMatch(/max-clock-drift.*; the write was not applied/);
+  expect(world.ask(first, { kind: 'set', keys: [KEY], value: 'two' }).failure).toBe(null);
   expect(world.ask(first, { kind: 'set', keys: [`other{${KEY}}`], value: 'three' }).failure).toBe(null);
   judge(world);
   expect(world.ask(first, { kind: 'set', keys: [KEY], value: 'four' }).failure).toBe(null);

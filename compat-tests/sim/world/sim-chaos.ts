@@ -13,6 +13,7 @@ import {
   ROUND_FAULTS,
   SICKNESS_FAULTS,
   SLOT_CUTS,
+  TIME_SOURCE_FAULTS,
 } from '../faults/all.js';
 import type { Fault } from '../faults/fault.js';
 import type { SimWorld } from './sim-world.js';
@@ -57,6 +58,7 @@ export class SimChaos {
         COORDINATOR_FAULTS,
         BUSY_FAULTS,
         OUTAGE_FAULTS,
+        TIME_SOURCE_FAULTS,
       ]
         .map((faults) => faults.get(name))
         .find((one) => one !== undefined);

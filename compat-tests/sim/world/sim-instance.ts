@@ -231,6 +231,7 @@ export class SimInstance {
       firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
       saved,
     });
+    this.watchSlews();
     this.blocking = new Blocking(this.assembly, transport, clock, turn);
     if (settings.servesCommands) this.server = this.makeServer(turn);
     parts.votes.watch(transport.nodeId, this.assembly.registers.acceptor);
@@ -295,12 +296,25 @@ export class SimInstance {
   /** Returns true if a flush of database 0 known to this node removes versions with this clock reading. */
   hasFlushed(hlc: number): boolean {
     const version = { writer: 0, hlc, type: STRING, expireAt: 0, payload: '' } as const;
-    return this.store.admit(0, { context: [0, hlc], siblings: [version] }) === null;
+    return this.assembly.records.marks.admit(0, { context: [0, hlc], siblings: [version] }) === null;
   }
 
-  /** The latest reading of the node's hybrid clock, in Unix ms. */
+  /** The time that the latest reading of the node's hybrid clock stands for, in Unix ms. */
   get latestMs(): number {
-    return hlcToMs(this.assembly.records.hlc.latest);
+    const { latest, timeScale } = this.assembly.records.hlc;
+    return timeScale.timeOf(latest);
+  }
+
+  /** Tells the checker the time of each reading that is issued during a slew, which the reading does not show. */
+  private watchSlews(): void {
+    const { hlc } = this.assembly.records;
+    const next = hlc.next.bind(hlc);
+    hlc.next = (nowMs, floor): number => {
+      const reading = next(nowMs, floor);
+      const unixMs = hlc.timeScale.timeOf(reading);
+      if (unixMs !== hlcToMs(reading)) this.parts.checker.slewedTimes.set(reading, unixMs);
+      return reading;
+    };
   }
 
   /** Returns the node's current resource use, by gauge name. */

@@ -1,4 +1,3 @@
-import { hlcToMs } from '../../../cluster/versions/index.js';
 import {
   collectionOf,
   isCollection,
@@ -48,7 +47,7 @@ const siblings: ServerCommandSpec = {
       writeValue(call, isLive(version, now) ? version : undefined);
       reply.bulk(dotText(version, writers));
       reply.bulk(writerName(writers.id(version.writer)));
-      reply.integer(hlcToMs(version.hlc));
+      reply.integer(writers.timeScale.timeOf(version.hlc));
     }
   },
 };

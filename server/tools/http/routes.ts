@@ -75,8 +75,8 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       const file = files.get(c.req.path);
       return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
     })
-    .get('/kv/', ours, known, certified, getKey)
-    .put('/kv/', ours, known, certified, limit, putKey)
+    .get('/kv/', ours, known, certified, (c) => getKey(c, server.writers.timeScale))
+    .put('/kv/', ours, known, certified, limit, (c) => putKey(c, server.writers.timeScale))
     .delete('/kv/', ours, known, certified, limit, deleteKey);
 
   for (const path of new Set(app.routes.map(({ path }) => path))) {

@@ -1,5 +1,4 @@
 import { type Context, joinContexts, newestFirst } from '../context.js';
-import { hlcFromMs } from '../hlc-time.js';
 import type { Version } from '../key-record.js';
 import { typeBefore, withStamps, writtenAt } from '../stamps.js';
 import { isCollection, liesByName, STREAM, TOMBSTONE } from '../version-type.js';
@@ -55,13 +54,18 @@ export interface Parties {
  * if their writers did not know of the expiry. An expired value of another type does so only if it is newer
  * than `newest`.
  */
-export function partiesOf(siblings: readonly Version[], newest: Version, now: number): Parties {
+export function partiesOf(
+  siblings: readonly Version[],
+  newest: Version,
+  now: number,
+  { timeScale }: WriterTable,
+): Parties {
   const endsIt = (version: Version): boolean =>
     writtenAt(version) > writtenAt(newest) || typeBefore(version) === newest.type;
   const expired = siblings.filter((version) => hasEnded(version, now) && endsIt(version));
   return {
     alive: siblings.filter((version) => version.type === newest.type && !hasEnded(version, now)),
-    cut: hlcFromMs(Math.max(0, ...expired.map(({ expireAt }) => expireAt))),
+    cut: timeScale.readingAt(Math.max(0, ...expired.map(({ expireAt }) => expireAt))),
   };
 }
 
@@ -118,7 +122,7 @@ class Merge {
     private readonly writers: WriterTable,
     private readonly resolve: Resolve,
   ) {
-    const { alive, cut } = partiesOf(siblings, newest, now);
+    const { alive, cut } = partiesOf(siblings, newest, now, writers);
     const stored = alive.concat(siblings.filter(isRemoval)).map((one) => collectionOf(one, writers));
     const large = stored.flatMap(({ elements }) => (elements instanceof LargeElements ? [elements] : []));
     this.alive = alive;

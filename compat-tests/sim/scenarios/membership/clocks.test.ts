@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { ALL, QUORUM, SERIAL } from '../../../../cluster/ring/levels.js';
 import { judge } from '../../checks/judgement.js';
 import { holdings } from '../../checks/replicas.js';
-import { ThreeNodes } from '../../unsharded/three-nodes.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
@@ -63,14 +62,14 @@ it.each([false, true])(
     first.start();
     world.runFor(TRUSTED_MS);
     const other = `other{${KEY}}`;
-    expect(world.ask(first, { kind: 'set', keys: [KEY], value: 'two' }).failure).toMatch(/max-clock-drift/);
+    expect(world.ask(first, { kind: 'set', keys: [KEY], value: 'two' }).failure).toBe(null);
     expect(world.ask(first, { kind: 'set', keys: [other], value: 'three' }).failure).toBe(null);
     expect(
       world.ask(first, { kind: 'step', keys: [other], level: SERIAL, step: { do: 'set', value: 'four' } })
         .failure,
     ).toBe(null);
-    // It would have to take along what was written ahead of time, and all that others write until then.
-    expect(world.ask(first, { kind: 'flush', keys: [] }).failure).toMatch(/nothing was flushed/);
+    expect(world.ask(first, { kind: 'flush', keys: [] }).failure).toBe(null);
+    expect(world.ask(first, { kind: 'get', keys: [KEY], level: ALL }).sights[0].siblings).toEqual([]);
     judge(world);
     expect(world.checker.violations).toEqual([]);
   },
@@ -112,26 +111,3 @@ it('a flush through a node whose clock is ahead does not delete later writes', (
   world.runFor(LONG_MS);
   expect(payloads(world, KEY)).toEqual(['soup', 'soup', 'soup']);
 });
-
-it.each(['auto', 'consensus'] as const)(
-  'a raised max-clock-drift brings writes back after all clocks were ahead, with sharding %s',
-  (sharding) => {
-    const AHEAD_MS = 30 * SECOND_MS;
-    const scene = new ThreeNodes(1, { sharding });
-    const { world, first } = scene;
-    const { maxClockDriftMs } = world.settings;
-    const countAfter = (ms: number): string => {
-      world.runFor(ms);
-      return scene.ask(first, 'INCR n');
-    };
-    for (const node of world.nodes) node.skewMs = AHEAD_MS;
-    expect(countAfter(TRUSTED_MS)).toBe('1');
-    for (const node of world.nodes) node.skewMs = 0;
-    expect(countAfter(TRUSTED_MS)).toMatch(/^NOQUORUM .*clock.*not applied/);
-    Object.assign(world.settings, { maxClockDriftMs: AHEAD_MS + SECOND_MS });
-    expect(countAfter(SECOND_MS)).toBe('2');
-    world.runFor(AHEAD_MS);
-    Object.assign(world.settings, { maxClockDriftMs });
-    expect(countAfter(SECOND_MS)).toBe('3');
-  },
-);

@@ -30,7 +30,7 @@ interface SearchWorld {
   readonly leader: Pick<LeaderReads, 'start'>;
   readonly ledger: Pick<MemoryLedger, 'reserveAll'>;
   readonly clock: Clock;
-  readonly hlc: Pick<HybridClock, 'next' | 'observe'>;
+  readonly hlc: Pick<HybridClock, 'next' | 'observe' | 'noteStored'>;
   readonly random: Random;
   /** Returns the stored database that clients know as database 0. */
   readonly database: () => number;
@@ -59,7 +59,10 @@ export class ClusterSearch {
     const { fact, indexes, database, hlc, clock } = this.world;
     this.catalog = this.catalog.reread(fact.text);
     // This node's later writes must not be skipped, even if its clock is behind.
-    for (const { definition } of this.catalog.indexes) hlc.observe(definition.skipsUpTo ?? 0, clock.now());
+    for (const { definition } of this.catalog.indexes) {
+      hlc.noteStored(definition.skipsUpTo ?? 0);
+      hlc.observe(definition.skipsUpTo ?? 0, clock.now());
+    }
     const db = database();
     indexes.define(this.catalog.indexes.map((index) => ({ ...index, id: this.localId(index), db })));
   }

@@ -1,0 +1,47 @@
+import { TombstoneCollector } from '../../../cluster/healing/tombstone-collector.js';
+import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
+import { ClockSlews } from '../../../cluster/node/clock-slews.js';
+import { HybridClock } from '../../../cluster/versions/hlc.js';
+import { OwnClock } from '../../../cluster/versions/own-clock.js';
+import { TimeScale } from '../../../storage/values/hlc-time.js';
+import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import * as scenes from './scenes.js';
+
+export const clockMutants: readonly Mutant[] = [
+  inScene('no slew', 'timestamps of clocks that were ahead stay refused', scenes.writesGoOn, () =>
+    replace(ClockSlews.prototype, 'begin', () => () => {}),
+  ),
+  inScene('slew kept secret', 'a node does not tell the others its slew', scenes.absentNodeReturns, () =>
+    replace(ClockSlews.prototype, 'linkUp', () => () => {}),
+  ),
+  inScene(
+    'grace by the wrong clock',
+    'the age of a tombstone is read from its timestamp, although that is ahead',
+    scenes.tombstonesGo,
+    () => replaceGetter(TombstoneCollector.prototype, 'timeScale', () => new TimeScale()),
+  ),
+  inScene(
+    'reply log expired early',
+    'a reply log is swept as soon as the clocks have jumped past its expiry',
+    scenes.stepRunsOnce,
+    () => replace(OwnClock.prototype, 'wasSetAheadWithin', () => () => false),
+  ),
+  inScene(
+    'any clock is right',
+    'nodes whose clocks are far off are let in, and their readings taken over',
+    scenes.oneClockAhead,
+    () => {
+      const undos = [
+        around<HybridClock, [number]>(HybridClock.prototype, 'observe', (hlc, _, reading) => {
+          hlc.startAbove(reading);
+          return true;
+        }),
+        replace(ClockGuard.prototype, 'greeted', () => () => null),
+        replace(ClockGuard.prototype, 'measured', () => () => null),
+      ];
+      return () => {
+        for (const undo of undos) undo();
+      };
+    },
+  ),
+];
