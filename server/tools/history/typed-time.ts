@@ -2,12 +2,17 @@
 // guess is refused here.
 
 import { type ParsedResult, parse } from 'chrono-node/en';
+import { plainTime } from './log-times.js';
+import { doubtAboutName, doubtAboutSeason, offsetOfZone } from './zone-names.js';
 
 const EXAMPLES = '"10 minutes ago", "14:05:30", "yesterday 2:05pm" or "2026-03-04 14:05:30 +01:00"';
-const UNIX_TIME = /^@?(\d{10})(?:\.(\d+)|(\d{3}))?$/;
+/** Matches Unix time in seconds, milliseconds, microseconds or nanoseconds. */
+const UNIX_TIME = /^@?(\d{10})([.,]\d+|(?:\d{3}){1,3})?$/;
+const FRACTION = /(?<=\d:\d\d:\d\d)[.,]\d+/;
+/** Matches a word after a time of day, which can only be the name of a zone. */
+const ZONE_NAME = /(?<=\d:\d\d(?: ?[ap]m)? |\d ?[ap]m )(?!UTC|GMT|ago)[a-z]{2,4}[tkba]$/i;
 /** Matches UTC, or an offset from it, after a time of day. The library reads `-05:00` as a range's end. */
-const ZONE =
-  /(?<=:\d\d(?:\.\d+)?|\d ?[ap]m) ?(?:(?:UTC|GMT)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?|UTC|GMT|Z)(?= |$)/i;
+const ZONE = /(?<=:\d\d|\d ?[ap]m) ?(?:(?:UTC|GMT)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?|UTC|GMT|Z)(?= |$)/i;
 const RANGE = /(^| )\d\d?:\d\d-\d\d?:\d\d/;
 const VAGUE = /\b(few|several|couple|about|around|roughly|before|after|midnight|night|last|past)\b/i;
 /** Matches an hour without a leading zero or without minutes, which may belong to a 12-hour clock. */
@@ -25,10 +30,15 @@ const CLOCK_SHIFTS = [-120, -60, -30, 30, 60, 120];
  */
 export function secondOf(typed: string, now: Date): number {
   const refusal = (why: string): Error => new Error(`--until "${typed}" ${why}. Write it like ${EXAMPLES}`);
-  const whole = typed.trim().replace(/\s+/g, ' ');
-  const [, unix, fraction, ms] = UNIX_TIME.exec(whole) ?? [];
-  if (unix !== undefined) return Number(unix) - (fraction || ms ? 1 : 0);
+  const plain = plainTime(typed.trim().replace(/\s+/g, ' '));
+  const [, unix, fraction] = UNIX_TIME.exec(plain) ?? [];
+  if (unix !== undefined) return Number(unix) - (fraction ? 1 : 0);
 
+  const rounded = plain.replace(FRACTION, '');
+  const name = ZONE_NAME.exec(rounded)?.[0].toUpperCase();
+  const offset = name && offsetOfZone(name);
+  if (name && !offset) throw refusal(doubtAboutName(name));
+  const whole = offset ? rounded.replace(ZONE_NAME, offset) : rounded;
   const [zone, sign = '+', hours = 0, minutes = 0] = ZONE.exec(whole) ?? [];
   const timezone = (sign === '-' ? -1 : 1) * (60 * Number(hours) + Number(minutes));
   const text = whole.replace(ZONE, '');
@@ -41,9 +51,11 @@ export function secondOf(typed: string, now: Date): number {
     const agoMs = STEADY_DAY.getTime() - parse(text, STEADY_DAY)[0].date().getTime();
     return Math.floor((now.getTime() - agoMs) / 1000);
   }
-  const doubt = doubtAbout(start, text) ?? (zone === undefined ? clockChangeAt(start) : undefined);
+  const doubt =
+    doubtAbout(start, text) ??
+    (zone === undefined ? clockChangeAt(start) : name && doubtAboutSeason(name, start.date()));
   if (doubt !== undefined) throw refusal(doubt);
-  return Math.floor(start.date().getTime() / 1000) - (/:\d\d\.\d/.test(text) ? 1 : 0);
+  return Math.floor(start.date().getTime() / 1000) - (rounded === plain ? 0 : 1);
 }
 
 function doubtAbout(time: ParsedResult['start'], text: string): string | undefined {
