@@ -233,6 +233,7 @@ export class ServerAssembly {
       vitals: bus.pulses,
       busy: busyMeter(),
       nodeId: folder.nodeId,
+      folderCreatedMs: folder.createdMs,
       incarnation: folder.incarnation,
       startNumber: folder.startNumber,
       lostSome: () => folder.outlive({ life: folder.startNumber, incarnation: folder.incarnation }),

@@ -15,6 +15,7 @@ export class Loads {
     private readonly node: Peers,
     private readonly counts: LiveCounts,
     private readonly engine: StorageEngine,
+    private readonly folderCreatedMs: number | undefined,
   ) {}
 
   /** Collects the loads, indexed by member number. The entry of a member that did not answer is undefined. */
@@ -34,20 +35,21 @@ export class Loads {
   }
 
   answer(reply: (answer: string) => void): void {
-    const { keys, diskBytes } = this.own();
-    reply(JSON.stringify([keys, diskBytes]));
+    const { keys, diskBytes, folderCreatedMs } = this.own();
+    reply(JSON.stringify([keys, diskBytes, folderCreatedMs]));
   }
 
   private own(): NodeLoad {
     const keys = this.counts.ofClients('total');
-    return { keys, diskBytes: this.engine.stats().diskBytes };
+    return { keys, diskBytes: this.engine.stats().diskBytes, folderCreatedMs: this.folderCreatedMs };
   }
 }
 
 function parseLoad(answer: string | null): NodeLoad | undefined {
   try {
-    const [keys, diskBytes] = JSON.parse(answer ?? '') as number[];
-    return Number.isSafeInteger(keys) && Number.isSafeInteger(diskBytes) ? { keys, diskBytes } : undefined;
+    const [keys, diskBytes, created] = JSON.parse(answer ?? '') as number[];
+    if (!Number.isSafeInteger(keys) || !Number.isSafeInteger(diskBytes)) return undefined;
+    return { keys, diskBytes, folderCreatedMs: Number.isSafeInteger(created) ? created : undefined };
   } catch {
     return undefined;
   }

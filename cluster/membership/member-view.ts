@@ -103,4 +103,6 @@ export interface NodeLoad {
   readonly keys: number;
   /** Size of the member's database on disk, in bytes. */
   readonly diskBytes: number;
+  /** When the member's data folder was made, in Unix ms; undefined if it does not report that. */
+  readonly folderCreatedMs?: number | undefined;
 }

@@ -198,7 +198,7 @@ export class Assembly {
     turn.addStage('disk', () => this.eviction.enforce());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
     this.deliveries = this.add(new Deliveries(this.context, this));
-    this.loads = new Loads(this.node, counts, engine);
+    this.loads = new Loads(this.node, counts, engine, this.inputs.folderCreatedMs);
   }
 
   private add<Part extends NodePart>(part: Part): Part {

@@ -28,6 +28,8 @@ export interface NodeInputs {
   readonly busy: () => number;
   /** The node's id, as 32 hex digits. */
   readonly nodeId: string;
+  /** Unix ms. It tells a new data folder from a lost one that had the same fixed `node-id`. */
+  readonly folderCreatedMs?: number;
   readonly incarnation: number;
   /** The number of this start. It rises each time a process starts on this data folder. */
   readonly startNumber: number;

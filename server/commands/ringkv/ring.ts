@@ -184,6 +184,7 @@ function writeMember(
     bytes: progress?.bytes ?? 0,
     done: progress?.done === true || topology.ring.phase === 'stable' ? 1 : 0,
     'ringkv-version': toWire(view.facts?.release ?? ''),
+    'folder-created': load?.folderCreatedMs ?? -1,
   });
 }
 
