@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
-import { copyFile, link, stat, statfs } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { WholeFile } from '../../../storage/folder/index.js';
+import { copyFile, link, mkdir, open, stat, statfs } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { syncFolder, WholeFile } from '../../../storage/folder/index.js';
 import { size } from '../../protocol/formats/index.js';
 import { isOwnBackup } from '../../services/rdb/index.js';
 import type { Backup } from './backup.js';
@@ -39,11 +39,28 @@ export async function keepOriginal(path: string): Promise<void> {
   for (let n = 1; ; n++) {
     const kept = `${path}.original${n === 1 ? '' : `-${n}`}`;
     const other = await stat(kept).catch(() => undefined);
+    if (other !== undefined && other.ino !== file.ino) continue;
     // Some file systems have no hard links.
-    if (other === undefined)
-      return link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
-    if (other.ino === file.ino) return;
+    if (other === undefined) await link(path, kept).catch(() => copySynced(path, kept));
+    // The second name must be on the disk before the first one is given to the backup.
+    return syncFolder(dirname(path));
   }
+}
+
+async function copySynced(from: string, to: string): Promise<void> {
+  await copyFile(from, to, constants.COPYFILE_EXCL);
+  const copy = await open(to, 'r');
+  await copy.sync().finally(() => copy.close());
+}
+
+/** Makes a folder and its missing parents, so that a power loss cannot take them away with their backups. */
+export async function makeSyncedFolder(path: string): Promise<void> {
+  const first = await mkdir(resolve(path), { recursive: true, mode: 0o700 });
+  for (let made = resolve(path); first !== undefined && made.startsWith(first); made = dirname(made))
+    await syncFolder(dirname(made)).catch((error: NodeJS.ErrnoException) => {
+      // A folder may be writable without being readable.
+      if (error.code !== 'EACCES') throw error;
+    });
 }
 
 /** Rejects if writing this many bytes would use the space that backups leave free. */

@@ -61,7 +61,7 @@ export class Backups implements BackupCalls {
     const { clock, log, settings } = host;
     this.lastSaveMs = clock.now();
     this.schedule = new Schedule({
-      ...{ values: settings.values, nodeId, now: clock.now, log },
+      ...{ values: settings.values, nodeId, now: clock.now, elapsed: clock.elapsed, log },
       write: (path, prepare) => this.write(this.start(path), prepare),
     });
   }

@@ -6,12 +6,13 @@ import { Schedule } from './schedule.js';
 
 let dir: string;
 let now: number;
+let aheadMs: number;
 let createdMs: number;
 let isFull: boolean;
 let tries: number;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'ringkv-schedule-'));
-  [isFull, tries, createdMs] = [false, 0, 0];
+  [isFull, tries, createdMs, now, aheadMs] = [false, 0, 0, 0, 0];
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
@@ -19,7 +20,8 @@ function daily(backupInterval = 86_400): Schedule {
   return new Schedule({
     values: { dir, backupDir: 'backups', backupInterval, backupKeep: 2 },
     nodeId: () => '0123abcd99',
-    now: () => now,
+    now: () => now + aheadMs,
+    elapsed: () => now,
     log: { info() {}, warn() {}, error() {} },
     async write(path, prepare) {
       tries++;
@@ -75,8 +77,23 @@ it('keeps the backups of a data folder that was lost, beside the newest of the n
   expect(files()).toEqual(['01T0000', '02T0000', '04T0000', '05T0000'].map(own));
 });
 
-it('goes on after a clock that was ahead, and keeps what it has just written', async () => {
+it.each([
+  ['ahead', 4, '09T1200', ['06T0000', '07T0000', '09T1200']],
+  ['back', -4, '01T1200', ['06T0000', '07T0000']],
+])('deletes nothing for a clock that jumps %s and returns', async (_, days, misdated, kept) => {
   const schedule = daily();
-  await lookAt(schedule, '20T00:00', '21T00:00', '02T00:00');
-  expect(files()).toEqual([own('02T0000'), own('21T0000')]);
+  await lookAt(schedule, '04T00:00', '05T00:00');
+  aheadMs = days * 86_400_000;
+  await lookAt(schedule, '05T12:00');
+  aheadMs = 0;
+  await lookAt(schedule, '05T12:01');
+  expect(files()).toEqual(['04T0000', '05T0000', misdated].sort().map(own));
+  await lookAt(schedule, '06T00:00', '07T00:00');
+  expect(files()).toEqual(kept.map(own));
+});
+
+it('takes the backup of a day although a file from a wrong clock has its date', async () => {
+  await lookAt(daily(), '09T12:00');
+  await lookAt(daily(), '09T00:00');
+  expect(files()).toEqual([own('09T0000'), own('09T1200')]);
 });

@@ -1,7 +1,8 @@
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Log } from '../../../cluster/environment.js';
 import type { SettingValues } from '../../settings/config/index.js';
+import { makeSyncedFolder } from './backup-file.js';
 
 /**
  * A failed backup is retried after this time, or in the next period of `backup-interval` if that begins
@@ -14,12 +15,16 @@ const RETRY_MS = 300_000;
  */
 const NAME = /^ringkv-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)-(\w+)\.rdb$/;
 const ID_DIGITS = 8;
+/** The clock has jumped if it gains or loses more than this between two backups. */
+const JUMP_MS = 60_000;
 
 export interface ScheduleHost {
   readonly values: Pick<SettingValues, 'dir' | 'backupDir' | 'backupInterval' | 'backupKeep'>;
   readonly nodeId: () => string;
   /** Unix ms. */
   readonly now: () => number;
+  /** A monotonic time in ms. */
+  readonly elapsed: () => number;
   readonly log: Log;
   /** Runs `prepare`, then writes a backup to `path`. If either fails, it logs the failure and rejects. */
   readonly write: (path: string, prepare: () => Promise<unknown>) => Promise<void>;
@@ -42,8 +47,12 @@ export class Schedule {
   private doneMs: number | undefined;
   private failedMs: number | undefined;
   private isBusy = false;
+  /** How far the clock was ahead of the monotonic time at the start, or at the last backup. */
+  private clockLeadMs: number;
 
-  constructor(private readonly host: ScheduleHost) {}
+  constructor(private readonly host: ScheduleHost) {
+    this.clockLeadMs = host.now() - host.elapsed();
+  }
 
   /**
    * Takes a backup if one is due. Call it every second; it never rejects. `createdMs` is the creation time of
@@ -68,14 +77,18 @@ export class Schedule {
   private async backUp(now: number, createdMs: number): Promise<void> {
     const { values, log } = this.host;
     const folder = resolve(values.dir, values.backupDir);
-    const times = await this.timesIn(folder);
-    this.newestMs = times.findLast((ms) => ms <= now) ?? 0;
+    const clockLeadMs = now - this.host.elapsed();
+    // A file from the future has a wrong date, or the clock is wrong. So it neither counts nor is deleted.
+    const times = (await this.timesIn(folder)).filter((ms) => ms <= now);
+    this.newestMs = times.at(-1) ?? 0;
     this.doneMs = times.find((ms) => this.isInPeriod(ms, now));
     if (this.doneMs !== undefined) return;
-    await this.host.write(join(folder, this.nameOf(now)), () =>
-      mkdir(folder, { recursive: true, mode: 0o700 }),
-    );
+    await this.host.write(join(folder, this.nameOf(now)), () => makeSyncedFolder(folder));
     this.doneMs = now;
+    const hasJumped = Math.abs(clockLeadMs - this.clockLeadMs) > JUMP_MS;
+    this.clockLeadMs = clockLeadMs;
+    // A backup that only a jump of the clock has made due must not displace an older one.
+    if (hasJumped) return;
     const older = times.filter((ms) => ms > createdMs);
     for (const ms of older.slice(0, Math.max(0, older.length + 1 - values.backupKeep)))
       await rm(join(folder, this.nameOf(ms)), { force: true }).catch((err) =>
