@@ -2,7 +2,7 @@
 // `ringkv backup --follow` and `ringkv restore --until`, on real nodes.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, cpSync, existsSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
@@ -12,6 +12,7 @@ import {
   type Generation,
   generationsIn,
   LOG_FILE,
+  restorableSpans,
   type Span,
   spanOf,
 } from '../server/tools/history/generation.js';
@@ -29,8 +30,8 @@ const thisSecond = (): number => Math.floor(Date.now() / 1000);
 const generations = (dir: string): Generation[] => generationsIn(dir, () => {});
 const spans = (dir: string): Span[] => generations(dir).flatMap((one) => spanOf(one) ?? []);
 
-async function started(count: number): Promise<{ nodes: readonly RingNode[]; dir: string }> {
-  const [cluster, folder] = [await RingCluster.start(count), temporaryFolder()];
+async function started(count: number, settings = {}): Promise<{ nodes: readonly RingNode[]; dir: string }> {
+  const [cluster, folder] = [await RingCluster.start(count, settings), temporaryFolder()];
   onTestFinished(() => cluster.stop().then(folder.remove));
   return { nodes: cluster.nodes, dir: folder.path };
 }
@@ -195,6 +196,56 @@ it.runIf(process.platform === 'linux')(
     expect(await loadIn(redis)).toBe(length);
   },
 );
+
+it('a lost node is restored into a new one at its address, which is then recorded', async () => {
+  const { nodes, dir } = await started(1, { 'node-id': 'a'.repeat(32) });
+  const [node] = nodes;
+  await node.command('SET', 'order', 'paid');
+  const first = await recording(node, dir);
+  await node.process.stop('SIGKILL');
+  await first.stop('SIGKILL');
+  rmSync(node.dir, { recursive: true });
+  await node.start();
+  await becomes(node, ['SET', 'early', 'bird'], /OK/);
+  const recorder = await recording(node, dir, '--keep', '1s', '--snapshot-every', '1h');
+  const [, lost] = await recorder.says(/new cluster.*`ringkv restore (\S+)`/);
+  await expectEnd(ringkv(node, 'restore', dir, '--replace'), 1, `${lost}, which ends at`);
+  await recorded(dir);
+  await expectEnd(ringkv(node, 'restore', lost, '--replace'), 0, '1 key restored');
+  await until(() => !existsSync(lost));
+  await expectEnd(ringkv(node, 'restore', dir, '--replace'), 0, 'restored');
+  expect(await node.command('MGET', 'order', 'early')).toBe(`*2\r\n${bulk('paid')}$-1\r\n`);
+});
+
+it("the recording goes on after the node's clock was an hour ahead", async () => {
+  const { nodes, dir } = await started(1);
+  const [node] = nodes;
+  const [flag, clock] = [join(dir, 'ahead'), join(dir, 'clock.cjs')];
+  writeFileSync(
+    clock,
+    `const { now } = Date; Date.now = () => now() + (require('fs').existsSync(${JSON.stringify(flag)}) ? 3600e3 : 0);`,
+  );
+  await node.process.stop();
+  node.process = new TestProcess(process.execPath, [
+    ...['--require', clock, MAIN, 'server'],
+    ...['--port', String(node.port), '--dir', node.dir],
+  ]);
+  await node.process.says(/listening on/);
+  const recorder = await recording(node, dir);
+  writeFileSync(flag, '');
+  await recorder.says(/clock has jumped ahead/);
+  rmSync(flag);
+  await recorder.says(/clock was set back/);
+  await node.command('SET', 'key', 'after');
+  await recorder.says(/aof-000002, which has every second/);
+  const second = thisSecond();
+  await until(() => restorableSpans(generations(dir)[1]).some(({ to }) => to >= second));
+  await recorder.stop();
+  for (const flags of [['--until', String(second)], []]) {
+    await expectEnd(ringkv(node, 'restore', dir, '--replace', ...flags), 0, 'restored');
+    expect(await node.command('GET', 'key')).toBe(bulk('after'));
+  }
+});
 
 /** Returns a way to the node on which each request for a snapshot takes more than a second. */
 async function withSlowSnapshots({ port }: RingNode): Promise<AddressInfo> {

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { SourceGiven, SwitchGiven } from '../tools/follow/index.js';
-import { holdsHistory } from '../tools/history/index.js';
+import { holdsHistory, isGeneration } from '../tools/history/index.js';
 import type { ImportOptions } from '../tools/import/index.js';
 import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../tools/operator/index.js';
 
@@ -103,7 +103,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
 
 function backupAt(path: string, { until }: Given): ImportOptions['source'] {
   if (URL_START.test(path)) return noServer;
-  if (until === undefined && !holdsHistory(path)) return path;
+  if (until === undefined && !holdsHistory(path) && !isGeneration(path)) return path;
   return async () => (await import('../tools/history/open-history.js')).openHistory(path, until);
 }
 

@@ -1,15 +1,20 @@
 // A continuous backup is a series of generations. Each is a folder with one multi-part AOF of Redis: a
 // snapshot, and a log of the changes after it. In the log, `#TS:n` precedes the changes of second n.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { WholeFile } from '../../../storage/folder/index.js';
 import type { StreamPlace } from '../follow/index.js';
 
 export const SNAPSHOT_FILE = 'appendonly.aof.1.base.rdb';
 export const LOG_FILE = 'appendonly.aof.1.incr.aof';
-const CHECKPOINT_FILE = 'checkpoint.json';
+export const CHECKPOINT_FILE = 'checkpoint.json';
 const NAME = /^aof-(\d{6,})$/;
+/**
+ * The leader sends its time every second. If two of its times are further apart than this many seconds, its
+ * clock has jumped, or it has stood still. The log cannot tell which.
+ */
+export const JUMP_SECONDS = 10;
 
 /** Describes the synced part of a log, which ends outside any transaction. Later bytes may be torn. */
 export interface Checkpoint extends StreamPlace {
@@ -20,8 +25,21 @@ export interface Checkpoint extends StreamPlace {
   /** The log's first and last timestamp in Unix seconds, by the leader's clock. Both are 0 if it has none. */
   readonly firstStamp: number;
   readonly lastStamp: number;
-  /** The seconds that end within a transaction of the log, oldest first. Their data is unknown. */
+  /** The stream's offset at the first timestamp. */
+  readonly firstOffset?: number;
+  /**
+   * The second that the leader's clock showed last, which is before `lastStamp` if the clock was set back.
+   * Releases up to 0.28.3 wrote none.
+   */
+  readonly clockSecond?: number;
+  /** The seconds whose data is unknown, oldest first: they end within a transaction, or the clock skipped them. */
   readonly gaps?: readonly Span[];
+  /** The seconds that the clock showed after it was set back. Their changes stand under `lastStamp`. */
+  readonly repeats?: readonly Span[];
+  /** The data folders of the cluster's members (`data-folders.ts`). */
+  readonly folders?: readonly string[];
+  /** True once the source has come back without the data that this generation ends with. */
+  readonly isLost?: boolean;
 }
 
 export interface Generation {
@@ -33,6 +51,25 @@ export interface Generation {
 export interface Span {
   readonly from: number;
   readonly to: number;
+}
+
+export function covers(spans: readonly Span[] | undefined, second: number): boolean {
+  return spans?.some(({ from, to }) => from <= second && second <= to) === true;
+}
+
+export function clockSecondOf({ checkpoint: { clockSecond, lastStamp } }: Generation): number {
+  return clockSecond ?? lastStamp;
+}
+
+/** Whether the leader's clock is so far behind the log's timestamps that only a new log can follow it. */
+export function isSetBack(generation: Generation): boolean {
+  return generation.checkpoint.lastStamp - clockSecondOf(generation) > JUMP_SECONDS;
+}
+
+/** Whether the log of `earlier` reaches the first second of `later`, in the same stream. */
+export function reaches({ checkpoint: earlier }: Generation, { checkpoint: later }: Generation): boolean {
+  const { id, firstStamp, firstOffset = 0 } = later;
+  return earlier.id === id && earlier.lastStamp >= firstStamp && earlier.offset >= firstOffset;
 }
 
 /** Returns the seconds of a generation, with its gaps. Only a later timestamp proves a second complete. */
@@ -50,6 +87,18 @@ export function restorableSpans({ checkpoint: { firstStamp, lastStamp, gaps = []
 export function holdsHistory(path: string): boolean {
   try {
     return numbersIn(path).some((number) => existsSync(join(pathOf(path, number), CHECKPOINT_FILE)));
+  } catch {
+    return false;
+  }
+}
+
+/** Whether the path names one subfolder of a continuous backup, whose log nobody has shortened. */
+export function isGeneration(path: string): boolean {
+  try {
+    return (
+      NAME.test(basename(resolve(path))) &&
+      statSync(join(path, LOG_FILE)).size >= readCheckpoint(path).logBytes
+    );
   } catch {
     return false;
   }
@@ -91,8 +140,14 @@ function readCheckpoint(folder: string): Checkpoint {
   const found: Checkpoint = JSON.parse(readFileSync(join(folder, CHECKPOINT_FILE), 'utf8'));
   const { id, offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp } = found;
   const numbers = [offset, logBytes, snapshotBytes, begunMs, firstStamp, lastStamp];
-  for (const { from, to } of found.gaps ?? []) numbers.push(from, to);
-  if (typeof id === 'string' && numbers.every((one) => Number.isSafeInteger(one) && one >= 0)) return found;
+  const { firstOffset = 0, clockSecond = 0, gaps = [], repeats = [], folders = [] } = found;
+  numbers.push(firstOffset, clockSecond);
+  for (const { from, to } of [...gaps, ...repeats]) numbers.push(from, to);
+  if (
+    [id, ...folders].every((one) => typeof one === 'string') &&
+    numbers.every((one) => Number.isSafeInteger(one) && one >= 0)
+  )
+    return found;
   throw new Error('a field is missing or damaged');
 }
 

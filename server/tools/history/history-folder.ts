@@ -1,7 +1,7 @@
 import { mkdir, rename, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { holdLock, syncFolder, WholeFile } from '../../../storage/folder/index.js';
-import { leaveReserve } from '../../execution/backup/index.js';
+import { leaveReserve, makeSyncedFolder } from '../../execution/backup/index.js';
 import { crc64 } from '../../services/rdb/index.js';
 import type { StreamPlace } from '../follow/index.js';
 import {
@@ -10,10 +10,10 @@ import {
   LOG_FILE,
   nextPathIn,
   SNAPSHOT_FILE,
-  spanOf,
   writeCheckpoint,
   writeWhole,
 } from './generation.js';
+import { withClockChecked } from './unchecked-logs.js';
 
 const MANIFEST_FILE = 'appendonly.aof.manifest';
 const MANIFEST = `file ${SNAPSHOT_FILE} seq 1 type b\nfile ${LOG_FILE} seq 1 type i\n`;
@@ -34,7 +34,7 @@ export class HistoryFolder {
   }
 
   static async open(dir: string, say: (line: string) => void): Promise<HistoryFolder> {
-    await mkdir(dir, { recursive: true, mode: 0o700 }).catch(({ code }: NodeJS.ErrnoException) => {
+    await makeSyncedFolder(dir).catch(({ code }: NodeJS.ErrnoException) => {
       throw new Error(
         code === 'EEXIST'
           ? `${dir} is a file, but --follow needs a folder`
@@ -47,11 +47,22 @@ export class HistoryFolder {
       );
     const folder = new HistoryFolder(dir, generationsIn(dir, say));
     await folder.dropDraft();
+    for (const generation of folder.generations) {
+      const checked = await withClockChecked(generation);
+      if (checked === generation.checkpoint) continue;
+      // Old generations must still be deleted if the disk is too full for this.
+      await writeCheckpoint(generation.path, checked).catch(() => {});
+      generation.checkpoint = checked;
+    }
     return folder;
   }
 
   /** Stores a snapshot as a new generation, whose log begins at this place of the stream. */
-  async add(snapshot: AsyncIterable<Buffer>, { id, offset }: StreamPlace): Promise<Generation> {
+  async add(
+    snapshot: AsyncIterable<Buffer>,
+    { id, offset }: StreamPlace,
+    folders: readonly string[],
+  ): Promise<Generation> {
     const { dir, draft } = this;
     try {
       await mkdir(draft, { mode: 0o700 });
@@ -64,6 +75,8 @@ export class HistoryFolder {
         begunMs: Date.now(),
         firstStamp: 0,
         lastStamp: 0,
+        clockSecond: 0,
+        folders,
       };
       await writeWhole(join(draft, LOG_FILE), '');
       await writeWhole(join(draft, MANIFEST_FILE), MANIFEST);
@@ -85,6 +98,8 @@ export class HistoryFolder {
     await this.dropDraft();
     await rename(generation.path, this.draft).catch(unlessMissing);
     this.generations.splice(this.generations.indexOf(generation), 1);
+    // Otherwise a power loss could keep the old name, and the deletion of some of its files.
+    await syncFolder(this.dir);
     await this.dropDraft();
   }
 
@@ -112,19 +127,6 @@ export class HistoryFolder {
   private dropDraft(): Promise<void> {
     return rm(this.draft, { recursive: true, force: true });
   }
-}
-
-/**
- * Returns the generations that no second from `oldest` on needs. If `oldest` falls into a gap, the last data
- * before the gap stays, since the cluster may have come back empty.
- */
-export function outdated(generations: readonly Generation[], oldest: number): Generation[] {
-  const needed = generations.findLastIndex(
-    (one) => (spanOf(one)?.from ?? Number.POSITIVE_INFINITY) <= oldest,
-  );
-  return generations.filter(({ checkpoint: { lastStamp } }, i) =>
-    lastStamp === 0 ? i < generations.length - 1 : i < needed && lastStamp <= oldest,
-  );
 }
 
 /** Cuts a log back to its checkpoint. Returns false if the log is missing, or shorter than that. */

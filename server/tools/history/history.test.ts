@@ -1,13 +1,23 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RdbWriter, type SavedData } from '../../services/rdb/index.js';
-import { type Generation, holdsHistory, LOG_FILE } from './generation.js';
-import { HistoryFolder, outdated } from './history-folder.js';
+import type { Target } from '../import/index.js';
+import { type Generation, holdsHistory, isSetBack, LOG_FILE, writeCheckpoint } from './generation.js';
+import { HistoryFolder } from './history-folder.js';
 import { LogAppender } from './log-appender.js';
 import { openHistory } from './open-history.js';
+import { Pruner } from './pruner.js';
 
 const START = Date.parse('2026-01-01T00:00:00Z');
 const SNAPSHOT = Buffer.concat([...new RdbWriter('redis-8').end()]);
@@ -18,23 +28,40 @@ beforeEach(async () => {
 });
 afterEach(() => rmSync(folder.dir, { recursive: true }));
 
-/** A number in the stream is the leader's time, in seconds after `START`. Each entry takes one offset. */
-async function record(id: string, ...stream: (string | number)[]): Promise<Generation> {
-  const generation = await folder.add(Readable.from([SNAPSHOT]), { id, offset: 0 });
+/**
+ * `source` is the stream's id, and then the members' folders. A number in the stream is the leader's time, in
+ * seconds after `START`. Each entry takes one offset.
+ */
+async function record(source: string, ...stream: (string | number)[]): Promise<Generation> {
+  const [id, ...folders] = source.split(' ');
+  const first = folder.generations.findLast(({ checkpoint }) => checkpoint.id === id)?.checkpoint.offset ?? 1;
+  const generation = await folder.add(Readable.from([SNAPSHOT]), { id, offset: first - 1 }, folders);
   const log = await LogAppender.open(generation, () => {});
   await log.append(
     stream.map((one, offset) => {
       const argv = typeof one === 'string' ? one.split(' ') : ['PING', String(START + 1000 * one)];
-      return { kind: 'command', argv, offset, end: offset + 1 };
+      return { kind: 'command', argv, offset, end: first + offset };
     }),
   );
   await log.close();
   return generation;
 }
 
-const at = (second: number): SavedData => openHistory(folder.dir, String(START / 1000 + second));
+const at = (second: number, path = folder.dir): Promise<SavedData> =>
+  openHistory(path, String(START / 1000 + second), () => {});
+const newest = (path = folder.dir): ReturnType<typeof openHistory> => openHistory(path, undefined, () => {});
+const seconds = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
-async function deletedIn(data: SavedData): Promise<string[]> {
+/** Returns the indexes of the generations that are due for deletion, `later` seconds after a first look. */
+async function outdated(keep: number, later = 0): Promise<number[]> {
+  const pruner = new Pruner(keep, () => {});
+  await pruner.outdated(folder.generations, 0);
+  return (await pruner.outdated(folder.generations, later)).map((one) => folder.generations.indexOf(one));
+}
+
+async function deletedIn(opening: SavedData | Promise<SavedData>): Promise<string[]> {
+  const data = await opening;
   const keys: string[] = [];
   for await (const items of data.read())
     for (const item of items) if (item.kind === 'command' && item.argv[0] === 'DEL') keys.push(item.argv[1]);
@@ -43,11 +70,11 @@ async function deletedIn(data: SavedData): Promise<string[]> {
 
 it('a second has its own writes and no later ones, even if a value looks like a timestamp', async () => {
   const odd = '\r\n#TS:9999999999\r\n';
-  await record('a', 1, `DEL ${odd}`, 1.5, 'PING', 'DEL b', 4, 'DEL c', 2, 'DEL d', 5, 'DEL e');
+  await record('a', 1, `DEL ${odd}`, 1.5, 'PING', 'DEL b', 4, 'DEL c', 4.5, 'DEL d', 5, 'DEL e');
   expect(await deletedIn(at(1))).toEqual([odd, 'b']);
   expect(await deletedIn(at(3))).toEqual([odd, 'b']);
   expect(await deletedIn(at(4))).toEqual([odd, 'b', 'c', 'd']);
-  expect(await deletedIn(openHistory(folder.dir, undefined))).toEqual([odd, 'b', 'c', 'd', 'e']);
+  expect(await deletedIn(newest())).toEqual([odd, 'b', 'c', 'd', 'e']);
 });
 
 it('a link that breaks within a transaction resumes before it', async () => {
@@ -59,15 +86,15 @@ it('a link that breaks within a transaction resumes before it', async () => {
 it('a second that is not recorded in full is refused, with the nearest ones', async () => {
   await record('a', 1, 4);
   await record('b', 7, 9);
-  expect(() => at(0)).toThrow(/oldest second is \S+:01Z/);
-  for (const second of [4, 6]) expect(() => at(second)).toThrow(/gap.*:03Z.* and \S+:07Z/);
-  expect(() => at(9)).toThrow(/newest whole second is \S+:08Z/);
+  await expect(at(0)).rejects.toThrow(/oldest second is \S+:01Z/);
+  for (const second of [4, 6]) await expect(at(second)).rejects.toThrow(/gap.*:03Z.* and \S+:07Z/);
+  await expect(at(9)).rejects.toThrow(/newest whole second is \S+:08Z/);
 });
 
 it('the seconds that end within a transaction are refused', async () => {
   await record('a', 1, 'DEL a', 2, 'MULTI', 'DEL b', 4, 'EXEC', 'DEL c', 5, 'MULTI', 7);
   expect(await deletedIn(at(1))).toEqual(['a']);
-  for (const second of [2, 3]) expect(() => at(second)).toThrow(/gap.*:01Z.* and \S+:04Z/);
+  for (const second of [2, 3]) await expect(at(second)).rejects.toThrow(/gap.*:01Z.* and \S+:04Z/);
   expect(await deletedIn(at(4))).toEqual(['a', 'b', 'c']);
   expect(folder.generations[0].checkpoint.lastStamp).toBe(START / 1000 + 5);
 });
@@ -81,19 +108,26 @@ it('a log that has lost its end gives only the seconds before that', async () =>
 
 it('a restore goes on when its generation is deleted', async () => {
   const generation = await record('a', 1, 'DEL a', 2);
-  const data = at(1);
+  const data = await at(1);
   await folder.remove(generation);
   expect(await deletedIn(data)).toEqual(['a']);
 });
 
-it('a generation stays until a later one reaches back far enough', async () => {
-  const all = [await record('a', 1, 11), await record('a', 10, 20), await record('b', 50, 60)];
-  const gone = [9, 11, 49, 50, 999].map((oldest) => outdated(all, START / 1000 + oldest).length);
-  expect(gone).toEqual([0, 1, 1, 2, 2]);
+it('a generation stays until later ones reach back far enough', async () => {
+  await record('a A@1', 1, 10);
+  await record('a A@1', 10, 20);
+  await record('b A@1', 50, 60);
+  expect([await outdated(21), await outdated(20), await outdated(10)]).toEqual([[], [0], [0, 1]]);
+  // A full disk stops the recording, and only deletions let it go on.
+  expect([await outdated(100, 79), await outdated(100, 80), await outdated(100, 999)]).toEqual([
+    [],
+    [0],
+    [0, 1],
+  ]);
 });
 
 it('a damaged snapshot leaves no files', async () => {
-  const adding = folder.add(Readable.from([SNAPSHOT.subarray(1)]), { id: 'a', offset: 0 });
+  const adding = folder.add(Readable.from([SNAPSHOT.subarray(1)]), { id: 'a', offset: 0 }, []);
   await expect(adding).rejects.toThrow('checksum');
   expect(readdirSync(folder.dir)).toEqual(['.ringkv-lock']);
 });
@@ -103,4 +137,120 @@ it("a user's dated copy of an AOF does not make a folder a continuous backup", a
   expect(holdsHistory(folder.dir)).toBe(false);
   await record('a', 0, 1);
   expect(holdsHistory(folder.dir)).toBe(true);
+});
+
+describe('a new cluster at the address of a lost one', () => {
+  /** Reports the restore to a cluster with this folder, at this second. */
+  async function restoreInto(id: string, created: number, second: number, path?: string): Promise<void> {
+    const ring = ['members', [['id', id, 'keys', 1, 'folder-created', created]]];
+    const target: Pick<Target, 'repeat'> = { repeat: async () => [ring, [String(START / 1000 + second)]] };
+    await (await newest(path)).onLoaded!(target as Target);
+  }
+
+  it.each([
+    ['has other ids', 'a A@1 B@1', 'b C@2 D@2'],
+    ['has the same fixed id', 'a A@1', 'b A@2'],
+    ['is too old to tell when its folder was made', 'a A', 'b A'],
+    ['was recorded by 0.28.3', 'a', 'b'],
+  ])('leaves the lost data to a restore, and undeleted, if it %s', async (_, lost, fresh) => {
+    await record(lost, 1, 2);
+    await record(lost, 2, 'DEL lost', 3);
+    await record(fresh, 10, 20);
+    await record(fresh, 20, 30);
+    expect(await deletedIn(newest())).toEqual(['lost']);
+    await expect(at(15)).rejects.toThrow(/new, empty cluster.*aof-000002, which ends at \S+:03Z/);
+    expect(await outdated(1, 999)).toEqual([0, 2]);
+  });
+
+  it('makes the user choose if it has data of its own', async () => {
+    const { path } = await record('a A@1', 1, 'DEL lost', 2, 'DEL last');
+    await record('b B@2', 10, 'DEL fresh', 20);
+    await expect(newest()).rejects.toThrow(/2 clusters.*aof-000001, which ends at \S+:02Z.*aof-000002/);
+    expect(await deletedIn(newest(path))).toEqual(['lost', 'last']);
+    expect(await deletedIn(at(1))).toEqual(['lost']);
+    expect(await deletedIn(at(10))).toEqual(['fresh']);
+  });
+
+  it('takes the place of the lost one once the restored data is recorded', async () => {
+    const { path } = await record('a A@1', 1, 'DEL lost', 2);
+    await record('b B@2', 10, 'DEL fresh', 20);
+    await restoreInto('spare', 3, 15, path);
+    await restoreInto('B', 2, 20, path);
+    await expect(newest()).rejects.toThrow('2 clusters');
+    await record('b B@2', 20, 'DEL restored', 25);
+    expect(await deletedIn(newest())).toEqual(['restored']);
+    expect([await outdated(5), await outdated(4)]).toEqual([[1], [0, 1]]);
+  });
+
+  it('does not take it with a copy that was made before the last writes', async () => {
+    const generation = await record('a A@1', 1, 'DEL early', 2);
+    await restoreInto('B', 2, 2);
+    const log = await LogAppender.open(generation, () => {});
+    await log.append([{ kind: 'command', argv: ['DEL', 'late'], offset: 3, end: 4 }]);
+    await log.close();
+    await record('b B@2', 10, 20);
+    expect(await outdated(1)).toEqual([]);
+  });
+
+  it.each([
+    ['a restart of an emptied node', ['a A@1', 'DEL a'], 'b A@1'],
+    ['a failover to a new member', ['a A@1 B@1', 'DEL a'], 'b B@1 C@2'],
+    ['a FLUSHALL and a restart of an old node', ['a A', 'DEL a', 'FLUSHALL'], 'b A'],
+  ])('is not seen in %s', async (_, [before, ...writes], after) => {
+    await record(before, 1, ...writes, 2);
+    await record(after, 10, 'DEL b', 20);
+    expect(await deletedIn(newest())).toEqual(['b']);
+    expect(await outdated(1)).toEqual([0]);
+  });
+});
+
+describe("a jump of the leader's clock", () => {
+  it('ahead and back leaves a gap, and calls for a new log', async () => {
+    const first = await record('a', 1, 'DEL a', 2, 3602, 'DEL b', 3603, 5, 'DEL c', 6);
+    expect(isSetBack(first)).toBe(true);
+    expect(await deletedIn(newest())).toEqual(['a', 'b', 'c']);
+    await record('a', 6, 'DEL d', 7);
+    expect(await deletedIn(at(1))).toEqual(['a']);
+    for (const second of [2, 5, 7, 3601]) await expect(at(second)).rejects.toThrow('gap');
+    expect(await deletedIn(at(6))).toEqual(['d']);
+  });
+
+  it('of a few seconds is followed in the same log', async () => {
+    const generation = await record('a', 1, 'DEL a', 2, 7, 'DEL b', 8, 5, 'DEL c', 6, 7, 8, 9, 'DEL d', 10);
+    expect(isSetBack(generation)).toBe(false);
+    for (const second of seconds(2, 8)) await expect(at(second)).rejects.toThrow(/gap|twice/);
+    expect(await deletedIn(at(9))).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('back makes the user choose between the two times of a second', async () => {
+    const { path } = await record('a', ...seconds(1, 10), 'DEL first', ...seconds(11, 30), 5);
+    const second = await record('a', 5, 'DEL second', ...seconds(6, 40));
+    for (const twice of [5, 10]) await expect(at(twice)).rejects.toThrow(/twice.*aof-000001, .*aof-000002/);
+    expect(await deletedIn(at(10, path))).toEqual(['first']);
+    expect(await deletedIn(at(10, second.path))).toEqual(['second']);
+    expect(await deletedIn(at(35))).toEqual(['second']);
+  });
+
+  it('back and ahead again costs only the seconds that it touched', async () => {
+    await record('a', 1, 'DEL a', ...seconds(2, 30), 5, 'DEL b', 6, 33, 34);
+    for (const second of [5, 6, 30, 32]) await expect(at(second)).rejects.toThrow(/gap|twice/);
+    for (const second of [4, 7, 29]) expect(await deletedIn(at(second))).toEqual(['a']);
+    expect(await deletedIn(at(33))).toEqual(['a', 'b']);
+  });
+
+  it('makes no generation old', async () => {
+    await record('a', 1, 2);
+    await record('a', 2, 3, 1e8, 1e8 + 1);
+    await record('a', 1e8 + 1, 1e8 + 2);
+    expect(await outdated(60)).toEqual([]);
+  });
+
+  it('is found in a log of 0.28.3, with the writes after its last checkpoint', async () => {
+    const { path, checkpoint } = await record('a', 1, 'DEL a', 2, 3602, 3603);
+    await writeCheckpoint(path, { ...checkpoint, clockSecond: undefined, gaps: undefined });
+    appendFileSync(join(path, LOG_FILE), '*2\r\n$3\r\nDEL\r\n$1\r\nb\r\n*1\r\n$5\r\nMULTI\r\n*2');
+    await expect(at(9)).rejects.toThrow('gap');
+    expect(await deletedIn(at(1))).toEqual(['a']);
+    expect(await deletedIn(newest())).toEqual(['a', 'b']);
+  });
 });

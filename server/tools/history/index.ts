@@ -1,4 +1,5 @@
 // Continuous backups: `ringkv backup --follow` records snapshots and the stream of changes in a folder, and
 // `ringkv restore --until` reads one second out of it. Start at `generation.ts`, then read `recorder.ts`.
+// `log-clock.ts` deals with a clock that jumps, and `data-sets.ts` with a source that has lost its data.
 
-export { holdsHistory } from './generation.js';
+export { holdsHistory, isGeneration } from './generation.js';

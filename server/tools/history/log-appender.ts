@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { leaveReserve } from '../../execution/backup/index.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import type { LoggedCommand } from '../../services/rdb/index.js';
+import { joinedFolders } from './data-folders.js';
 import { type Checkpoint, type Generation, LOG_FILE, writeCheckpoint } from './generation.js';
 import { cutTornTail } from './history-folder.js';
+import { LogClock, type Stamps } from './log-clock.js';
 import { secondText } from './second-text.js';
 
-/** A checkpoint follows each timestamp, and also this many bytes, so that the source can release them. */
+/** A checkpoint follows each change of the second, and also this many bytes, so that the source can release them. */
 const CHECKPOINT_BYTES = 4 << 20;
-
-type Stamps = Pick<Checkpoint, 'firstStamp' | 'lastStamp' | 'gaps'>;
 
 /** Appends the stream of one connection to a generation's log, which must end at its checkpoint. */
 export class LogAppender {
@@ -18,7 +18,7 @@ export class LogAppender {
   private whole: Checkpoint;
   private bytes: number;
   /** The timestamps that are written, including those of an unfinished transaction. */
-  private stamps: Stamps;
+  private readonly clock: LogClock;
   private isInTransaction = false;
 
   private constructor(
@@ -26,7 +26,8 @@ export class LogAppender {
     private readonly file: FileHandle,
     private readonly say: (line: string) => void,
   ) {
-    this.whole = this.stamps = generation.checkpoint;
+    this.whole = generation.checkpoint;
+    this.clock = new LogClock(this.whole, say);
     this.bytes = this.whole.logBytes;
   }
 
@@ -36,30 +37,37 @@ export class LogAppender {
 
   /** After a rejection, only `close` may be called. */
   async append(commands: readonly LoggedCommand[]): Promise<void> {
+    const { clock } = this;
     const out = new CommandBuffer();
-    let stamps: Stamps = this.whole;
+    let stamps: Stamps | undefined;
     let { offset, logBytes } = this.whole;
     for (const { argv, end } of commands) {
       const name = argv[0].toUpperCase();
-      const { lastStamp } = this.stamps;
       const second = name === 'PING' ? Math.floor(Number(argv[1]) / 1000) : 0;
-      // Timestamps only rise, even if the leader's clock is set back.
-      if (second > lastStamp) this.stamp(out, second);
+      if (second > 0 && clock.shows(second, end, this.isInTransaction)) out.write(`#TS:${second}\r\n`);
       if (name !== 'PING' && name !== 'REPLCONF') out.add(argv);
       if (name === 'MULTI' || name === 'EXEC') this.isInTransaction = name === 'MULTI';
-      if ((name === 'FLUSHALL' || name === 'FLUSHDB') && lastStamp > 0)
-        this.say(`${name} was run: the second before it is ${secondText(this.lastRestorable)}`);
-      if (!this.isInTransaction) [stamps, offset, logBytes] = [this.stamps, end, this.bytes + out.bytes];
+      if ((name === 'FLUSHALL' || name === 'FLUSHDB') && clock.stamps.lastStamp > 0)
+        this.say(`${name} was run: the second before it is ${secondText(clock.lastRestorable)}`);
+      if (!this.isInTransaction) [stamps, offset, logBytes] = [clock.stamps, end, this.bytes + out.bytes];
     }
     await this.file.writeFile(Buffer.concat(out.end()));
     this.bytes += out.bytes;
     const whole = { ...this.whole, ...stamps, offset, logBytes };
     this.whole = whole;
     const { path, checkpoint } = this.generation;
-    if (whole.lastStamp === checkpoint.lastStamp && whole.logBytes < checkpoint.logBytes + CHECKPOINT_BYTES)
+    if (
+      whole.clockSecond === checkpoint.clockSecond &&
+      whole.logBytes < checkpoint.logBytes + CHECKPOINT_BYTES
+    )
       return;
     await this.sync();
     await leaveReserve(path, 0);
+  }
+
+  /** Notes the present members' data folders for the next checkpoint, since members come and go. */
+  noteFolders(folders: readonly string[]): void {
+    this.whole = { ...this.whole, folders: joinedFolders(this.whole.folders ?? [], folders) };
   }
 
   /** Keeps all whole transactions if the disk allows it, and cuts off the rest. */
@@ -70,22 +78,6 @@ export class LogAppender {
       await this.file.close();
       await cutTornTail(this.generation);
     }
-  }
-
-  private get lastRestorable(): number {
-    const { lastStamp, gaps = [] } = this.stamps;
-    return gaps.reduceRight((second, { from, to }) => (second === to ? from - 1 : second), lastStamp - 1);
-  }
-
-  private stamp(out: CommandBuffer, second: number): void {
-    const { firstStamp, lastStamp, gaps = [] } = this.stamps;
-    out.write(`#TS:${second}\r\n`);
-    this.stamps = { ...this.stamps, firstStamp: firstStamp || second, lastStamp: second };
-    if (!this.isInTransaction || lastStamp === 0) return;
-    this.stamps = { ...this.stamps, gaps: [...gaps, { from: lastStamp, to: second - 1 }] };
-    this.say(
-      `a gap lasts from ${secondText(lastStamp)} to ${secondText(second - 1)}: the leader had to win the lead again`,
-    );
   }
 
   private async sync(): Promise<void> {

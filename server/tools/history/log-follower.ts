@@ -74,7 +74,7 @@ export class LogFollower {
     return undefined;
   }
 
-  private async copy({ node, link }: Connection): Promise<void> {
+  private async copy({ node, link, folders }: Connection): Promise<void> {
     const { generation } = this;
     const { offset, lastStamp } = generation.checkpoint;
     this.link = link;
@@ -85,7 +85,9 @@ export class LogFollower {
     let isAnnounced = false;
     try {
       acknowledge();
+      log.noteFolders(folders);
       for await (const commands of readCommands(chunksOf(link), { offset })) {
+        log.noteFolders(this.source.folders);
         await log.append(commands);
         const span = restorableSpans(generation).at(-1);
         if (isAnnounced || span === undefined || span.to < lastStamp) continue;

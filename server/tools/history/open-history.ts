@@ -1,52 +1,125 @@
-import { openSync, read } from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { ReadError, readAof, type SavedData, type SavedItem } from '../../services/rdb/index.js';
+import { dirname, resolve } from 'node:path';
+import type { SourceData } from '../import/index.js';
+import { type DataSet, dataSetsOf, endsEmpty, lostOf, noteRestore } from './data-sets.js';
 import {
+  clockSecondOf,
+  covers,
   type Generation,
   generationsIn,
   holdsHistory,
-  LOG_FILE,
+  isGeneration,
+  reaches,
   restorableSpans,
-  SNAPSHOT_FILE,
   type Span,
+  spanOf,
 } from './generation.js';
+import { Moment } from './moment.js';
 import { secondText } from './second-text.js';
 import { secondOf } from './typed-time.js';
+import { withClockChecked } from './unchecked-logs.js';
 
-const CHUNK_BYTES = 64 << 10;
-const readAt = promisify(read);
+const toStderr = (line: string): unknown => process.stderr.write(`${line}\n`);
 
-/** Opens the data of a continuous backup as of the time that the user typed, or else its newest data. */
-export function openHistory(dir: string, until: string | undefined): SavedData {
-  if (!holdsHistory(dir))
+/**
+ * Opens the data of a continuous backup as of the time that the user typed, or else its newest data. `path`
+ * is its folder, or one subfolder. Rejects if that leaves a doubt about the data that the user means.
+ */
+export async function openHistory(
+  path: string,
+  until: string | undefined,
+  say: (line: string) => void = toStderr,
+): Promise<SourceData> {
+  const isOne = isGeneration(path);
+  if (!isOne && !holdsHistory(path))
     throw new Error(
-      `--until needs a folder that \`ringkv backup --follow\` has written, but ${dir} is none, or cannot be read`,
+      `--until needs a folder that \`ringkv backup --follow\` has written, but ${path} is none, or cannot be read`,
     );
-  const generations = generationsIn(dir, (line) => process.stderr.write(`${line}\n`));
-  if (until === undefined) return newestOf(dir, generations);
-  const second = secondOf(until, new Date(performance.timeOrigin));
-  const found = generations.findLast((one) =>
-    restorableSpans(one).some(({ from, to }) => from <= second && second <= to),
-  );
-  if (found !== undefined)
-    return new Moment(found, `up to and including the second ${withLocalTime(second)}`, second);
-  const spans = generations.flatMap(restorableSpans);
-  throw new Error(`${withLocalTime(second)} cannot be restored: ${nearestTo(second, spans)}`);
+  const second = until === undefined ? undefined : secondOf(until, new Date(performance.timeOrigin));
+  const all = generationsIn(isOne ? dirname(resolve(path)) : path, say);
+  const sets = await dataSetsOf(all);
+  const named = isOne ? all.find((one) => one.path === resolve(path)) : undefined;
+  const found =
+    second === undefined
+      ? (named ?? (await newestOf(path, sets, say)))
+      : await holderOf(second, named ? [named] : all, named !== undefined);
+  const set = sets.find(({ generations }) => generations.includes(found));
+  if (second !== undefined && !isOne) await checkForLoss(found, sets, say);
+  found.checkpoint = await withClockChecked(found);
+  const when =
+    second === undefined
+      ? `up to its end, within the second ${withLocalTime(clockSecondOf(found))}`
+      : `up to and including the second ${withLocalTime(second)}`;
+  const onLoaded: SourceData['onLoaded'] = async (target) =>
+    set &&
+    noteRestore(set, target).catch(({ message }: Error) => {
+      if (set !== sets.at(-1))
+        say(`the restore cannot be noted in ${set.last.path}, which stays until you delete it: ${message}`);
+    });
+  return Object.assign(new Moment(found, when, second), { onLoaded });
 }
 
-function newestOf(dir: string, generations: readonly Generation[]): SavedData {
-  const stamped = generations.filter(({ checkpoint }) => checkpoint.lastStamp > 0);
-  // A new generation lags behind the one before it until it has caught up with their stream.
-  const [newest] = stamped
-    .filter(({ checkpoint }) => checkpoint.id === stamped.at(-1)!.checkpoint.id)
-    .sort((a, b) => b.checkpoint.offset - a.checkpoint.offset);
-  if (newest === undefined) throw new Error(`${dir} holds no recorded second yet`);
-  return new Moment(
-    newest,
-    `up to its end, within the second ${withLocalTime(newest.checkpoint.lastStamp)}`,
-    undefined,
+async function newestOf(
+  dir: string,
+  sets: readonly DataSet[],
+  say: (line: string) => void,
+): Promise<Generation> {
+  const present = sets.at(-1);
+  if (present === undefined) throw new Error(`${dir} holds no recorded second yet`);
+  const lost = await lostOf(sets);
+  if (lost.length === 0) return present.last;
+  const choices = (await endsEmpty(present.last)) ? lost : [...lost, present];
+  if (choices.length > 1)
+    throw new Error(
+      `${dir} holds the data of ${choices.length} clusters, because the source came back without its data. Name the subfolder to restore instead: ${choices.map(endOf).join(', or ')}`,
+    );
+  say(`the cluster in ${present.last.path} is empty, so the one that was lost before it is restored`);
+  return lost[0].last;
+}
+
+/** A user who names a time soon after a loss may not know that the loss came first. */
+async function checkForLoss(
+  found: Generation,
+  sets: readonly DataSet[],
+  say: (line: string) => void,
+): Promise<void> {
+  const at = sets.findIndex(({ generations }) => generations.includes(found));
+  const lost = (await lostOf(sets)).findLast((set) => sets.indexOf(set) < at);
+  if (lost === undefined) return;
+  const advice = `The data of the lost cluster is in ${endOf(lost)}`;
+  if (await endsEmpty(found)) throw new Error(`at that time the source was a new, empty cluster. ${advice}`);
+  say(`at that time the source was a new cluster. ${advice}`);
+}
+
+function endOf({ last }: DataSet): string {
+  return `${last.path}, which ends at ${withLocalTime(clockSecondOf(last))}`;
+}
+
+/** If the user has named a subfolder, a second that the clock showed twice means its first time there. */
+async function holderOf(
+  second: number,
+  generations: readonly Generation[],
+  isNamed: boolean,
+): Promise<Generation> {
+  for (const one of generations)
+    if (covers([spanOf(one) ?? []].flat(), second)) one.checkpoint = await withClockChecked(one);
+  const holders = generations.filter((one) => covers(restorableSpans(one), second));
+  const refused = `${withLocalTime(second)} cannot be restored`;
+  if (holders.length === 0)
+    throw new Error(`${refused}: ${nearestTo(second, generations.flatMap(restorableSpans))}`);
+  const since = generations.slice(generations.indexOf(holders[0]));
+  const isRepeated =
+    since.some(({ checkpoint }) => covers(checkpoint.repeats, second)) ||
+    since.slice(1, since.indexOf(holders.at(-1)!) + 1).some((later, i) => !isSeamless(since[i], later));
+  if (isNamed || !isRepeated) return holders.at(-1)!;
+  throw new Error(
+    `${refused}: the leader's clock was set back, and showed that second twice. Name another second, or keep --until and name a subfolder, which gives the first time that it has recorded. Oldest first: ${holders.map(({ path }) => path).join(', ')}`,
   );
+}
+
+/** Whether both generations mean the same moment by each second that they share. */
+function isSeamless(earlier: Generation, later: Generation): boolean {
+  const { firstStamp } = later.checkpoint;
+  return reaches(earlier, later) && !covers(earlier.checkpoint.repeats, firstStamp);
 }
 
 function nearestTo(second: number, spans: readonly Span[]): string {
@@ -64,70 +137,4 @@ function withLocalTime(second: number): string {
     secondText(second) +
     (date.getTimezoneOffset() === 0 ? '' : ` (${date.toTimeString().slice(0, 8)} local time)`)
   );
-}
-
-interface OpenFile {
-  readonly path: string;
-  readonly fd: number;
-  readonly bytes: number;
-  readonly untilSecond: number | undefined;
-}
-
-/**
- * A generation up to one moment. Its files stay open until the process ends, because the recorder may delete
- * them between a restore's check and its load.
- */
-class Moment implements SavedData {
-  readonly description: string;
-  readonly totalBytes: number;
-  readonly hasClusterConfig = false;
-  bytesRead = 0;
-  file: string;
-  private readonly files: readonly OpenFile[];
-
-  constructor(
-    { path, checkpoint: { snapshotBytes, logBytes } }: Generation,
-    when: string,
-    second: number | undefined,
-  ) {
-    this.description = `${path} ${when}`;
-    this.totalBytes = snapshotBytes + logBytes;
-    this.file = join(path, SNAPSHOT_FILE);
-    this.files = [
-      opened(this.file, snapshotBytes, undefined),
-      opened(join(path, LOG_FILE), logBytes, second),
-    ];
-  }
-
-  async *read(options?: Parameters<SavedData['read']>[0]): AsyncGenerator<SavedItem[], void> {
-    this.bytesRead = 0;
-    for (const file of this.files) {
-      this.file = file.path;
-      try {
-        yield* readAof(this.chunksOf(file), { ...options, untilSecond: file.untilSecond });
-      } catch (error) {
-        throw error instanceof ReadError ? error.in(file.path) : error;
-      }
-    }
-  }
-
-  private async *chunksOf({ fd, bytes }: OpenFile): AsyncGenerator<Buffer, void> {
-    for (let at = 0; at < bytes; ) {
-      const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - at));
-      const { bytesRead } = await readAt(fd, chunk, 0, chunk.length, at);
-      if (bytesRead === 0)
-        throw new ReadError(
-          'damaged',
-          at,
-          `it ends there, but ${bytes} bytes were recorded: try an earlier time with --until`,
-        );
-      at += bytesRead;
-      this.bytesRead += bytesRead;
-      yield chunk.subarray(0, bytesRead);
-    }
-  }
-}
-
-function opened(path: string, bytes: number, untilSecond: number | undefined): OpenFile {
-  return { path, fd: openSync(path, 'r'), bytes, untilSecond };
 }

@@ -5,9 +5,10 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { leaveReserve } from '../../execution/backup/index.js';
 import { size } from '../../protocol/formats/index.js';
 import { Unreachable } from '../operator/index.js';
-import { type Generation, spanOf } from './generation.js';
-import { cutTornTail, type HistoryFolder, outdated } from './history-folder.js';
+import { type Generation, isSetBack, reaches, spanOf } from './generation.js';
+import { cutTornTail, type HistoryFolder } from './history-folder.js';
 import { LogFollower } from './log-follower.js';
+import { Pruner } from './pruner.js';
 import type { Connection, SourceNodes } from './source-nodes.js';
 
 const LOOK_EVERY_MS = 250;
@@ -32,13 +33,16 @@ export class HistoryRecorder {
   private pausedUntilMs = 0;
   /** The newest generation, until it can restore a second. */
   private unproven: Generation | undefined;
+  private readonly pruner: Pruner;
 
   constructor(
     private readonly folder: HistoryFolder,
     private readonly source: SourceNodes,
     private readonly retention: Retention,
     private readonly say: (line: string) => void,
-  ) {}
+  ) {
+    this.pruner = new Pruner(retention.keep, say);
+  }
 
   /** Rejects only at the start, for a mistake such as a wrong password. Later faults are retried. */
   async run(): Promise<never> {
@@ -75,25 +79,27 @@ export class HistoryRecorder {
     void follower.run(opened);
   }
 
-  /** Whether the newest generation continues this one without a gap. */
+  /** Whether the newest generation has taken over from this one. */
   private isRelieved(generation: Generation): boolean {
     const newest = this.folder.generations.at(-1)!;
-    const span = newest === generation ? undefined : spanOf(newest);
-    return span !== undefined && generation.checkpoint.lastStamp >= span.from;
+    const hasBegun = spanOf(newest) !== undefined || isSetBack(newest);
+    return newest !== generation && hasBegun && reaches(generation, newest);
   }
 
   private async retire(): Promise<void> {
     for (const follower of this.followers) if (this.isRelieved(follower.generation)) await follower.stop();
     this.followers = this.followers.filter(({ hasEnded }) => !hasEnded);
-    for (const old of outdated(this.folder.generations, Math.floor(Date.now() / 1000) - this.retention.keep))
+    for (const old of await this.pruner.outdated(this.folder.generations, performance.now() / 1000))
       if (this.followers.every(({ generation }) => generation !== old)) await this.folder.remove(old);
   }
 
   private isSnapshotDue(): boolean {
     if (this.followers.length > 1 || performance.now() < this.pausedUntilMs) return false;
     if (this.followers.length === 0) return true;
-    const { begunMs, logBytes, snapshotBytes } = this.followers[0].generation.checkpoint;
+    const [{ generation }] = this.followers;
+    const { begunMs, logBytes, snapshotBytes } = generation.checkpoint;
     return (
+      isSetBack(generation) ||
       Math.abs(Date.now() - begunMs) >= 1000 * this.retention.snapshotEvery ||
       logBytes > Math.max(LONG_LOG_BYTES, snapshotBytes)
     );
@@ -102,9 +108,9 @@ export class HistoryRecorder {
   private async takeSnapshot(): Promise<void> {
     await leaveReserve(this.folder.dir, 0);
     const connection = await this.source.connect(undefined);
-    const { node, link, granted } = connection;
+    const { node, link, granted, folders } = connection;
     try {
-      const generation = await this.folder.add(link.copy(), granted);
+      const generation = await this.folder.add(link.copy(), granted, folders);
       this.say(`a snapshot of ${size(generation.checkpoint.snapshotBytes)} is in ${generation.path}`);
       this.unproven = generation;
       this.follow(generation, connection);

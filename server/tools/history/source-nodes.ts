@@ -9,6 +9,7 @@ import {
   ringView,
   Unreachable,
 } from '../operator/index.js';
+import { foldersIn } from './data-folders.js';
 import { writeWhole } from './generation.js';
 
 const MEMBERS_FILE = '.ringkv-members.json';
@@ -17,6 +18,7 @@ export interface Connection {
   readonly node: string;
   readonly link: PsyncLink;
   readonly granted: Granted;
+  readonly folders: readonly string[];
 }
 
 /**
@@ -26,6 +28,8 @@ export interface Connection {
 export class SourceNodes {
   /** True once a node has accepted PSYNC. */
   hasServed = false;
+  /** The members' data folders, as a node has named them last. */
+  folders: readonly string[] = [];
   /** The `host:port` of each node, beginning with the one that the user named. */
   private nodes: readonly string[];
   private current: string;
@@ -47,11 +51,13 @@ export class SourceNodes {
     const node = this.current;
     let link: PsyncLink | undefined;
     try {
-      await this.learnMembers();
+      const folders = await this.learnMembers();
+      // A cluster that is forming may serve a snapshot a moment later, which must not lack its folders.
+      if (folders instanceof Error) throw new Unreachable(`${node} says ${folders.message}`);
       link = new PsyncLink(addressOfMember(this.given, node));
       const granted = await link.handshake(from, false);
       this.hasServed = true;
-      return { node, link, granted };
+      return { node, link, granted, folders };
     } catch (error) {
       link?.close();
       this.avoid(node);
@@ -64,8 +70,11 @@ export class SourceNodes {
     if (node === this.current) this.current = nodes[(nodes.indexOf(node) + 1) % nodes.length];
   }
 
-  /** Rejects if the current node cannot be reached, refuses the login, or cannot be recorded. */
-  async learnMembers(): Promise<void> {
+  /**
+   * Returns the members' data folders, none if the user may not ask for them, or an error that will pass.
+   * Rejects if the current node cannot be reached, refuses the login, or cannot be recorded.
+   */
+  async learnMembers(): Promise<readonly string[] | Error> {
     const node = this.current;
     const link = await NodeLink.open(addressOfMember(this.given, node));
     const [offset, ring] = await link.pipeline([['KV.OFFSET'], ['KV.RING']]);
@@ -75,12 +84,17 @@ export class SourceNodes {
     if (ring instanceof Unreachable) throw new Unreachable(`${node}: ${ring.message}`);
     if (ring instanceof Error) {
       if (ring.message.startsWith('NOAUTH')) throw new Error(`${node} needs a password: set REDISCLI_AUTH`);
-      if (!this.hasServed && !isPassing(ring))
-        this.say(`no other node can take over from ${node}, which refuses KV.RING: ${ring.message}`);
-      return;
+      if (isPassing(ring)) return ring;
+      if (!this.hasServed)
+        this.say(
+          `no other node can take over from ${node}, and a new cluster at its address may go unnoticed, because it refuses KV.RING: ${ring.message}`,
+        );
+      return [];
     }
     const { mode, members } = ringView(ring);
-    if (members.length < 2) return;
+    const folders = foldersIn(ring);
+    this.folders = folders;
+    if (members.length < 2) return folders;
     if (mode === 'sharded')
       throw new Error(
         'a sharded cluster has no single stream of changes: schedule backups with backup-interval',
@@ -90,6 +104,7 @@ export class SourceNodes {
     ];
     this.nodes = nodes;
     if (String(nodes) !== String(notedIn(this.path))) await writeWhole(this.path, JSON.stringify(nodes));
+    return folders;
   }
 }
 

@@ -16,6 +16,11 @@ import { type Argv, passes, Target } from './target.js';
 /** Most unloadable items that are listed for the user. With `--partial` all of them are listed. */
 const MOST_NAMED = 20;
 
+export interface SourceData extends SavedData {
+  /** Called when all of the data has arrived in the target. It must not reject. */
+  readonly onLoaded?: (target: Target) => Promise<void>;
+}
+
 export interface ImportOptions {
   /**
    * The command being run. Unlike `import`, `restore` can load users, and by default refuses any target that
@@ -26,7 +31,7 @@ export interface ImportOptions {
    * The path of a file or folder, `-` for standard input, or a function that fetches the data and shows its
    * progress.
    */
-  readonly source: string | ((progress: ProgressLine) => Promise<SavedData>);
+  readonly source: string | ((progress: ProgressLine) => Promise<SourceData>);
   readonly address: NodeAddress;
   /**
    * Whether the target's existing data is deleted first or merged with. Undefined if the user gave neither
@@ -66,7 +71,8 @@ class SavedImport {
     const { source, address, existing, withUsers, command } = this.options;
     const startedAt = performance.now();
     const target = await Target.open(address);
-    const data = typeof source === 'string' ? await this.open(source) : await source(this.progress);
+    const data: SourceData =
+      typeof source === 'string' ? await this.open(source) : await source(this.progress);
     this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
     const checked = await this.check(data, target);
     const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
@@ -101,6 +107,7 @@ class SavedImport {
     if (evicted !== undefined) this.say(evicted);
     if (command === 'import' && checked.users.length > 0)
       this.say(`${checked.users.length} users are not imported: use ringkv restore to load them`);
+    if (loaded.leftOut === 0 && evicted === undefined) await data.onLoaded?.(target);
     this.say(summary(loaded, users.length, command, (performance.now() - startedAt) / 1000));
   }
 

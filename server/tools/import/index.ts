@@ -4,7 +4,7 @@
 export { empty } from './emptying.js';
 export { Evictions } from './evictions.js';
 export { withMappedExpiry } from './expiries.js';
-export type { ImportOptions } from './import-saved.js';
+export type { ImportOptions, SourceData } from './import-saved.js';
 export { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 export { type Loaded, Loader } from './loader.js';
 export { LogWrites } from './log-writes.js';

@@ -1,0 +1,29 @@
+// A cluster is recognised by its members' data folders, since a new cluster may have its address. A folder is
+// written as `<node id>@<creation time>`, or as the id alone if the node is too old to tell the time.
+
+import { fieldsOf, type Reply } from '../operator/index.js';
+
+/** Returns the folders of the members that have answered for this reply of KV.RING. */
+export function foldersIn(ring: Reply): string[] {
+  const members = (fieldsOf(ring).get('members') as readonly Reply[]).map(fieldsOf);
+  return members
+    .filter((member) => Number(member.get('keys')) >= 0)
+    .map((member) => {
+      const created = Number(member.get('folder-created'));
+      return `${member.get('id')}${created >= 0 ? `@${created}` : ''}`;
+    });
+}
+
+/** Whether two clusters have a folder in common. An id alone proves nothing, because `node-id` may fix it. */
+export function shareFolder(some: readonly string[], others: readonly string[]): 'yes' | 'no' | 'maybe' {
+  if (some.some((one) => one.includes('@') && others.includes(one))) return 'yes';
+  const hasIdOf = (folders: readonly string[], ids: readonly string[]): boolean =>
+    folders.some((one) => ids.includes(one.split('@')[0]));
+  const isUnknown = some.length === 0 || others.length === 0;
+  return isUnknown || hasIdOf(some, others) || hasIdOf(others, some) ? 'maybe' : 'no';
+}
+
+/** Adds the folders of new members to the known ones, unless they belong to another cluster. */
+export function joinedFolders(known: readonly string[], found: readonly string[]): readonly string[] {
+  return shareFolder(known, found) === 'no' ? known : [...new Set([...known, ...found])];
+}

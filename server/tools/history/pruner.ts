@@ -1,0 +1,60 @@
+// No wall clock decides what is deleted, because one jump would make all history look old. The age of a
+// generation is the number of seconds that were recorded after it, or the time that this process has counted.
+
+import { dataSetsOf, lostOf } from './data-sets.js';
+import { clockSecondOf, type Generation, reaches, restorableSpans, writeCheckpoint } from './generation.js';
+import { secondText } from './second-text.js';
+
+/** Chooses the generations that `--keep` does not need. */
+export class Pruner {
+  /** When a later generation took over from each one, in monotonic seconds. */
+  private readonly endedAt = new WeakMap<Generation, number>();
+  private readonly announced = new WeakSet<Generation>();
+
+  constructor(
+    private readonly keepSeconds: number,
+    private readonly say: (line: string) => void,
+  ) {}
+
+  /** `now` is a monotonic time in seconds. */
+  async outdated(generations: readonly Generation[], now: number): Promise<Generation[]> {
+    const sets = await dataSetsOf(generations);
+    for (const { last } of await lostOf(sets)) await this.markLost(last);
+    const lastCopies = [...(await lostOf(sets, this.keepSeconds)), ...sets.slice(-1)].map(({ last }) => last);
+    const outdated: Generation[] = [];
+    let recorded = 0;
+    for (let i = generations.length - 2; i >= 0; i--) {
+      const generation = generations[i];
+      recorded += secondsOf(generations[i + 1], generations[i + 2]);
+      if (recorded > 0)
+        this.endedAt.set(generation, Math.min(this.endedAt.get(generation) ?? now, now - recorded));
+      const isOld = now - (this.endedAt.get(generation) ?? now) >= this.keepSeconds;
+      if (generation.checkpoint.lastStamp === 0 || (isOld && !lastCopies.includes(generation)))
+        outdated.unshift(generation);
+    }
+    return outdated;
+  }
+
+  private async markLost(generation: Generation): Promise<void> {
+    const { path, checkpoint } = generation;
+    if (this.announced.has(generation)) return;
+    this.announced.add(generation);
+    this.say(
+      `the source is a new cluster, without the data that was recorded until ${secondText(clockSecondOf(generation))}. That data stays until you delete it, or bring it back with \`ringkv restore ${path}\``,
+    );
+    if (checkpoint.isLost) return;
+    // The empty snapshot that may have shown the loss is deleted in its turn.
+    generation.checkpoint = { ...checkpoint, isLost: true };
+    await writeCheckpoint(path, generation.checkpoint);
+  }
+}
+
+/** Counts the seconds that a generation can restore, without those that the next one has too. */
+function secondsOf(generation: Generation, next: Generation | undefined): number {
+  const { firstStamp = 0 } = next?.checkpoint ?? {};
+  const end = firstStamp > 0 && reaches(generation, next!) ? firstStamp : Number.POSITIVE_INFINITY;
+  return restorableSpans(generation).reduce(
+    (sum, { from, to }) => sum + Math.max(0, Math.min(to + 1, end) - from),
+    0,
+  );
+}
