@@ -236,7 +236,7 @@ export class ChangeStream {
 
   private send(out: CommandBuffer): void {
     this.sentMs = this.host.clock.elapsed();
-    this.backlog.add(out.end(), this.host.clock.now());
+    this.backlog.add(out.end(), this.sentMs);
     this.onNews();
   }
 }

@@ -43,9 +43,9 @@ export class Feed {
   get state(): FeedState {
     const { stream, failure } = this;
     if (failure !== undefined || stream === undefined) return { failure: failure?.message };
-    const now = this.host.clock.now();
+    const now = this.host.clock.elapsed();
     const oldestMs = stream.backlog.addedMsAt(this.acked ?? this.sent ?? Infinity) ?? now;
-    return { id: stream.id, offset: stream.backlog.end, lagMs: Math.max(0, now - oldestMs) };
+    return { id: stream.id, offset: stream.backlog.end, lagMs: Math.floor(now - oldestMs) };
   }
 
   /** Returns the oldest offset of the stream that the replica may still ask for, if any. */

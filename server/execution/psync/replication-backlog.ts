@@ -6,7 +6,7 @@ const SPARE_CHUNKS = 4096;
 interface Chunk {
   readonly offset: number;
   readonly bytes: Buffer;
-  /** Unix ms. */
+  /** By the monotonic clock. */
   readonly addedMs: number;
 }
 
