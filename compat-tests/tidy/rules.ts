@@ -84,7 +84,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^server\/services\/scripts\/lua\/build-binary\.ts$/,
     /^(server\/services\/scripts\/lua\/|node:|binaryen$)/,
   ],
-  [/^server\/tools\/history\/typed-time\.ts$/, /^chrono-node\/en$/],
+  [/^server\/tools\/history\/typed-time\.ts$/, /^(server\/tools\/history\/|chrono-node\/en$)/],
   [/^server\/bundle\/build\.ts$/, /^(server\/bundle\/|node:|rolldown$)/],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [

@@ -32,7 +32,7 @@ export interface Checkpoint extends StreamPlace {
    * Releases up to 0.28.3 wrote none.
    */
   readonly clockSecond?: number;
-  /** The seconds whose data is unknown, oldest first: they end within a transaction, or the clock skipped them. */
+  /** The seconds that end within a transaction or that the clock skipped, oldest first. */
   readonly gaps?: readonly Span[];
   /** The seconds that the clock showed after it was set back. Their changes stand under `lastStamp`. */
   readonly repeats?: readonly Span[];

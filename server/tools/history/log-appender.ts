@@ -9,7 +9,7 @@ import { cutTornTail } from './history-folder.js';
 import { LogClock, type Stamps } from './log-clock.js';
 import { secondText } from './second-text.js';
 
-/** A checkpoint follows each change of the second, and also this many bytes, so that the source can release them. */
+/** A checkpoint follows each new second, and also this many bytes, so that the source can release them. */
 const CHECKPOINT_BYTES = 4 << 20;
 
 /** Appends the stream of one connection to a generation's log, which must end at its checkpoint. */

@@ -37,6 +37,8 @@ export async function openHistory(
   const second = until === undefined ? undefined : secondOf(until, new Date(performance.timeOrigin));
   const all = generationsIn(isOne ? dirname(resolve(path)) : path, say);
   const sets = await dataSetsOf(all);
+  // A lost cluster may look empty at a checkpoint that has stalled.
+  for (const { last } of sets.slice(0, -1)) last.checkpoint = await withClockChecked(last);
   const named = isOne ? all.find((one) => one.path === resolve(path)) : undefined;
   const found =
     second === undefined

@@ -44,7 +44,7 @@ export async function withClockChecked({ path, checkpoint }: Generation): Promis
   return end === logBytes ? checked : { ...checked, logBytes: end, id: NO_STREAM };
 }
 
-/** Searches the bytes, which is much faster than parsing. A value that looks like a timestamp adds no jump. */
+/** Searches the bytes, which is faster than parsing. A value that looks like a timestamp adds no jump. */
 async function jumpsIn(log: string, { firstStamp, lastStamp }: Checkpoint): Promise<Span[]> {
   const seconds = new Set<number>();
   let text = '';
