@@ -16,9 +16,9 @@ import { NO_KEYS } from '../../services/table/index.js';
 
 /**
  * `KV.RING` replies with the ring's state, the progress of a ring change, and one map per member with its
- * slots, load and remaining work. `KV.RING VOTES` adds the leader, the shards and the members that cannot
- * vote. `KV.RING SLOTS` replies with `[first, last, [replica addresses in order of preference]]` for each
- * range of slots.
+ * slots, load and remaining work. `KV.RING VOTES` adds the leader, the shards, the members that cannot vote,
+ * and when each member's data folder was made. `KV.RING SLOTS` replies with
+ * `[first, last, [replica addresses in order of preference]]` for each range of slots.
  */
 const ring: ServerCommandSpec = {
   name: 'kv.ring',
@@ -92,6 +92,7 @@ function writeRing(
       roles.get(members[number].name)!,
       views[number],
       loads[number],
+      withVotes,
     );
   reply.bulk('mode');
   reply.bulk(modeName(topology));
@@ -155,6 +156,7 @@ function writeMember(
   role: Role,
   view: MemberView,
   load: NodeLoad | undefined,
+  withVotes: boolean,
 ): void {
   const member = topology.members[number];
   // The rack and weight come from the ring, and may differ from the settings that the node was started with.
@@ -184,7 +186,7 @@ function writeMember(
     bytes: progress?.bytes ?? 0,
     done: progress?.done === true || topology.ring.phase === 'stable' ? 1 : 0,
     'ringkv-version': toWire(view.facts?.release ?? ''),
-    'folder-created': load?.folderCreatedMs ?? -1,
+    ...(withVotes && { 'folder-created': load?.folderCreatedMs ?? -1 }),
   });
 }
 

@@ -3,7 +3,7 @@
 
 import { fieldsOf, type Reply } from '../operator/index.js';
 
-/** Returns the folders of the members that have answered for this reply of KV.RING. */
+/** Returns the folders of the members that have answered for this reply of KV.RING VOTES. */
 export function foldersIn(ring: Reply): string[] {
   const members = (fieldsOf(ring).get('members') as readonly Reply[]).map(fieldsOf);
   return members

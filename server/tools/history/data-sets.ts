@@ -73,7 +73,7 @@ export async function lostOf(sets: readonly DataSet[], provenSeconds = 0): Promi
 
 /** Notes in the folder that the target holds this data set. */
 export async function noteRestore({ last }: DataSet, target: Pick<Target, 'repeat'>): Promise<void> {
-  const [ring, time] = await target.repeat(0, [['KV.RING'], ['TIME']]);
+  const [ring, time] = await target.repeat(0, [['KV.RING', 'VOTES'], ['TIME']]);
   const { logBytes, folders: own = [] } = last.checkpoint;
   const restore = { folders: foldersIn(ring), second: Number((time as readonly string[])[0]), logBytes };
   if (shareFolder(own, restore.folders) === 'yes') return;

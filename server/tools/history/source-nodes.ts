@@ -77,7 +77,7 @@ export class SourceNodes {
   async learnMembers(): Promise<readonly string[] | Error> {
     const node = this.current;
     const link = await NodeLink.open(addressOfMember(this.given, node));
-    const [offset, ring] = await link.pipeline([['KV.OFFSET'], ['KV.RING']]);
+    const [offset, ring] = await link.pipeline([['KV.OFFSET'], ['KV.RING', 'VOTES']]);
     link.close();
     if (offset instanceof Error && offset.message.startsWith('ERR unknown command'))
       throw new Error(`${node} sends no stream with times: --follow needs RingKV 0.27.0 or later`);
