@@ -334,6 +334,7 @@ export class Frontend {
       backups: this.backups,
       replicas: this.replicas,
       scripts: this.makeScripts(),
+      random: host.random,
       search: this.makeSearch(),
       aggregator: new Aggregator(clock, host.random, () => commandBytes(settings.values)),
       origin: this.makeOrigin(),

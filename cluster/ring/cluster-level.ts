@@ -83,6 +83,10 @@ export const ClusterLevel = {
   FirstKeys: 18,
   /** From this level, hybrid clocks go on from timestamps of clocks that were ahead (`node/clock-slews.ts`). */
   Slews: 19,
+  /** From this level, such a script takes along the time and chance that led to its first key (`Draws`). */
+  Draws: 19,
+  /** From this level, every member records its own clients' writes that shards would split by slot. */
+  SplitUses: 19,
 } as const;
 
 /**

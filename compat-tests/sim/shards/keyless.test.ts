@@ -1,11 +1,34 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ExecRun } from '../../../server/execution/exec/transactions/exec-run.js';
 import { unpackStrings } from '../../../storage/values/index.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
-import { KEYLESS_INCR, keylessAnswerLost, LAST, Shards } from './scenes.js';
+import {
+  countIn,
+  DRAWN_KEYS,
+  drawnFirstKeys,
+  KEYLESS_INCR,
+  keylessAnswerLost,
+  LAST,
+  Shards,
+} from './scenes.js';
+
+function spyOnUntied(): MockInstance {
+  const untied = vi.spyOn(ExecRun.prototype as unknown as { sendUntied(): void }, 'sendUntied');
+  onTestFinished(() => untied.mockRestore());
+  return untied;
+}
 
 describe('a script that declares no key', () => {
+  // The real CPU time would make the keys from `os.clock` differ between runs.
+  beforeEach(() => {
+    let user = 0;
+    const usage = vi
+      .spyOn(process, 'cpuUsage')
+      .mockImplementation(() => ({ user: ++user * 1000, system: 0 }));
+    return () => usage.mockRestore();
+  });
+
   it.each([
     ['alone', [KEYLESS_INCR], '2'],
     ['in a transaction', ['MULTI', KEYLESS_INCR, 'EXEC'], 'OK QUEUED [2]'],
@@ -13,21 +36,88 @@ describe('a script that declares no key', () => {
     expect(keylessAnswerLost(1, lines, due)).toEqual([]);
   });
 
-  it('is served if its first key is another on each node', () => {
+  it.each(Object.entries(DRAWN_KEYS))('runs once, as a step, if its first key comes from %s', (_, key) => {
+    const untied = spyOnUntied();
+    expect(drawnFirstKeys(1, key)).toEqual([]);
+    expect(untied).not.toHaveBeenCalled();
+  });
+
+  it.each(Object.entries(DRAWN_KEYS))('is served in Dynamo mode if its first key comes from %s', (_, key) => {
+    expect(drawnFirstKeys(1, key, new ThreeNodes(1, { sharding: 'yes' }))).toEqual([]);
+  });
+
+  it('takes the key that RANDOMKEY gave it', () => {
+    const untied = spyOnUntied();
+    const scene = new Shards(1, 4);
+    for (let i = 0; i < 30; i++) scene.ask(scene.first, `SET key${i} 1`);
+    const script = "EVAL return(redis.call('INCR',redis.call('RANDOMKEY'))) 0";
+    for (const node of [...scene.world.nodes, ...scene.world.nodes])
+      expect(scene.ask(node, script)).toMatch(/^\d$/);
+    expect(untied).not.toHaveBeenCalled();
+  });
+
+  it("gets Redis's numbers after math.randomseed", () => {
+    const script = "EVAL math.randomseed(7)redis.call('SET','a',1)return(math.random(1e6)) 0";
+    const [sharded, unsharded] = [new Shards(1), new ThreeNodes(1)];
+    expect(sharded.ask(sharded.second, script)).toBe(unsharded.ask(unsharded.first, script));
+  });
+
+  it('stays a step if the clocks differ a little', () => {
+    const untied = spyOnUntied();
     const scene = new Shards(1);
-    const untied = vi.spyOn(ExecRun.prototype as unknown as { sendUntied(): void }, 'sendUntied');
-    onTestFinished(() => untied.mockRestore());
-    const { world } = scene;
-    // The key is the tenth of the second, which differs between the nodes' clocks.
-    for (const [i, node] of world.nodes.entries()) node.skewMs = 100 * i;
-    const script = "EVAL return(redis.call('INCR','t'..math.floor(redis.call('TIME')[2]/1e5))) 0";
-    for (const node of world.nodes) {
-      world.runFor(1010 - (world.queue.now % 1000));
-      expect(scene.ask(node, script)).toMatch(/^[123]$/);
-    }
+    for (const [i, node] of scene.world.nodes.entries()) node.skewMs = 100 * i;
+    for (const node of scene.world.nodes)
+      for (let i = 0; i < 8; i++) expect(scene.ask(node, countIn(DRAWN_KEYS.TIME))).toMatch(/^\[[12] k\d+]$/);
+    expect(untied).not.toHaveBeenCalled();
+  });
+
+  it("is served by one node's clock if the clocks disagree", () => {
+    const untied = spyOnUntied();
+    const scene = new Shards(1);
+    for (const [i, node] of scene.world.nodes.entries()) node.skewMs = 400 * i;
+    for (const node of scene.world.nodes)
+      for (let i = 0; i < 8; i++) expect(scene.ask(node, countIn(DRAWN_KEYS.TIME))).toMatch(/^\[[12] k\d+]$/);
     expect(untied).toHaveBeenCalled();
-    const keys = scene.ask(scene.first, 'KEYS t*').slice(1, -1).split(' ');
-    expect(keys.reduce((sum, key) => sum + Number(scene.ask(scene.first, `GET ${key}`)), 0)).toBe(3);
+  });
+
+  it.each([
+    ['a fixed key', `'${LAST}'`],
+    ['a key of each second', "'k'..t[1]"],
+    ['a key of each millisecond', "'k'..t[1]..t[2]"],
+  ])('gets a recent time and a whole expiry for %s after it has waited for a failover', (_, key) => {
+    const scene = new Shards(1, 4);
+    const { world } = scene;
+    const [leader] = world.replicasOf(LAST);
+    const sender = world.nodes.find((node) => node !== leader)!;
+    const body = `redis.call('SET',${key},1,'PX',60000)return{t[1]*1e3+t[2]/1e3,${key}}`;
+    const script = `EVAL return(function(t)${body}end)(redis.call('TIME')) 0`;
+    const nowMs = (): number => sender.clock!.now();
+    // Each call has another key, so some of them go to the frozen leader.
+    let longestMs = 0;
+    for (let i = 0; i < 20 && longestMs < 500; i++) {
+      world.runFor(1000);
+      leader.freeze();
+      const begunMs = nowMs();
+      const [time, name] = scene.ask(sender, script).slice(1, -1).split(' ');
+      longestMs = nowMs() - begunMs;
+      expect(nowMs() - Number(time)).toBeLessThan(300);
+      leader.thaw();
+      expect(Number(scene.ask(sender, `PTTL ${name}`))).toBeGreaterThan(59_000);
+      world.runFor(5000);
+    }
+    expect(longestMs).toBeGreaterThanOrEqual(500);
+  });
+
+  it('lets no two calls win a lock that expires with its millisecond', () => {
+    const scene = new Shards(1, 4);
+    const body = "return(redis.call('SET','k'..ms,1,'NX','PXAT',ms+1)and(ms))";
+    const ms = "(function(t)return(t[1]*1e3+t[2]/1e3)end)(redis.call('TIME'))";
+    const script = `EVAL return(function(ms)${body}end)(${ms}) 0`;
+    const sent = Array.from({ length: 24 }, (_, i) => scene.send(scene.world.nodes[i % 4], script));
+    const won = sent.map((reply) => reply()).filter((reply) => reply !== 'nil');
+    expect(won.join(' ')).toMatch(/^[\d ]+$/);
+    expect(won.length).toBeLessThan(sent.length);
+    expect(new Set(won).size).toBe(won.length);
   });
 
   it('can catch the error for a later key in another slot', () => {
@@ -36,14 +126,17 @@ describe('a script that declares no key', () => {
     for (const node of scene.world.nodes) expect(scene.ask(node, script)).toMatch(/^.OK .*non local key/);
   });
 
-  it('is sent without its first key while a member has an older version', () => {
-    const scene = new ThreeNodes(1, { sharding: 'consensus' }, ClusterLevel.FirstKeys - 1);
+  it.each([
+    ['its first key', ClusterLevel.FirstKeys, 'x'],
+    ['its chance', ClusterLevel.Draws, 'k'],
+  ])('is sent without %s while a member has an older version', (_, level, type) => {
+    const scene = new ThreeNodes(1, { sharding: 'consensus' }, level - 1);
     const [, sender] = scene.world.replicasOf(LAST);
     const send = vi.spyOn(
       sender.instance!.node.forwarder as unknown as { send(...args: unknown[]): void },
       'send',
     );
-    expect(scene.ask(sender, KEYLESS_INCR)).toBe('1');
-    expect(send.mock.calls.map(([, , payload]) => unpackStrings(payload as string)![0])).toEqual(['x']);
+    expect(scene.ask(sender, KEYLESS_INCR.replace('EVAL ', 'EVAL math.random()'))).toBe('1');
+    expect(send.mock.calls.map(([, , payload]) => unpackStrings(payload as string)![0])).toEqual([type]);
   });
 });

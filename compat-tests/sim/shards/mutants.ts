@@ -5,8 +5,10 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
 import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
+import { Draws } from '../../../server/services/scripts/index.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
+  drawnFirstKeys,
   keylessAnswerLost,
   lastingBrokenLink,
   leaseOfLaterShard,
@@ -45,6 +47,12 @@ export const shardMutants: readonly Mutant[] = [
           follow(topology);
         },
       ),
+  ),
+  inScene('shards: chance drawn anew', 'each try of a script gets other random numbers', drawnFirstKeys, () =>
+    around(Draws.prototype, 'beginTry', (self: Draws, begin) => {
+      self.forget();
+      begin();
+    }),
   ),
   inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>
     around(Lanes.prototype, 'hasSteps', (_, hasSteps) => hasSteps(ONLY_GROUP)),

@@ -201,3 +201,32 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
   scene.expect('the counter', scene.ask(sender, `GET ${LAST}`), '2');
   return scene.violations;
 }
+
+/** Scripts that take their first key from chance or time. They use it twice, and return its count and name. */
+export const DRAWN_KEYS = {
+  'math.random': 'math.random(1e9)',
+  TIME: "table.concat(redis.call('TIME'))",
+  'os.clock': 'os.clock()',
+  'a seed from TIME': "(math.randomseed(redis.call('TIME')[2])or'')..math.random(1e9)",
+} as const;
+
+export function countIn(key: string): string {
+  return `EVAL return(function(k)redis.call('INCR',k)return{redis.call('GET',k),k}end)('k'..${key}) 0`;
+}
+
+/** Every node is asked for scripts whose first key is drawn. Each must run once, on a key of its own. */
+export function drawnFirstKeys(
+  seed: number,
+  key: string = DRAWN_KEYS['math.random'],
+  scene: ThreeNodes = new Shards(seed, 4),
+): readonly string[] {
+  const { nodes } = scene.world;
+  const replies = [...nodes, ...nodes, ...nodes].map((node) => {
+    scene.world.runFor(3);
+    return scene.ask(node, countIn(key));
+  });
+  for (const reply of replies) scene.expect('the script', reply.replace(/ k[\d.e-]+]$/, ']'), '[1]');
+  const keys = scene.ask(scene.first, 'KEYS k*').split(' ');
+  scene.expect('the number of keys', String(keys.length), String(replies.length));
+  return scene.violations;
+}

@@ -13,6 +13,7 @@ import type { CommandRun } from './command-run.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
+import { dependsOnTime } from './scripts/first-key.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import type { Whole } from './whole.js';
@@ -61,7 +62,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   operation: Operation | null = null;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
-  /** True until an attempt that was sent with a `firstKey` has used any key. */
+  /** True until an attempt uses a key, if an earlier attempt has found the first key of a keyless request. */
   private awaitsFirstKey = false;
 
   constructor(
@@ -120,7 +121,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   protected dropEffects(): void {
     this.wanted = NO_KEYS;
     this.keyTimes = undefined;
-    this.awaitsFirstKey = this.input.firstKey !== undefined;
+    this.awaitsFirstKey = this.isKeyless && this.keys.count > 0;
     this.notices = null;
     this.noticesBeforeReply = 0;
     this.traces.length = 0;
@@ -166,9 +167,15 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   /** Starts a command without keys. Its reply may come later. */
-  startCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
+  startCall(
+    command: QueuedCommand,
+    resp = this.input.settings.resp,
+    done?: ReplyDone,
+    now = this.now,
+  ): CommandCall {
     const call = this.newCall(command, resp, done);
-    call.command.join(this, [], this.now);
+    call.now = now;
+    call.command.join(this, [], now);
     call.runWithoutKeys();
     return call;
   }
@@ -244,7 +251,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** Returns the indexes of the keys, and adds those that were not declared. See `Whole.placesOf`. */
   placesOf(refs: readonly KeyRef[]): number[] | null {
     if (this.awaitsFirstKey && refs.length > 0) {
-      if (this.isInOtherSlot(refs[0])) throw new Refusal(STRAYED);
+      const mayTryAgain = this.input.firstKey !== undefined || dependsOnTime(this);
+      if (mayTryAgain && this.isInOtherSlot(refs[0])) throw new Refusal(STRAYED);
       this.awaitsFirstKey = false;
     }
     const places = refs.map((ref) => this.indexOf(ref));

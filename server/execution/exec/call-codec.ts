@@ -12,6 +12,7 @@ import {
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
+import type { Drawn } from '../../services/scripts/index.js';
 import type { CommandTable, KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import type { Rename } from '../../settings/config/index.js';
@@ -88,6 +89,8 @@ export interface ExecRequest {
    * database. It ties every attempt to one shard, and so to one reply log.
    */
   readonly firstKey?: KeyRef | undefined;
+  /** The time and chance that led to `firstKey`. */
+  readonly drawn?: Drawn | undefined;
 }
 
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
@@ -115,6 +118,8 @@ const EXEC = 'x';
 const CALLED_EXEC = 's';
 /** Precedes the message of an EXEC, with the database and the name of its `firstKey`. */
 const FIRST_KEY = 'k';
+/** Precedes `FIRST_KEY`, with the request's `drawn` values. */
+const DRAWN = 'd';
 const WATCH = 'w';
 const VISIT = 'b';
 /** The flags `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
@@ -130,9 +135,10 @@ export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): 
   return packStrings([WATCH, encodeSettings(settings), ...keys]);
 }
 
-export function encodeExec({ settings, watches, queued, caller, firstKey }: ExecRequest): Payload {
+export function encodeExec({ settings, watches, queued, caller, firstKey, drawn }: ExecRequest): Payload {
   const parts = [caller === undefined ? EXEC : CALLED_EXEC, encodeSettings(settings), String(watches.length)];
   if (firstKey !== undefined) parts.unshift(FIRST_KEY, String(firstKey.db), firstKey.key);
+  if (drawn?.length) parts.unshift(DRAWN, packStrings(drawn.flat())!);
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
     parts.push(String(db), String(argv.length));
@@ -149,6 +155,7 @@ export function encodeExec({ settings, watches, queued, caller, firstKey }: Exec
  */
 export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
   const parts = unpackStrings(payload);
+  const drawn = parts?.[0] === DRAWN ? pairsOf(unpackStrings(parts.splice(0, 2)[1] ?? '') ?? []) : undefined;
   const firstKey = parts?.[0] === FIRST_KEY ? takeFirstKey(parts) : undefined;
   const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
   if (parts === undefined || settings === undefined) return undefined;
@@ -177,7 +184,11 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     queued.push({ db: Number(parts[at]), argv, row });
     at = end;
   }
-  return { kind: 'exec', settings, watches, queued, caller, firstKey };
+  return { kind: 'exec', settings, watches, queued, caller, firstKey, drawn };
+}
+
+function pairsOf(texts: readonly string[]): (readonly [string, string])[] {
+  return texts.flatMap((first, i) => (i % 2 === 0 ? [[first, texts[i + 1]] as const] : []));
 }
 
 function takeFirstKey(parts: string[]): KeyRef {
@@ -199,7 +210,7 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const parts = unpackStrings(text);
   if (parts === undefined || parts.length < 3 || parts.length % 2 === 0) return undefined;
   const [flags, userName, rules, ...names] = parts;
-  const renames = names.flatMap((from, i) => (i % 2 === 0 ? [[from, names[i + 1]] as const] : []));
+  const renames = pairsOf(names);
   const reads = flags.includes('t') ? 'reported' : 'ignored';
   const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
   try {

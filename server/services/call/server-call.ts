@@ -1,4 +1,5 @@
 import type { Blocking } from '../../../cluster/blocking/index.js';
+import type { Random } from '../../../cluster/environment.js';
 import type { Eviction } from '../../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../../cluster/healing/index.js';
 import type { Loads } from '../../../cluster/keyspace/index.js';
@@ -163,6 +164,7 @@ export interface ServerContext {
   readonly hotKeys: HotKeys;
   readonly hotReads: HotReads;
   readonly scripts: Scripts;
+  readonly random: Random;
   readonly search: ClusterSearch;
   readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;

@@ -1,3 +1,4 @@
+import type { Draws } from './draws.js';
 import { ScanPages } from './scan-pages.js';
 
 /** What a request's scripts have turned out to need. It is kept when the scripts run anew. */
@@ -15,6 +16,10 @@ export class ScriptNeeds {
   isBetweenPortions = false;
   /** The error line of scripts that were killed. They must not run again. */
   killed: string | null = null;
+  /** The time and chance of a request that declares no key, in a sharded cluster. */
+  draws: Draws | undefined;
+  /** How often such a request has begun anew, because time had moved its first key to another slot. */
+  strays = 0;
 
   /** Cached answers from other nodes or the disk, keyed by the request. */
   get answers(): Map<string, string> {

@@ -10,6 +10,7 @@ import { Kind, type QueuedCommand } from '../../../services/client/index.js';
 import {
   ALLOWED,
   LOOKS_AT_ALL,
+  type Numbers,
   needsMemory,
   type PausedScript,
   type Program,
@@ -175,6 +176,14 @@ export class ScriptRun implements ScriptCalls {
     this.paused = this.server.scripts.run(program, input, this, this.reply, atomic.rights);
   }
 
+  get numbers(): Numbers | undefined {
+    return this.atomic.needs.draws?.numbers;
+  }
+
+  clock(usedUs: number): number {
+    return this.atomic.needs.draws?.clock(usedUs, this.atomic.keys.count === 0) ?? usedUs;
+  }
+
   isDue(canPause: boolean, hostCalls: number): boolean {
     const isOfCommands = hostCalls !== this.hostCalls;
     this.hostCalls = hostCalls;
@@ -222,7 +231,7 @@ export class ScriptRun implements ScriptCalls {
       if (row.hasKeys) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
       const { name } = row.spec;
-      const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
+      const reply = name === 'scan' ? this.scan(argv, row) : this.runOrRepeat(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
       if (KEYSPACE_REFUSED.test(reply)) throw refusalOf(reply);
       return withOwnWrites(name, argv, reply, (among) => this.atomic.ownWrites(this.db, among));
@@ -300,6 +309,19 @@ export class ScriptRun implements ScriptCalls {
     const ask = (asked: readonly string[], tell: (reply: string) => void): void =>
       void atomic.startCall({ argv: asked, row, db }, 2, (reply) => tell(joined(reply)));
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
+  }
+
+  /** Runs a command without keys. If the request has `Draws`, they have a say in TIME and RANDOMKEY. */
+  private runOrRepeat(argv: readonly string[], row: CommandRow): string {
+    const { atomic, db, resp } = this;
+    const { draws } = atomic.needs;
+    const isFirst = atomic.keys.count === 0;
+    if (draws !== undefined && row.spec.name === 'randomkey')
+      return draws.reply(`randomkey ${db} ${resp}`, isFirst, () => this.runWithoutKeys(argv, row));
+    if (draws === undefined || row.spec.name !== 'time') return this.runWithoutKeys(argv, row);
+    const now = draws.time(atomic.now, isFirst);
+    const call = atomic.startCall({ argv, row, db, isOfScript: true }, resp, undefined, now);
+    return joined(call.command.reply.take());
   }
 
   /**

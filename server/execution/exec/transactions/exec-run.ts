@@ -4,7 +4,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecOutcome, ScriptReport } from '../../../services/client/index.js';
-import { ScriptNeeds } from '../../../services/scripts/index.js';
+import { Draws, ScriptNeeds } from '../../../services/scripts/index.js';
 import { isSerial, type KeyRef } from '../../../services/table/index.js';
 import {
   DraftReads,
@@ -21,6 +21,7 @@ import type { ExecHost } from '../exec-host.js';
 import { isJoint } from '../promotion.js';
 import { argumentBytes } from '../request-memory.js';
 import { route } from '../router.js';
+import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward, keysOf } from '../scripts/script-caller.js';
 import { modeToForward } from '../tracked-calls.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
@@ -31,6 +32,8 @@ const KEYS_TO_ROUTE = 64;
 /** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
 const CLIENT_LEFT = 'ERR the client left while its script waited for memory; nothing was applied';
+
+const isStrayed = (end: unknown): end is Failure => end instanceof Failure && end.reason === STRAYED;
 
 /** An `ExecDone` that also gets the uses of a traced run. */
 export type RunDone = (
@@ -100,6 +103,8 @@ export class ExecRun extends AtomicRun {
     this.addKeys(watches);
     for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
     this.isKeyless = this.keys.count === 0;
+    if (this.isKeyless && this.mayReach && executor.server.topology()?.allowsCrossSlot === false)
+      needs.draws ??= new Draws(executor.server.random, input.drawn);
     if (input.firstKey !== undefined) this.addKey(input.firstKey.db, input.firstKey.key);
   }
 
@@ -131,15 +136,16 @@ export class ExecRun extends AtomicRun {
     const traceMode = modeToForward(this.executor.server, this.traceMode);
     const sent = stage || traceMode ? { ...settings, stage: stage ?? settings.stage, traceMode } : settings;
     const firstKey = withFirstKey ? this.keys.at(0) : undefined;
-    return encodeExec({ settings: sent, watches, queued, caller, firstKey });
+    const withDraws = withFirstKey && this.executor.node.topology.clusterLevel >= ClusterLevel.Draws;
+    const drawn = withDraws ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
+    return encodeExec({ settings: sent, watches, queued, caller, firstKey, drawn });
   }
 
   answered(text: string): void {
     const { answer, uses } = splitUses(text);
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
-    if (outcome instanceof Failure)
-      return outcome.reason === STRAYED && !this.doubtful ? this.sendUntied() : this.finish(outcome);
+    if (outcome instanceof Failure) return isStrayed(outcome) ? this.strayed(outcome) : this.finish(outcome);
     if (outcome === null || this.isTrial) return this.done(outcome);
     if (outcome.length !== this.withKeys.length) return this.done(GARBLED);
     // Discard the notifications of any attempt on this node before the request was passed on.
@@ -148,6 +154,16 @@ export class ExecRun extends AtomicRun {
     this.remoteReports = reports;
     this.uses = uses ?? (this.traceMode === 'reads' ? this.reportedReads.map(untracedRead) : undefined);
     this.finish(null);
+  }
+
+  /**
+   * Goes on after a step was refused for its first key. The reply log keeps that refusal for a retried step,
+   * so no earlier attempt has taken effect, or ever will.
+   */
+  private strayed(refusal: Failure): void {
+    if (beginAnew(this)) this.restart!(this.successor(this.executor.server.nowMs()), this);
+    else if (this.doubtful) this.finish(refusal);
+    else this.sendUntied();
   }
 
   /** Sends a script whose first key differs between nodes once more, without tying it to a shard. */
@@ -307,6 +323,7 @@ export class ExecRun extends AtomicRun {
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
+    if (isStrayed(outcome) && this.restart !== undefined) return this.strayed(outcome);
     if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
     this.countCalls();
     const tracked = this.input.call?.tracked;
@@ -332,6 +349,7 @@ export class ExecRun extends AtomicRun {
   private runAnew(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
     this.dropEffects();
+    beginTry(this);
     this.trace = this.traceMode && new KeyTrace();
     if (this.needs.killed !== null) return Failure.parse(this.needs.killed);
     if (this.hasWatchedChange) return null;
@@ -391,7 +409,8 @@ export class ExecRun extends AtomicRun {
   }
 
   /** Commits the overlay of an attempt that has its replies, or leaves it in the trial. */
-  private conclude({ overlay, pace, trial }: ExecAttempt, end: AttemptEnd): ExecOutcome | NotAtHand {
+  private conclude({ overlay, pace, trial }: ExecAttempt, ended: AttemptEnd): ExecOutcome | NotAtHand {
+    const end = isStrayed(ended) && repeatTime(this) ? new NotAtHand() : ended;
     const { needs, draftReads } = this;
     const operation = this.operation!;
     const { scripts, tracking } = this.executor.server;
@@ -416,16 +435,23 @@ export class ExecRun extends AtomicRun {
     return end;
   }
 
+  /** Returns a new run of the same request, which has only the declared keys. */
+  private successor(now: number): ExecRun {
+    const next = new ExecRun(this.executor, this.input, now, this.done, this.physical, this.needs);
+    next.serial = this.serial ? this.isWrite || !this.isJoint : this.needs.isLong && this.mayBecomeStep;
+    next.hasRun = this.hasRun;
+    next.trial = this.trial;
+    return next;
+  }
+
   /** Starts a new attempt, with the keys and answers that this attempt lacked. */
   private follow(): void {
-    const next = new ExecRun(this.executor, this.input, this.now, this.done, this.physical, this.needs);
+    const next = this.successor(this.now);
     const { keys, needs } = this;
     for (let i = 0; i < (needs.isLong ? Math.min(KEYS_TO_ROUTE, keys.count) : keys.count); i++)
       next.addKey(keys.at(i).db, keys.at(i).key);
     next.addKeys(this.wanted);
-    next.serial = this.serial ? this.isWrite || !this.isJoint : needs.isLong && this.mayBecomeStep;
-    next.hasRun = this.hasRun;
-    next.trial = this.trial;
+    next.hasStrayed = this.hasStrayed;
     askAgain(next, this, this.operation);
     if (this.outgrowsStep) next.deadline = 0;
     if (this.restart !== undefined) return this.restart(next, this);

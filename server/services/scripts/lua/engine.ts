@@ -260,9 +260,9 @@ export class LuaEngine {
       cmsgpack: msgpackLibrary(state),
       struct: structLibrary(state),
       bit: bitLibrary(state),
-      os: osLibrary(state),
+      os: osLibrary(state, (usedUs) => this.calls?.clock?.(usedUs) ?? usedUs),
     };
-    const sandbox = new Sandbox(state, libraries);
+    const sandbox = new Sandbox(state, libraries, () => this.calls?.numbers);
     const register = registerFunction(state, () => this.registering);
     const constants = Object.entries(redis).filter(([name]) => /^(log$|LOG_|REDIS_)/.test(name));
     this.loaded = {

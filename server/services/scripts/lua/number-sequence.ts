@@ -4,14 +4,23 @@ const MULTIPLIER_LOW = 0xece66d;
 const INCREMENT = 0xb;
 const MOST = 2 ** 31 - 1;
 
+/** A generator for `math.random` and `math.randomseed`. */
+export interface Numbers {
+  seed(value: number): void;
+  /** Returns the next random number, which is at least 0 and less than 1. */
+  next(): number;
+}
+
 /**
  * The generator behind `math.random`. It is C's `lrand48`, as in Redis, so a seed gives the same sequence
  * everywhere.
  */
-export class NumberSequence {
+export class NumberSequence implements Numbers {
   /** The 48-bit state is kept in two 24-bit halves, so that products are exact in a double. */
-  private high = 0x1234ab;
-  private low = 0xcd330e;
+  constructor(
+    private high = 0x1234ab,
+    private low = 0xcd330e,
+  ) {}
 
   seed(value: number): void {
     const bits = value >>> 0;
@@ -19,7 +28,6 @@ export class NumberSequence {
     this.low = (bits & 0xff) * 2 ** 16 + 0x330e;
   }
 
-  /** Returns the next random number, which is at least 0 and less than 1. */
   next(): number {
     const low = this.low * MULTIPLIER_LOW + INCREMENT;
     const carry = Math.floor(low / HALF);
@@ -29,5 +37,29 @@ export class NumberSequence {
     // The upper 31 of the 48 bits.
     const integer = Math.floor((this.high * HALF + this.low) / 2 ** 17);
     return (integer % MOST) / MOST;
+  }
+}
+
+/**
+ * A generator for one call of a script. It adds two sequences: with the 48 bits of one, two of some million
+ * calls would make the same ID. After `seed` it gives Redis's numbers.
+ */
+export class FreshNumbers implements Numbers {
+  private readonly first: NumberSequence;
+  private second: NumberSequence | undefined;
+
+  /** `parts` are four numbers of 24 bits. */
+  constructor(parts: readonly number[]) {
+    this.first = new NumberSequence(parts[0], parts[1]);
+    this.second = new NumberSequence(parts[2], parts[3]);
+  }
+
+  seed(value: number): void {
+    this.first.seed(value);
+    this.second = undefined;
+  }
+
+  next(): number {
+    return (this.first.next() + (this.second?.next() ?? 0)) % 1;
   }
 }

@@ -1,12 +1,15 @@
 import type { Library } from './sandbox.js';
 import type { LuaState } from './state.js';
 
-/** The `os` library. As in Redis it has only `clock`, which returns the process's CPU time in seconds. */
-export function osLibrary({ api }: LuaState): Library {
+/**
+ * The `os` library. As in Redis it has only `clock`, which returns the process's CPU time in seconds. `told`
+ * turns that time into the one that the script sees, both in microseconds.
+ */
+export function osLibrary({ api }: LuaState, told: (usedUs: number) => number): Library {
   return {
     clock: (L) => {
       const { user, system } = process.cpuUsage();
-      api.lua_pushnumber(L, (user + system) / 1e6);
+      api.lua_pushnumber(L, told(user + system) / 1e6);
       return 1;
     },
   };

@@ -2,6 +2,7 @@ import { scoreText } from '../../../protocol/formats/index.js';
 import { isError } from '../../../protocol/resp/index.js';
 import { sha1hex } from '../script-text.js';
 import { toInt } from './c-integers.js';
+import type { Numbers } from './number-sequence.js';
 import { pushError, pushReply } from './replies.js';
 import type { Library } from './sandbox.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
@@ -10,6 +11,10 @@ import { type LuaState, LuaType, type Pointer } from './state.js';
 export interface ScriptCalls {
   /** The RESP version of the replies that the script gets from commands. `redis.setresp` changes it. */
   resp: 2 | 3;
+  /** The generator for `math.random`, if the call does not use the one that all scripts share. */
+  readonly numbers?: Numbers | undefined;
+  /** Turns the process's CPU time into the time for `os.clock`, both in microseconds. */
+  clock?(usedUs: number): number;
   /**
    * Runs a command and returns its encoded reply. An exception ends the script, and `pcall` cannot catch it.
    * If `canPause`, it may return undefined to pause the script, and is called again when the script resumes.

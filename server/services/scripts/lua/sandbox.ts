@@ -1,5 +1,5 @@
 import { clampPosition, integerWrappers, type Wrapper } from './integer-arguments.js';
-import { NumberSequence } from './number-sequence.js';
+import { NumberSequence, type Numbers } from './number-sequence.js';
 import {
   asSource,
   GLOBALS,
@@ -83,9 +83,11 @@ export class Sandbox {
   private readonly behind = new Map<Pointer, number>();
   private readonly api: LuaApi;
 
+  /** `numbersOfCall` returns the generator of the running script, if it has one of its own. */
   constructor(
     private readonly state: LuaState,
     libraries: Readonly<Record<string, Library>>,
+    private readonly numbersOfCall: () => Numbers | undefined,
   ) {
     const { api, main: L } = state;
     this.api = api;
@@ -351,10 +353,11 @@ export class Sandbox {
 
   private replaceRandom(L: Pointer): void {
     const { api, state } = this;
-    const numbers = new NumberSequence();
+    const shared = new NumberSequence();
+    const numbers = (): Numbers => this.numbersOfCall() ?? shared;
     const integer = api.luaL_checkinteger;
     const random = (caller: Pointer): number => {
-      const fraction = numbers.next();
+      const fraction = numbers().next();
       const given = api.lua_gettop(caller);
       if (given > 2) return state.raise(caller, 'wrong number of arguments');
       if (given === 0) api.lua_pushnumber(caller, fraction);
@@ -367,7 +370,7 @@ export class Sandbox {
       return 1;
     };
     const seed = (caller: Pointer): number => {
-      numbers.seed(integer(caller, 1));
+      numbers().seed(integer(caller, 1));
       return 0;
     };
     state.getField(L, GLOBALS, 'math');
