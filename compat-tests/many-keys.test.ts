@@ -106,12 +106,16 @@ it('a write of several keys to all their replicas succeeds while a node joins', 
   ];
   const replies = new Set<string>();
   let hasJoined = false;
+  replies.add(await one.command(...write));
   const joining = ring.join().finally(() => {
     hasJoined = true;
   });
+  // The new node waits for the operator, because shards split this write.
+  const sharded = ring.nodes[1].command('KV.SHARD', 'CONSENSUS');
   while (!hasJoined || !(await one.command('KV.RING')).includes('stable'))
     replies.add(await one.command(...write));
   await joining;
   one.close();
+  expect(await sharded).toMatch(/^\+OK/);
   expect([...replies]).toEqual(['+OK\r\n']);
 });

@@ -10,7 +10,7 @@ import {
   shardsFor,
   type Topology,
 } from '../ring/index.js';
-import type { CrossSlotUses } from './cross-slot-uses.js';
+import { type CrossSlotUses, isSplit } from './cross-slot-uses.js';
 import { nextRingForShards } from './ring-changes.js';
 import type { RingControl } from './ring-control.js';
 
@@ -31,6 +31,11 @@ const SPLITS_FIRST =
   'the cluster is splitting its shards to make room for this node, which then joins by itself';
 const OLD_MEMBERS =
   'a member runs a version before 0.23.0, so the sharded cluster syncs writes as appendfsync says, and only conditional writes, scripts and level SERIAL are linearizable: set appendfsync always, and use level SERIAL for queues and counters';
+
+/** The next number of replicas that survives one more failure. An even number survives no more than the odd one below it. */
+export function saferReplicas(replicas: number): number {
+  return replicas + 1 + (replicas % 2);
+}
 
 export interface AutoShardingWorld {
   readonly topology: () => Topology;
@@ -53,8 +58,8 @@ export interface AutoShardingWorld {
  * Shards an unsharded cluster when a joining node would make the members outnumber the replicas, and keeps
  * the number of shards in step with the number of members.
  *
- * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses. This
- * covers all uses up to the moment when clients are paused for the change.
+ * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses or splits.
+ * This covers all uses up to the moment when clients are paused for the change.
  */
 export class AutoSharding {
   private isAsking = false;
@@ -78,16 +83,19 @@ export class AutoSharding {
     const { uses, whoWants, control } = this.world;
     const rule = `a cluster of more than ${this.replicas} members is sharded`;
     if (control.shardingObjection !== null) return `${rule}, but ${control.shardingObjection}`;
+    const waysOn = `for more safety with any keys, run ringkv replicas ${saferReplicas(this.replicas)}; for more room, run ringkv shard --consensus`;
     if (uses.all.length > 0) {
-      const named = uses.all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
-      const more = uses.all.length > NAMED_USES ? '; and more' : '';
-      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses that: see ringkv shard --check`;
+      // Refused commands come first, because they break a program for certain.
+      const all = uses.all.toSorted((a, b) => Number(isSplit(a)) - Number(isSplit(b)));
+      const named = all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
+      const more = all.length > NAMED_USES ? '; and more' : '';
+      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them by slot: ${waysOn}, but first see ringkv shard --check`;
     }
     if (this.world.isFollowed())
-      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that: ringkv shard --consensus does so anyway`;
+      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that: ${waysOn}, which does so anyway`;
     const against = whoWants('no');
     if (against.length === 0) return null;
-    return `setting sharding is no on ${against.join(', ')}, and ${rule}: ringkv shard --consensus overrules the setting`;
+    return `setting sharding is no on ${against.join(', ')}, and ${rule}: ${waysOn}, which overrules the setting`;
   }
 
   /**

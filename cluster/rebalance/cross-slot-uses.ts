@@ -5,10 +5,19 @@ import type { Topology } from '../ring/index.js';
 
 export const CROSS_SLOT_ROW = metaKey('cross-slot uses');
 /**
- * The maximum number of distinct cross-slot uses that are recorded. Further ones are ignored, because every
- * node gossips the whole list.
+ * The most refused uses that are recorded, and the most split ones, which are too common to share a bound.
+ * Further ones are ignored, because every node gossips the whole list.
  */
-export const MOST_USES = 16;
+const MOST_USES = 16;
+/**
+ * Follows the name of a command that a sharded cluster would split by slot. It is part of the name, because
+ * version 0.28 passes on the uses of others without the fields that it does not know.
+ */
+export const NOT_ATOMIC = ' (not atomic)';
+
+export function isSplit({ command }: CrossSlotUse): boolean {
+  return command.endsWith(NOT_ATOMIC);
+}
 
 export interface CrossSlotUsesWorld {
   readonly topology: () => Topology;
@@ -22,9 +31,9 @@ export interface CrossSlotUsesWorld {
 }
 
 /**
- * Records up to `MOST_USES` distinct cases in which a command in an unsharded cluster used keys of several
- * slots, which a sharded cluster would refuse. Each node also stores the cases that other members report, so
- * a record outlives the node that made it. Sharding the cluster clears the records.
+ * Records distinct cases in which a command in an unsharded cluster used keys of several slots, which a
+ * sharded cluster would refuse or split. Each node also stores the cases that other members report, so a
+ * record outlives the node that made it. Sharding the cluster clears the records.
  */
 export class CrossSlotUses {
   all: readonly CrossSlotUse[];
@@ -39,11 +48,19 @@ export class CrossSlotUses {
   note(use: CrossSlotUse): void {
     if (!this.add(use)) return;
     const { command, keys } = use;
+    const fate = isSplit(use) ? 'would not be atomic' : 'would be refused';
     this.world.log.info(
       { command, keys },
-      'a client uses keys of several slots together, which works in this unsharded cluster but would be refused after sharding; no action is needed unless you plan to shard (see ringkv shard --check)',
+      `a client uses keys of several slots together, which works in this unsharded cluster but ${fate} after sharding; no action is needed unless you plan to shard (see ringkv shard --check)`,
     );
     this.world.tell();
+  }
+
+  /** Whether a further split use, or a further refused one, would be recorded. */
+  hasRoom(forSplit: boolean): boolean {
+    let count = 0;
+    for (const use of this.all) if (isSplit(use) === forSplit) count++;
+    return count < MOST_USES;
   }
 
   formed(): void {
@@ -68,8 +85,9 @@ export class CrossSlotUses {
    */
   private add(use: CrossSlotUse): boolean {
     const { all } = this;
-    if (!this.areKept || all.length >= MOST_USES) return false;
+    if (!this.areKept) return false;
     if (all.some(({ command, keys }) => command === use.command && keys === use.keys)) return false;
+    if (!this.hasRoom(isSplit(use))) return false;
     this.keep([...all, use]);
     return true;
   }

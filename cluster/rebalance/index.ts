@@ -1,8 +1,8 @@
 // Moves slots between nodes while clients keep working. Nodes join, leave and are replaced by a vote on each
 // new ring.
 
-export { AutoSharding } from './auto-sharding.js';
-export { CROSS_SLOT_ROW, CrossSlotUses, MOST_USES } from './cross-slot-uses.js';
+export { AutoSharding, saferReplicas } from './auto-sharding.js';
+export { CROSS_SLOT_ROW, CrossSlotUses, isSplit, NOT_ATOMIC } from './cross-slot-uses.js';
 export { forgetMemory } from './forget-votes.js';
 export { MigrationTasks } from './migration-tasks.js';
 export { Regrouping } from './regrouping.js';

@@ -67,13 +67,19 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
     expect(await ringkv('shard', '--check')).toMatchObject({ code: 0 });
     const script = "return redis.call('set', 'queue:mail:' .. ARGV[1], 'job')";
     expect(await cluster.nodes[1].command('EVAL', script, '1', 'queue:mail:id', '7')).toBe('+OK\r\n');
+    expect(await cluster.nodes[2].command('MSET', 'job:7', 'a', 'owner:7', 'b')).toBe('+OK\r\n');
     const joining = cluster.join();
     const status = await settles(
       () => ringkv('status'),
-      ({ text }) => text.includes('no node can join'),
+      ({ text }) => /no node can join.*EVAL/.test(text),
     );
-    expect(status.text).toMatch(/, unsharded\nno node can join: .*\(EVAL on queue:mail:\*\)/);
-    const check = await ringkv('shard', '--check');
+    expect(status.text).toMatch(/, unsharded\nno node can join: .*\(EVAL on queue:mail:\*[;)]/);
+    expect(status.text).toMatch(/ringkv replicas 5;.*ringkv shard --consensus/);
+    const check = await settles(
+      () => ringkv('shard', '--check'),
+      ({ text }) => text.includes('MSET') && text.includes('EVAL'),
+    );
+    expect(check.text).toMatch(/not atomic:.*^MSET +job:\* owner:\* +none$.*`ringkv replicas 5`/ms);
     expect(check.code).toBe(3);
     expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:mail:"/ms);
     expect(await ringkv('shard')).toMatchObject({ code: 0, text: expect.stringMatching(/is sharded\n$/) });

@@ -4,8 +4,9 @@ import type { Outlived } from '../../../cluster/membership/process-starts.js';
 import { Assembly } from '../../../cluster/node/assembly.js';
 import type { Node } from '../../../cluster/node/node.js';
 import { readFacts, type SavedFacts } from '../../../cluster/node/saved-facts.js';
+import { isSplit } from '../../../cluster/rebalance/index.js';
 import { isUnwritten } from '../../../cluster/replication/unwritten.js';
-import type { Sharding } from '../../../cluster/ring/index.js';
+import { ClusterLevel, type Sharding, shardsFor } from '../../../cluster/ring/index.js';
 import { type Level, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
 import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
@@ -268,12 +269,17 @@ export class SimInstance {
   }
 
   /**
-   * Shards the cluster if automatic sharding objects, as an operator would run `ringkv shard` for a waiting
-   * node.
+   * Shards the cluster for a waiting node if automatic sharding objects. The operator runs
+   * `ringkv shard --consensus` if clients have only sent writes that it splits, and else `ringkv shard`.
    */
   shardForNewcomer(): void {
-    const { autoSharding, control, node } = this.assembly;
-    if (node.ready && autoSharding.objection !== null) control.regroup(false, () => {});
+    const { autoSharding, control, crossSlotUses, node } = this.assembly;
+    if (!node.ready || autoSharding.objection === null) return;
+    const { clusterLevel, ring } = node.topology;
+    const isSplitOnly = crossSlotUses.all.length > 0 && crossSlotUses.all.every(isSplit);
+    if (isSplitOnly && clusterLevel >= ClusterLevel.Shards)
+      control.cutIntoShards(shardsFor(ring.current), () => {});
+    else control.regroup(false, () => {});
   }
 
   private seesRing(): void {

@@ -1,15 +1,18 @@
+import type { CrossSlotUse } from '../../../cluster/membership/index.js';
 import {
   IN_DOUBT,
-  MOST_USES,
+  isSplit,
+  NOT_ATOMIC,
   NOT_DECIDED,
   NOT_KNOWN,
   QUORUMS_UNTOLD,
   RING_BUSY,
   type RingControl,
   type RingControlDone,
+  saferReplicas,
   WAIT,
 } from '../../../cluster/rebalance/index.js';
-import { modeName, shardsFor } from '../../../cluster/ring/index.js';
+import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.js';
 import { Errors, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { prefixesFor } from '../../services/sharding/index.js';
@@ -100,20 +103,16 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused then',
+    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused or lose its atomicity then',
   syntax: 'KV.SHARD [CONSENSUS | CHECK]',
   run(call) {
     const { argv, reply, server } = call;
     if (argv.length === 2 && argv[1].toUpperCase() === 'CHECK') return check(call);
     const hasShards = argv.length === 2 && argv[1].toUpperCase() === 'CONSENSUS';
     if (argv.length > 1 && !hasShards) return reply.error('ERR syntax error');
-    const commands = [...new Set(server.crossSlot.uses.all.map(({ command }) => command))].join(', ');
-    const refused =
-      commands === ''
-        ? null
-        : `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
+    const warning = warningOf(server.crossSlot.uses.all);
     change(call, (control, _, done) => {
-      const begun: typeof done = (failure, note) => done(failure, note ?? refused);
+      const begun: typeof done = (failure, note) => done(failure, note ?? warning);
       if (!hasShards) return control.regroup(false, begun);
       const { current, table } = control.ring()!;
       control.cutIntoShards(table?.length ?? shardsFor(current), begun);
@@ -148,21 +147,45 @@ const replicas: ServerCommandSpec = {
   },
 };
 
+/** Says what sharding does to the recorded commands. Returns null if there are none. */
+function warningOf(all: readonly CrossSlotUse[]): string | null {
+  const { refused, split } = byFate(all);
+  const sent = (uses: readonly CrossSlotUse[], fate: string): string[] => {
+    const commands = [...new Set(uses.map(({ command }) => command))].join(', ');
+    return uses.length === 0
+      ? []
+      : [`${commands} with keys of several slots, which the sharded cluster will ${fate}`];
+  };
+  const both = [...sent(refused, 'refuse'), ...sent(split, 'split by slot')].join(', and ');
+  return both === '' ? null : `clients have sent ${both}: give such keys a common {hash tag}`;
+}
+
+function byFate(all: readonly CrossSlotUse[]): Record<'refused' | 'split', readonly CrossSlotUse[]> {
+  return {
+    refused: all.filter((use) => !isSplit(use)),
+    split: all.filter(isSplit).map((use) => ({ ...use, command: use.command.replace(NOT_ATOMIC, '') })),
+  };
+}
+
 function check({ reply, server }: ServerCall): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
-  const { all } = server.crossSlot.uses;
+  const { uses } = server.crossSlot;
+  const { all } = uses;
   const objection = server.ring()?.shardingObjection;
   const fields = {
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
-    complete: all.length < MOST_USES ? 1 : 0,
+    complete: uses.hasRoom(false) && uses.hasRoom(true) ? 1 : 0,
+    'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])),
     ...(objection && { objection }),
   };
-  writeMap(reply, fields, 1);
-  reply.bulk('refused');
-  reply.array(all.length);
-  for (const { command, keys, prefix } of all) writeMap(reply, { command, keys, prefix });
+  writeMap(reply, fields, 2);
+  for (const [fate, some] of Object.entries(byFate(all))) {
+    reply.bulk(fate);
+    reply.array(some.length);
+    for (const { command, keys, prefix } of some) writeMap(reply, { command, keys, prefix });
+  }
 }
 
 /**

@@ -1,7 +1,7 @@
-import type { CrossSlotUses } from '../../../cluster/rebalance/index.js';
+import { type CrossSlotUses, NOT_ATOMIC } from '../../../cluster/rebalance/index.js';
 import type { RequestKeys } from '../../../cluster/replication/index.js';
 import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
-import type { QueuedCommand } from '../client/index.js';
+import type { ClientState, QueuedCommand } from '../client/index.js';
 import { isSerial, type Levels } from '../table/index.js';
 import { patternsOf } from './key-patterns.js';
 
@@ -13,44 +13,59 @@ const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['watch', 'blmove', 'brpo
 /** The most keys of one request from which its key patterns are derived. */
 const MOST_JUDGED = 1000;
 
+type Sender = Pick<ClientState, 'isImporting' | 'isLoader'>;
+
+interface Transaction {
+  readonly queued: readonly QueuedCommand[];
+  readonly watches: readonly unknown[];
+  readonly settings: Levels;
+}
+
 /** A transaction or a script that has run. */
 interface RanStep {
-  readonly input: {
-    readonly queued: readonly QueuedCommand[];
-    readonly watches: readonly unknown[];
-    readonly settings: Levels;
-  };
+  readonly input: Transaction;
   /** All keys that the transaction or script has touched. */
   readonly keys: RequestKeys;
 }
 
 /**
- * Records requests that a sharded cluster would refuse because their keys are in several slots.
+ * Records requests with keys of several slots that a sharded cluster would refuse, and writes that it would
+ * split by slot. Declared keys are judged on the client's node, and a script's other keys where it runs.
  * `compat-tests/sim/scenarios/ring/growing.test.ts` compares its verdicts with a real sharded cluster.
  */
 export class CrossSlotWatch {
   constructor(
-    readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'note'>,
+    readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'hasRoom' | 'note'>,
     private readonly settings: { readonly multiAcrossSlots: boolean },
   ) {}
 
   /** Checks a command that is about to run outside a transaction or script. */
-  command(call: QueuedCommand, levels: Levels): void {
+  command(call: QueuedCommand & { readonly client: Sender }, levels: Levels): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
     if (row.alone ? keepsToOneSlotAlone(call, levels) : keepsToOneSlot(call, levels)) this.judge(call);
+    else if (isWriteOfSeveral(call) && this.recordsSplitsOf(call.client))
+      this.judgeSplit(row.spec.name, [call]);
   }
 
-  step({ input: { queued, watches, settings }, keys }: RanStep): void {
+  /** Checks whether a transaction that is about to run would be split. `step` finds what would be refused. */
+  transaction(request: Transaction, client: Sender): void {
+    if (this.recordsSplitsOf(client) && this.wouldSplit(request)) this.judgeSplit('multi', request.queued);
+  }
+
+  step({ input, keys }: RanStep): void {
     if (!this.uses.areKept || keys.inOneSlot) return;
+    const { queued, watches, settings } = input;
     const [first] = queued;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
       if (keepsToOneSlot(first, settings)) this.note(first.row.spec.name, namesOf(keys));
       return;
     }
-    const isSerialLevel = settings.readLevel === SERIAL || settings.writeLevel === SERIAL;
-    if (watches.length > 0 || isSerialLevel || !this.settings.multiAcrossSlots)
-      return this.note('exec', namesOf(keys));
+    if (!this.mayBeSplit(input)) return this.note('exec', namesOf(keys));
+    // Only the run shows the keys of a script that declares none.
+    const isKeyless = (command: QueuedCommand): boolean =>
+      command.row.reaches && keysOf(command).length === 0;
+    if (queued.some(isKeyless) && this.wouldSplit(input)) this.note('multi', namesOf(keys), NOT_ATOMIC);
     // A sharded cluster would split this transaction by slot, so check each command separately.
     for (const command of queued)
       if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
@@ -77,14 +92,32 @@ export class CrossSlotWatch {
   }
 
   private judge(command: QueuedCommand): void {
-    const keys = keysOf(command);
-    if (keys.length < 2) return;
-    const slot = slotOf(keys[0]);
-    if (keys.some((key) => slotOf(key) !== slot)) this.note(command.row.spec.name, keys);
+    const keys = severalSlots(declaredKeys([command]));
+    if (keys !== null) this.note(command.row.spec.name, keys);
   }
 
-  private note(name: string, keys: readonly string[]): void {
-    this.uses.note({ command: name.toUpperCase(), ...patternsOf(keys) });
+  /** An import batches its writes only for speed, and splits them itself for a sharded cluster. */
+  private recordsSplitsOf({ isImporting, isLoader }: Sender): boolean {
+    return this.uses.areKept && !isImporting && !isLoader && this.uses.hasRoom(true);
+  }
+
+  private mayBeSplit({ watches, settings }: Transaction): boolean {
+    const isSerialLevel = settings.readLevel === SERIAL || settings.writeLevel === SERIAL;
+    return watches.length === 0 && !isSerialLevel && this.settings.multiAcrossSlots;
+  }
+
+  /** Whether the transaction would lose the atomicity of a write, if its keys are in several slots. */
+  private wouldSplit(request: Transaction): boolean {
+    return this.mayBeSplit(request) && request.queued.some(({ row }) => row.isWrite && row.hasKeys);
+  }
+
+  private judgeSplit(name: string, commands: readonly QueuedCommand[]): void {
+    const keys = severalSlots(declaredKeys(commands));
+    if (keys !== null) this.note(name, keys, NOT_ATOMIC);
+  }
+
+  private note(name: string, keys: readonly string[], fate = ''): void {
+    this.uses.note({ command: name.toUpperCase() + fate, ...patternsOf(keys) });
   }
 }
 
@@ -107,8 +140,40 @@ function keepsToOneSlotAlone(call: QueuedCommand, levels: Levels): boolean {
   return !argv.some((word) => /^block$/i.test(word)) || ids.some((id) => id !== '>');
 }
 
+/**
+ * Whether the command writes several keys, and can be split by key. A blocking pop does not count: it visits
+ * one slot at a time in an unsharded cluster too.
+ */
+function isWriteOfSeveral({ row, argv }: QueuedCommand): boolean {
+  return row.isWrite && row.spec.fanout !== undefined && argv.length > 1 + row.spec.keys.step;
+}
+
 function keysOf({ row, argv, db }: QueuedCommand): string[] {
   return row.keysOf(argv, db).map(({ key }) => key);
+}
+
+/** Yields the keys one by one, because an MSET may have millions, and the first few usually settle it. */
+function* declaredKeys(commands: readonly QueuedCommand[]): Iterable<string> {
+  for (const command of commands) {
+    const { row, argv } = command;
+    if (row.spec.fanout !== undefined)
+      for (let i = 1; i < argv.length; i += row.spec.keys.step) yield argv[i];
+    else if (row.hasKeys) yield* keysOf(command);
+  }
+}
+
+/** Like `namesOf`, but returns null if all keys are in one slot. */
+function severalSlots(keys: Iterable<string>): string[] | null {
+  const names: string[] = [];
+  let slot: number | undefined;
+  let hasOtherSlot = false;
+  for (const key of keys) {
+    if (slot === undefined) slot = slotOf(key);
+    else hasOtherSlot ||= slotOf(key) !== slot;
+    if (names.length < MOST_JUDGED || hasOtherSlot) names.push(key);
+    if (names.length >= MOST_JUDGED && hasOtherSlot) break;
+  }
+  return hasOtherSlot ? names : null;
 }
 
 /** Returns the first keys, and one of another slot than the first if those have none. */

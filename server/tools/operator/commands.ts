@@ -68,7 +68,7 @@ export function addOperatorCommands(
     )
     .option(
       '--check',
-      'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
+      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split by slot (exit code 3 if there are any)',
     )
     .action((options) => {
       if (options.check) return checkSharding(optionsOf(options));

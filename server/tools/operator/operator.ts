@@ -11,7 +11,7 @@ import { ringText, statusText, toleranceText } from './tables.js';
 
 /**
  * The exit code of `ringkv shard --check` when clients have sent commands that a sharded cluster would
- * refuse.
+ * refuse or split.
  */
 const EXIT_WOULD_REFUSE = 3;
 
@@ -154,7 +154,7 @@ export function cutIntoShards(options: OperatorOptions): Promise<void> {
   });
 }
 
-/** Runs `ringkv shard --check`, which lists the commands seen so far that a sharded cluster would refuse. */
+/** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse or split. */
 export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
     const link = await NodeLink.open(options);
@@ -162,7 +162,8 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
     if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);
-    if (check.refused.length > 0 || check.objection !== undefined) process.exit(EXIT_WOULD_REFUSE);
+    if (check.refused.length + check.split.length > 0 || check.objection !== undefined)
+      process.exit(EXIT_WOULD_REFUSE);
   });
 }
 

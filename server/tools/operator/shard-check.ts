@@ -9,50 +9,66 @@ export const SHARDING_WEAKENS = [
   `Recommended: \`ringkv shard --consensus\`, after which they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
 ].join('\n');
 
+/** `prefix` is a `slot-prefixes` pattern that would put the command's keys into one slot, or empty. */
+interface Use {
+  readonly command: string;
+  readonly keys: string;
+  readonly prefix: string;
+}
+
 /** The reply of KV.SHARD CHECK. */
 export interface ShardCheck {
   readonly mode: string;
-  /**
-   * The commands that a sharded cluster would refuse. `prefix` is a `slot-prefixes` pattern that would
-   * prevent the refusal, or empty if none would.
-   */
-  readonly refused: readonly { readonly command: string; readonly keys: string; readonly prefix: string }[];
-  /** False if the `refused` list reached its size limit, so that more commands may be affected. */
+  /** The commands that a sharded cluster would refuse. */
+  readonly refused: readonly Use[];
+  /** The writes that a sharded cluster would split by slot. */
+  readonly split: readonly Use[];
+  /** False if a list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
   readonly slotPrefixes: string;
+  /** The next number of replicas that survives one more failure. Version 0.28 does not tell it. */
+  readonly saferReplicas?: number;
   /** The reason why `ringkv shard` would be refused, if there is one. */
   readonly objection?: string;
 }
 
 export function shardCheck(reply: Reply): ShardCheck {
   const fields = fieldsOf(reply);
-  const refused = (fields.get('refused') as readonly Reply[]).map(fieldsOf).map((one) => ({
-    command: String(one.get('command')),
-    keys: String(one.get('keys')),
-    prefix: String(one.get('prefix')),
-  }));
+  const usesIn = (field: string): Use[] =>
+    ((fields.get(field) ?? []) as readonly Reply[]).map(fieldsOf).map((one) => ({
+      command: String(one.get('command')),
+      keys: String(one.get('keys')),
+      prefix: String(one.get('prefix')),
+    }));
   return {
     mode: String(fields.get('mode')),
-    refused,
+    refused: usesIn('refused'),
+    split: usesIn('split'),
     complete: Number(fields.get('complete')) === 1,
     slotPrefixes: String(fields.get('slot-prefixes')),
+    ...(fields.has('safer-replicas') && { saferReplicas: Number(fields.get('safer-replicas')) }),
     ...(fields.has('objection') && { objection: String(fields.get('objection')) }),
   };
 }
 
 /** Formats the output of `ringkv shard --check`. */
-export function shardCheckText({ mode, refused, complete, slotPrefixes, objection }: ShardCheck): string {
+export function shardCheckText(check: ShardCheck): string {
+  const { mode, refused, split, complete, slotPrefixes, saferReplicas = 'COUNT', objection } = check;
   if (mode === 'sharded') return 'the cluster is sharded already';
   if (objection !== undefined) return objection;
-  if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';
-  const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
+  if (refused.length + split.length === 0)
+    return 'no client has sent a command that a sharded cluster would refuse or split';
   const lines = [
-    'a sharded cluster would refuse these commands, since their keys are in several slots:',
+    ...tableOf(
+      refused,
+      'a sharded cluster would refuse these commands, since their keys are in several slots:',
+    ),
+    ...tableOf(split, 'a sharded cluster would split these writes by slot, so that they are not atomic:'),
+    ...(complete ? [] : ['(the list is full: more commands may be affected)', '']),
+    'A program that spans slots may also have rare commands that would be refused, such as a WATCH in a retry.',
     '',
-    ...columns(['command', 'key names', 'slot prefix that helps'], rows),
-    ...(complete ? [] : ['(the list is full: more commands may be affected)']),
-    '',
-    'Keys with a common {hash tag} are in one slot. Change your applications to use such tags, then run `ringkv shard --consensus`.',
+    `For more safety, run \`ringkv replicas ${saferReplicas}\`. That many nodes then hold all keys, and commands take any keys.`,
+    'For more room, run `ringkv shard --consensus`. First give keys that belong together a common {hash tag}, which puts them into one slot.',
   ];
   if (slotPrefixes !== '')
     lines.push(
@@ -61,4 +77,10 @@ export function shardCheckText({ mode, refused, complete, slotPrefixes, objectio
       'with `ringkv export`.',
     );
   return lines.join('\n');
+}
+
+function tableOf(uses: readonly Use[], title: string): string[] {
+  if (uses.length === 0) return [];
+  const rows = uses.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
+  return [title, '', ...columns(['command', 'key names', 'slot prefix that helps'], rows), ''];
 }
