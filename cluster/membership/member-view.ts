@@ -57,7 +57,9 @@ export interface SentinelFacts {
   readonly isUsed: boolean;
 }
 
-/** A kind of command that a sharded cluster would refuse or split, because its keys are in different slots. */
+/**
+ * A kind of command that a sharded cluster would refuse or split, because its keys are in different slots.
+ */
 export interface CrossSlotUse {
   /** The command's name, and `NOT_ATOMIC` if it would be split. */
   readonly command: string;

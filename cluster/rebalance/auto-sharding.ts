@@ -32,7 +32,10 @@ const SPLITS_FIRST =
 const OLD_MEMBERS =
   'a member runs a version before 0.23.0, so the sharded cluster syncs writes as appendfsync says, and only conditional writes, scripts and level SERIAL are linearizable: set appendfsync always, and use level SERIAL for queues and counters';
 
-/** The next number of replicas that survives one more failure. An even number survives no more than the odd one below it. */
+/**
+ * The next number of replicas that survives one more failure. An even number survives no more than the odd
+ * one below it.
+ */
 export function saferReplicas(replicas: number): number {
   return replicas + 1 + (replicas % 2);
 }

@@ -5,7 +5,6 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
 import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
-import { Draws } from '../../../server/services/scripts/index.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
   drawnFirstKeys,
@@ -49,10 +48,14 @@ export const shardMutants: readonly Mutant[] = [
       ),
   ),
   inScene('shards: chance drawn anew', 'each try of a script gets other random numbers', drawnFirstKeys, () =>
-    around(Draws.prototype, 'beginTry', (self: Draws, begin) => {
-      self.forget();
-      begin();
-    }),
+    around<{ request: { needs?: { draws?: { forget(): void } } } }, [Topology]>(
+      ForwardedRequest.prototype,
+      'followGroups',
+      (self, follow, topology) => {
+        self.request.needs?.draws?.forget();
+        follow(topology);
+      },
+    ),
   ),
   inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>
     around(Lanes.prototype, 'hasSteps', (_, hasSteps) => hasSteps(ONLY_GROUP)),

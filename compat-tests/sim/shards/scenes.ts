@@ -202,7 +202,9 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
   return scene.violations;
 }
 
-/** Scripts that take their first key from chance or time. They use it twice, and return its count and name. */
+/**
+ * Scripts that take their first key from chance or time. They use it twice, and return its count and name.
+ */
 export const DRAWN_KEYS = {
   'math.random': 'math.random(1e9)',
   TIME: "table.concat(redis.call('TIME'))",

@@ -84,7 +84,9 @@ export class Draws {
     return reply;
   }
 
-  /** A later try's clock begins where the first one's did. It must go on, because a script may wait for it. */
+  /**
+   * A later try's clock begins where the first one's did. It must go on, because a script may wait for it.
+   */
   private shifted(source: string, now: number, isFirst: boolean): number {
     if (!this.used.has(source)) {
       if (isFirst) this.values.set(source, String(now));
