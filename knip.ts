@@ -10,6 +10,7 @@ export default {
     'server/services/scripts/lua/build-binary.ts',
     'storage/engine/copy-binaries.ts',
     'compat-tests/harness/{screenshot,tiny-pages}.ts',
+    'compat-tests/harness/power/writer.ts',
     'compat-tests/programs/run.ts',
     'compat-tests/suites/{bundle,fixed-seed,idle,redis,run,server-node,skips,unbundled}.ts',
     ...Object.values(BENCHMARKS).map(([source]) => source),

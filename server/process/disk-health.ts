@@ -38,7 +38,8 @@ export function wayOut(alone: boolean): string {
 
 /** Describes the data lost from a damaged write-ahead log. */
 export function lossIn(folder: string, { bytes, reason }: DroppedLog): string {
-  return `the log of the database in ${folder} was damaged (${reason}): ${bytes} bytes of it are lost, which may have held acknowledged writes`;
+  const amount = bytes > 0 ? bytes : 'an unknown number of';
+  return `the log of the database in ${folder} was damaged (${reason}): ${amount} bytes of it are lost, which may have held acknowledged writes`;
 }
 
 /**

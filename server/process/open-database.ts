@@ -155,7 +155,7 @@ async function rebuild(
 
 async function openEngine(folder: DataFolder, values: SettingValues, log: Logger): Promise<OpenDatabase> {
   const alone = values.seeds.length === 0;
-  const { databasePath } = folder;
+  const { databasePath, isAfterCleanStop } = folder;
   const health = new DiskHealth(databasePath, alone, {
     log,
     elapsed: () => performance.now(),
@@ -171,7 +171,8 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     },
     end: killProcess,
   });
-  const engine = new DiskEngine(databasePath, rocksOptionsFor(memoryLimitOf(values)), health);
+  const options = { ...rocksOptionsFor(memoryLimitOf(values)), isAfterCleanStop };
+  const engine = new DiskEngine(databasePath, options, health);
   engine.longRows.maySplit = async () => folder.hasSplitRows;
   try {
     await engine.open(() => takesWrites(engine, databasePath));

@@ -35,15 +35,20 @@ const BEHIND_BYTES = 32 << 20;
 
 /**
  * The key of the row that stores, as an f64, the number of the last log frame that the database has applied.
- * It sorts after all other keys.
+ * One more byte follows while the commit log's files must exist. The key sorts after all others.
  */
 export const LOGGED_ROW = Buffer.alloc(16, 0xff);
-const logged = Buffer.alloc(8);
+const SEQ_BYTES = 8;
+const logged = Buffer.alloc(SEQ_BYTES + 1, 1);
 
 /** Adds a row to the batch which records that the database has applied the log up to frame `seq`. */
-export function putLogged(batch: WriteBatch, seq: number): void {
+export function putLogged(batch: WriteBatch, seq: number, needsLog = true): void {
   logged.writeDoubleBE(seq);
-  batch.put(LOGGED_ROW, logged);
+  batch.put(LOGGED_ROW, needsLog ? logged : logged.subarray(0, SEQ_BYTES));
+}
+
+export function parseLogged(value: Buffer | undefined): { readonly seq: number; readonly needsLog: boolean } {
+  return { seq: value?.readDoubleBE() ?? 0, needsLog: value !== undefined && value.length > SEQ_BYTES };
 }
 
 interface PendingBatch {
@@ -74,6 +79,8 @@ export class Backlog {
   private bytes = 0;
   private writing = false;
   private isOver = false;
+  /** The number of the log's final frame, once no further one will come. */
+  private finalSeq: number | undefined;
   private timer: unknown = null;
   private whenWritten: (() => void)[] = [];
   /**
@@ -236,6 +243,15 @@ export class Backlog {
     else run();
   }
 
+  /** Like `settle`, but for the last time. If it succeeds, the database no longer expects a commit log. */
+  finish(done: Done): void {
+    this.finalSeq = this.seq;
+    this.settle((error) => {
+      this.stop();
+      done(error);
+    });
+  }
+
   /** Stops scheduling writes, because the database is about to close. */
   stop(): void {
     this.isOver = true;
@@ -292,7 +308,7 @@ export class Backlog {
       const batch = this.database.batch();
       if (fill(batch, rows, mostBytes))
         return batch.write(false, (error) => (error === null ? writePart(mostBytes) : done(error)));
-      putLogged(batch, seq);
+      putLogged(batch, seq, seq !== this.finalSeq);
       batch.write(sync, done);
     };
     if (pending === undefined || pending.bytes <= LONG_BYTES) writePart(Number.POSITIVE_INFINITY);

@@ -27,5 +27,10 @@ export function openLogFiles(databasePath: string): readonly [DiskFile, DiskFile
 
 /** Whether commit log files exist. If so, they may hold writes that the database lacks. */
 export function hasCommitLog(databasePath: string): boolean {
-  return NAMES.some((name) => existsSync(join(databasePath, name)));
+  return absentLogFiles(databasePath).length < NAMES.length;
+}
+
+/** Returns the names of the commit log's files that do not exist. */
+export function absentLogFiles(databasePath: string): string[] {
+  return NAMES.filter((name) => !existsSync(join(databasePath, name)));
 }

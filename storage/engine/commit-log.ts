@@ -4,7 +4,7 @@ import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import type { LogFile } from './log-file.js';
-import { LogFrame, type ReadFrame, Slabs, seqBefore } from './log-frame.js';
+import { markFor, type ReadFrame, seqBefore } from './log-frame.js';
 import { LogReader } from './log-reader.js';
 
 export interface CommitLogOptions {
@@ -177,6 +177,20 @@ export class CommitLog {
   }
 
   /**
+   * Appends a sync mark for frame `seq`, so that recovery can detect a database that has lost that frame. No
+   * other append may be in progress. A full disk only costs the mark.
+   */
+  mark(seq: number): void {
+    if (this.isBroken) return;
+    const from = this.file.size;
+    try {
+      this.file.append(markFor(seq));
+    } catch {
+      this.cut(from);
+    }
+  }
+
+  /**
    * Empties both files, once the database has synced everything up to frame `seq`. Throws on a disk error.
    * The new log starts with a marker for `seq`, so that recovery can detect a database that has lost earlier
    * frames.
@@ -185,7 +199,7 @@ export class CommitLog {
     this.file.cut(0);
     this.other.cut(0);
     this.otherUnsynced = false;
-    this.file.append(new LogFrame(new Slabs()).seal(seq));
+    this.file.append(markFor(seq));
     this.isBroken = false;
   }
 
@@ -210,20 +224,15 @@ export class CommitLog {
   }
 
   /**
-   * Returns the frame number after which replay must start, given that the database claims to have all frames
-   * up to `seq`. After a power loss, RocksDB's own log may have holes. So everything that RocksDB had not
-   * synced is replayed, unless this log ends before `seq`.
+   * Returns the number of the frame before the log's first, if a sync mark shows that the database has synced
+   * it. Without a mark, a power loss may have taken a whole file that the database had not synced either.
    */
-  from(seq: number): number {
-    let after = -1;
-    let last = -1;
-    for (const reader of this.readers()) {
-      if (reader.isEmpty) continue;
-      // A gap between the files means that a power loss brought back an emptied file. Start after the gap.
-      if (reader.after !== last) after = reader.after;
-      while (reader.next() !== undefined) last = reader.last;
-    }
-    return last < seq ? seq : Math.min(seq, after);
+  syncedInDatabase(): number | undefined {
+    const readers = this.readers();
+    for (const reader of readers)
+      for (let frame = reader.next(); frame !== undefined; frame = reader.next())
+        if (frame.rows.length === 0 && frame.seq >= readers[0].after) return readers[0].after;
+    return undefined;
   }
 
   /**
@@ -237,14 +246,15 @@ export class CommitLog {
       let isAny = false;
       for (let frame = reader.next(); frame !== undefined; frame = reader.next()) {
         isAny = true;
-        if (seqBefore(frame) >= next) return reader.lost('a gap before it', frame.length);
+        if (seqBefore(frame) >= next)
+          return rest?.isTornTail === false ? rest : reader.behindGap(frame, next - 1);
         if (frame.seq < next) continue;
         yield frame;
         next++;
       }
-      // A torn end of one file is harmless if the other file continues the sequence. Damage is not, because
-      // the database may lack unsynced rows from it.
-      if (rest === null || (isAny && rest.isTornTail)) rest = reader.rest();
+      // A torn end of one file is harmless if the other file continues the sequence. Damage is reported
+      // in any case.
+      if (rest === null || (isAny && rest.isTornTail)) rest = reader.rest(next - 1);
     }
     return rest;
   }

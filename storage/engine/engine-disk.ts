@@ -1,10 +1,11 @@
 import { LOGGED_ROW } from './backlog.js';
-import { CommitLog } from './commit-log.js';
-import { openLogFiles } from './commit-log-files.js';
+import { CommitLog, type CommitLogOptions } from './commit-log.js';
+import { absentLogFiles, hasCommitLog, openLogFiles } from './commit-log-files.js';
 import type { DroppedLog } from './dropped-log.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
+import { cutAtHole } from './recovery/cut-at-hole.js';
 import { SplittingEngine } from './split/engine-split.js';
 
 /**
@@ -12,6 +13,12 @@ import { SplittingEngine } from './split/engine-split.js';
  * close the database anyway.
  */
 const MERGES_WITHIN_MS = 20_000;
+
+export interface DiskOptions extends Partial<RocksOptions> {
+  readonly commitLog?: CommitLogOptions;
+  /** True if the last run synced everything, so that no hole in its files comes from a power loss. */
+  readonly isAfterCleanStop?: boolean;
+}
 
 /** The storage engine of a real node: RocksDB with a commit log in front of it. */
 export class DiskEngine extends LoggedEngine {
@@ -21,15 +28,36 @@ export class DiskEngine extends LoggedEngine {
   private isClosing = false;
 
   constructor(
-    location: string,
-    options?: Partial<RocksOptions>,
+    private readonly location: string,
+    private readonly options: DiskOptions = {},
     private readonly watch?: EngineWatch,
   ) {
     const rocks = new RocksEngine(location, options, watch);
     const longRows = new SplittingEngine(rocks, SYSTEM_CLOCK.defer);
-    super(longRows, () => new CommitLog(openLogFiles(location)));
+    super(longRows, () => new CommitLog(openLogFiles(location), options.commitLog));
     this.rocks = rocks;
     this.longRows = longRows;
+  }
+
+  override async open(writable?: () => Promise<void>): Promise<void> {
+    if (hasCommitLog(this.location)) await cutAtHole(this.location, () => this.syncedInDatabase());
+    else if (this.options.isAfterCleanStop !== true) await cutAtHole(this.location, null);
+    await super.open(writable);
+  }
+
+  private syncedInDatabase(): number | undefined {
+    // Opening the log would create a deleted file, and so hide the loss.
+    if (this.absentFiles().length > 0) return undefined;
+    const log = new CommitLog(openLogFiles(this.location));
+    try {
+      return log.syncedInDatabase();
+    } finally {
+      log.close();
+    }
+  }
+
+  protected override absentFiles(): string[] {
+    return absentLogFiles(this.location);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { assert } from '../invariants.js';
-import { Backlog, LOGGED_ROW, putLogged } from './backlog.js';
+import { Backlog, LOGGED_ROW, parseLogged, putLogged } from './backlog.js';
 import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
@@ -32,7 +32,7 @@ interface Waiting {
  *
  * If the database refuses rows, they stay in memory and in the log, and new batches are refused until it
  * accepts them. The database also stores the number of its last frame, which shows what must be replayed
- * after a crash.
+ * after a crash. So a database that keeps a batch through a power loss must keep all earlier ones too.
  */
 export class LoggedEngine implements StorageEngine {
   /**
@@ -67,6 +67,8 @@ export class LoggedEngine implements StorageEngine {
   /** The number of the last frame in that file. */
   private fullFileSeq = 0;
   private releasing = false;
+  /** The last frame of a file that was emptied, until a sync mark records that the database has synced it. */
+  private releasedSeq = 0;
 
   constructor(
     private readonly database: StorageEngine,
@@ -113,19 +115,40 @@ export class LoggedEngine implements StorageEngine {
    * writable already.
    */
   start(done: Done): void {
-    this.log = this.openLog();
+    this.database.getMany([LOGGED_ROW, MISSING_ROW], (error, [logged, missing]) => {
+      if (error !== null) return done(error);
+      const { seq, needsLog } = parseLogged(logged);
+      this.seq = seq;
+      this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
+      const absent = needsLog ? this.absentFiles() : [];
+      if (absent.length === 0) return this.recover(done);
+      // Opening the log creates its files, so the loss must be on the disk before that.
+      const batch = this.database.batch();
+      const reason = `missing files: ${absent.join(', ')}`;
+      this.noteMissing({ bytes: 0, reason, isTornTail: false }, batch);
+      batch.write(true, (failure) => (failure === null ? this.recover(done) : done(failure)));
+    });
+  }
+
+  /** Returns the names of the log's files that do not exist. */
+  protected absentFiles(): string[] {
+    return [];
+  }
+
+  private recover(done: Done): void {
+    const unopened = errorOf(() => {
+      this.log = this.openLog();
+    });
+    if (unopened !== null) return done(unopened);
     const end = (error: Error | null): void => {
       this.isOpen = error === null;
       if (error !== null) this.log.close();
       done(error);
     };
-    this.database.getMany([LOGGED_ROW, MISSING_ROW], (error, rows) => {
+    this.replay(this.log.framesAfter(this.seq), (error) => {
       if (error !== null) return end(error);
-      this.replay(this.framesToReplay(rows), (failure) => {
-        if (failure !== null) return end(failure);
-        this.backlog = this.newBacklog();
-        this.renew(end);
-      });
+      this.backlog = this.newBacklog();
+      this.renew(end);
     });
   }
 
@@ -150,8 +173,7 @@ export class LoggedEngine implements StorageEngine {
   stop(done: Done): void {
     this.isOpen = false;
     this.whenIdle = () =>
-      this.backlog.settle((refusal) => {
-        this.backlog.stop();
+      this.backlog.finish((refusal) => {
         // If the database refused the last rows, keep the log so that the next start replays them.
         done(errorOf(() => (refusal === null ? this.log.remove() : this.log.close())));
       });
@@ -211,6 +233,7 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private next(): void {
+    this.markReleased();
     const one = this.waiting.shift();
     this.writing = one !== undefined;
     if (one === undefined) return this.checkIdle();
@@ -295,7 +318,16 @@ export class LoggedEngine implements StorageEngine {
       assert(this.backlog.syncedSeq >= seq, KEEPS_FRAMES);
       this.hasFullFile = false;
       this.log.release();
+      this.releasedSeq = this.fullFileSeq;
+      if (!this.writing) this.markReleased();
     });
+  }
+
+  /** Call it between two appends. A file must not start with an older number (see `append`). */
+  private markReleased(): void {
+    const { releasedSeq, log } = this;
+    this.releasedSeq = 0;
+    if (releasedSeq > 0 && (log.end > 0 || releasedSeq === this.seq)) log.mark(releasedSeq);
   }
 
   /**
@@ -325,15 +357,6 @@ export class LoggedEngine implements StorageEngine {
     });
   }
 
-  /**
-   * Yields the log frames that the database may lack, given the values of its `LOGGED_ROW` and `MISSING_ROW`.
-   */
-  private *framesToReplay([logged, missing]: readonly (Buffer | undefined)[]): Frames {
-    this.seq = logged?.readDoubleBE() ?? 0;
-    this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
-    return yield* this.log.framesAfter(this.log.from(this.seq));
-  }
-
   /** Writes the frames' rows to the database, one batch at a time. */
   private replay(frames: Frames, done: Done): void {
     const batch = this.database.batch();
@@ -354,7 +377,7 @@ export class LoggedEngine implements StorageEngine {
         this.noteMissing(value, batch);
         return true;
       }
-      assert(value.seq <= this.seq + 1, 'a replay of the log skips no frame');
+      assert(value.seq === this.seq + 1, 'a replay of the log skips no frame');
       copyRows(value, batch);
       this.seq = value.seq;
       bytes += value.length;

@@ -224,6 +224,13 @@ function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): v
   buffer.writeUInt32LE(checksum(buffer, begin + CHECKED_FROM, end), begin + 8);
 }
 
+/** Returns the bytes of a sync mark for frame `seq`. */
+export function markFor(seq: number): Buffer {
+  const bytes = Buffer.alloc(FRAME_HEADER_BYTES);
+  writeHeader(bytes, 0, bytes.length, seq);
+  return bytes;
+}
+
 /**
  * Returns the highest frame number of any sync mark (an empty frame that records a sync) in these bytes, or
  * -1 if there is none. The bytes need not start at a frame boundary.

@@ -8,12 +8,11 @@ import {
   type ReadFrame,
   seqBefore,
 } from './log-frame.js';
+import { hasBlankSector } from './sectors.js';
 
 const AHEAD_BYTES = 1 << 20;
 /** The size of the blocks in which a file system allocates space. */
 const PAGE_BYTES = 4096;
-/** The size of a sector, which a disk writes completely or not at all. */
-const SECTOR_BYTES = 512;
 
 /** Reads the frames of one log file in order, and stops at the first incomplete or damaged one. */
 export class LogReader {
@@ -51,27 +50,31 @@ export class LogReader {
   /**
    * Classifies the bytes after the last valid frame, or returns null if they are all zeros. A frame counts as
    * a torn write if it is cut short, ends in zeros, or has a sector of zeros and is not known to have been
-   * synced. Anything else is damage.
+   * synced. Anything else is damage. Recovery has all frames up to number `recovered`.
    */
-  rest(): DroppedLog | null {
+  rest(recovered = this.last): DroppedLog | null {
     const left = this.file.size - this.at;
     if (this.isZeroFrom(this.at)) return null;
     const length = this.nextLength() ?? 0;
+    const end = this.at + Math.max(length, FRAME_HEADER_BYTES);
     const lastPage = Math.floor((this.at + length - 1) / PAGE_BYTES) * PAGE_BYTES;
-    const isTorn =
+    const isTornTail =
       left < FRAME_HEADER_BYTES ||
       length > left ||
       this.isZeroFrom(Math.max(this.at, lastPage)) ||
-      (this.hasBlankSector(Math.max(length, FRAME_HEADER_BYTES)) && !this.wasSynced);
-    return isTorn ? { ...this.lost('truncated'), isTornTail: true } : this.lost('checksum mismatch');
+      (hasBlankSector(this.at, end, (at, bytes) => this.file.read(at, bytes)) &&
+        !this.marksBeyond(recovered, this.at));
+    return { bytes: left, reason: isTornTail ? 'truncated' : 'checksum mismatch', isTornTail };
   }
 
   /**
-   * Describes as lost everything from the read position to the end of the file, and the `before` bytes that
-   * precede that position.
+   * Classifies the bytes from the frame that was just read, which does not follow frame `recovered`. A power
+   * loss leaves such a gap if it keeps the start of this file and not the unsynced end of the other.
    */
-  lost(reason: string, before = 0): DroppedLog {
-    return { bytes: this.file.size - this.at + before, reason, isTornTail: false };
+  behindGap(frame: ReadFrame, recovered: number): DroppedLog {
+    const from = this.at - frame.length;
+    const isTornTail = !this.marksBeyond(recovered, from);
+    return { bytes: this.file.size - from, reason: 'a gap before it', isTornTail };
   }
 
   private nextLength(): number | undefined {
@@ -80,25 +83,12 @@ export class LogReader {
   }
 
   /**
-   * Whether the next `length` bytes include a sector of zeros. Sectors written over preallocated zeros reach
-   * the disk in any order, so a torn frame may lack one in its middle.
+   * Whether a sync mark (an empty frame that records a sync) from offset `from` on covers a frame after number
+   * `seq`. If so, that frame was once safe, and has been damaged since.
    */
-  private hasBlankSector(length: number): boolean {
-    for (let at = this.at; at < this.at + length; ) {
-      const bytes = SECTOR_BYTES - (at % SECTOR_BYTES);
-      if (this.file.read(at, bytes).every((byte) => byte === 0)) return true;
-      at += bytes;
-    }
-    return false;
-  }
-
-  /**
-   * Whether a later sync mark (an empty frame that records a sync) covers the next frame. If so, that frame
-   * was once complete, and has been damaged since.
-   */
-  private get wasSynced(): boolean {
-    for (let at = this.at; at < this.file.size; at += AHEAD_BYTES)
-      if (highestSyncMark(this.file.read(at, AHEAD_BYTES + FRAME_HEADER_BYTES)) > this.last) return true;
+  private marksBeyond(seq: number, from: number): boolean {
+    for (let at = from; at < this.file.size; at += AHEAD_BYTES)
+      if (highestSyncMark(this.file.read(at, AHEAD_BYTES + FRAME_HEADER_BYTES)) > seq) return true;
     return false;
   }
 

@@ -27,7 +27,7 @@ export function markLogEnds(folder: string): () => void {
 }
 
 /** Returns the size of each of RocksDB's logs by path. The map is empty if the folder cannot be read. */
-function logSizes(folder: string): Map<string, number> {
+export function logSizes(folder: string): Map<string, number> {
   try {
     const paths = readdirSync(folder).flatMap((name) => (LOG.test(name) ? join(folder, name) : []));
     return new Map(paths.map((path) => [path, statSync(path).size]));

@@ -42,7 +42,6 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'scores left behind': 2,
   'handover without waiting': 2,
   'unsharded: a quorum read for each key': 5,
-  'database taken at its word': 7,
 };
 
 const catches = new Map<string, Catch>();

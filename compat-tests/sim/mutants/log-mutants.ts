@@ -125,19 +125,6 @@ export const logMutants: readonly Mutant[] = [
     false,
     NO_SYNCS,
   ),
-  alone('log older than the database', 'a log that has lost more than the database is replayed', () =>
-    replace<Log, [number], number>(
-      log,
-      'from',
-      () =>
-        function (seq) {
-          return Math.min(seq, new LogReader(this.file).after);
-        },
-    ),
-  ),
-  alone('database taken at its word', 'what the database had not synced is not replayed', () =>
-    replace(log, 'from', () => (seq: number) => seq),
-  ),
   alone('refused frame left', 'what is left of a refused frame stays in the log', () =>
     replace(log, 'cut', () => () => {}),
   ),

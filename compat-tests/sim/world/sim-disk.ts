@@ -1,4 +1,4 @@
-import { LOGGED_ROW } from '../../../storage/engine/backlog.js';
+import { LOGGED_ROW, parseLogged } from '../../../storage/engine/backlog.js';
 import { CommitLog, type CommitLogOptions } from '../../../storage/engine/commit-log.js';
 import type {
   Done,
@@ -146,7 +146,7 @@ export class SimDisk {
   private get replayed(): MemoryDisk {
     if (this.files === undefined) return this.present;
     const disk = folded(this.present);
-    const seq = new Map(disk.batches[0]).get(LOGGED_ROW.latin1Slice())?.readDoubleBE() ?? 0;
+    const { seq } = parseLogged(new Map(disk.batches[0]).get(LOGGED_ROW.latin1Slice()) ?? undefined);
     const database = new MemoryEngine(() => {}, disk);
     void database.open();
     const batch = database.batch();
@@ -182,8 +182,8 @@ export class SimDisk {
   }
 
   /**
-   * Returns the database's contents after a power loss. If the commit log survives whole, unsynced batches
-   * may also be missing from the middle, because replaying the log restores them.
+   * Returns the database's contents after a power loss. If the commit log survives whole, the unsynced
+   * batches may also have holes. They then end at the first, as after `cutAtHole`.
    */
   private withoutPower(engine: MemoryEngine): MemoryDisk {
     const { files, random } = this;
@@ -193,7 +193,8 @@ export class SimDisk {
     const isLucky = files.every(({ isSound }) => isSound) && random.chance(0.3);
     for (const file of files) isLucky ? file.luckilyKept() : file.powerLost();
     const safe = disk.batches.length - kept;
-    return { ...disk, batches: disk.batches.filter((_, i) => !isLucky || i < safe || random.chance(0.7)) };
+    const hole = disk.batches.map((_, i) => !isLucky || i < safe || random.chance(0.7)).indexOf(false);
+    return hole < 0 ? disk : { ...disk, batches: disk.batches.slice(0, hole) };
   }
 
   /** Keeps all writes, as after a clean stop of the process. */

@@ -1,0 +1,134 @@
+// After a power loss, any unsynced sector of RocksDB's logs may be missing. RocksDB would skip such a hole
+// and apply the batches behind it, and the binding has no option to stop it. So the logs are cut at their
+// first hole before RocksDB opens them. It then holds all batches up to some point, and none after it.
+import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { LOGGED_ROW, parseLogged } from '../backlog.js';
+import { isOpenElsewhere } from '../database-lock.js';
+import { logSizes } from '../torn-log.js';
+import { Fields, type Hole, type LogRecord, readLog } from './rocks-log.js';
+
+/** A batch is `sequence number:u64 | count of rows:u32 | rows`, and each row takes one sequence number. */
+const BATCH_HEADER_BYTES = 12;
+const PUT = 1;
+/** The tags of the fields with which an edit in the MANIFEST may begin, in this order. */
+const COMPARATOR = 1;
+const LOG_NUMBER = 2;
+
+/** A file, and the size to which it is truncated. */
+type Cut = readonly [path: string, size: number];
+
+/** A hole in the write-ahead log with this index. */
+type LogHole = Pick<Hole, 'at' | 'kind'> & { readonly index: number };
+
+/** Returns a frame up to which the database had synced and after which the commit log goes on, if known. */
+type SyncedSeq = () => number | undefined;
+
+/**
+ * Cuts the logs of a closed database at the first hole that a power loss can explain. Other damage stays,
+ * and RocksDB reports it. `syncedSeq` is null if there is no commit log: only the MANIFEST can then have
+ * unsynced bytes.
+ */
+export async function cutAtHole(folder: string, syncedSeq: SyncedSeq | null): Promise<void> {
+  const cuts = findCuts(folder, syncedSeq);
+  // The files of a running node only seem incomplete. RocksDB then refuses to open them.
+  if (cuts.length === 0 || (await isOpenElsewhere(folder))) return;
+  // The hole goes last, so that a start after another power loss finds it again.
+  for (const [path, size] of cuts.reverse()) {
+    const file = openSync(path, 'r+');
+    try {
+      ftruncateSync(file, size);
+      fsyncSync(file);
+    } finally {
+      closeSync(file);
+    }
+  }
+}
+
+function findCuts(folder: string, syncedSeq: SyncedSeq | null): Cut[] {
+  const manifest = manifestIn(folder);
+  if (manifest === undefined) return [];
+  let firstLog = 0;
+  const hole = readLog(manifest, (edit) => {
+    firstLog = Math.max(firstLog, logNumberIn(edit));
+  });
+  // RocksDB syncs each edit before it writes the next, so a power loss can tear only the last one.
+  if (hole !== null && (hole.kind === 'garbled' || hole.isFollowed || hole.at === 0)) return [];
+  const cuts: Cut[] = hole?.kind === 'blank' ? [[manifest, hole.at]] : [];
+  return syncedSeq === null ? cuts : [...cuts, ...cutsOfLogs(logsFrom(folder, firstLog), syncedSeq)];
+}
+
+function manifestIn(folder: string): string | undefined {
+  const current = join(folder, 'CURRENT');
+  if (!existsSync(current)) return undefined;
+  const name = /^MANIFEST-\d+(?=\n$)/.exec(readFileSync(current, 'latin1'))?.[0];
+  return name !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined;
+}
+
+/** Returns the number of the first write-ahead log that is needed after this edit, or 0 if it names none. */
+function logNumberIn(edit: LogRecord): number {
+  const fields = new Fields(edit);
+  let tag = fields.number();
+  if (tag === COMPARATOR) {
+    fields.string();
+    tag = fields.number();
+  }
+  return tag === LOG_NUMBER ? fields.number() : 0;
+}
+
+/**
+ * Returns the write-ahead logs from this number on, oldest first. The rows of earlier ones are in tables. Such
+ * a log is deleted without a sync, so it may come back with holes that mean nothing.
+ */
+function logsFrom(folder: string, first: number): string[] {
+  const numberOf = (path: string): number => Number.parseInt(basename(path), 10);
+  const paths = [...logSizes(folder).keys()].filter((path) => numberOf(path) >= first);
+  return paths.sort((a, b) => numberOf(a) - numberOf(b));
+}
+
+function cutsOfLogs(logs: readonly string[], syncedSeq: SyncedSeq): Cut[] {
+  const hole = firstHole(logs);
+  // RocksDB itself stops at a record that the last log's end cuts short.
+  if (hole === null || (hole.kind === 'short' && hole.index === logs.length - 1)) return [];
+  const [applied, synced] = [appliedBefore(logs, hole), syncedSeq()];
+  // A hole among synced batches is damage. A cut would add to the loss, since the commit log lacks them.
+  const isUnsynced =
+    applied === undefined || synced === undefined ? hole.kind !== 'garbled' : applied >= synced;
+  return isUnsynced ? logs.slice(hole.index).map((path, i) => [path, i === 0 ? hole.at : 0]) : [];
+}
+
+/**
+ * Finds the first place where a batch is missing. A log may also have lost whole records at its end, or all
+ * of them, which only the next log shows.
+ */
+function firstHole(logs: readonly string[]): LogHole | null {
+  let next: number | undefined;
+  for (const [index, path] of logs.entries()) {
+    let gap: number | undefined;
+    const hole = readLog(path, ({ at, fragments }) => {
+      const header = Buffer.concat(fragments, BATCH_HEADER_BYTES);
+      const sequence = Number(header.readBigUInt64LE());
+      // RocksDB begins another log only when the current one has a batch.
+      if (next === undefined ? index > 0 : sequence !== next) gap ??= at;
+      next = sequence + header.readUInt32LE(8);
+    });
+    if (gap !== undefined) return { index, at: gap, kind: 'blank' };
+    if (hole !== null) return { index, at: hole.at, kind: hole.kind };
+  }
+  return null;
+}
+
+/** Returns the last frame of the commit log that the batches before the hole have applied, if they name one. */
+function appliedBefore(logs: readonly string[], hole: LogHole): number | undefined {
+  let applied: number | undefined;
+  for (const [index, path] of logs.slice(0, hole.index + 1).entries())
+    readLog(path, (batch) => {
+      if (index === hole.index && batch.at >= hole.at) return;
+      for (const rows = new Fields(batch, BATCH_HEADER_BYTES); !rows.isOver; ) {
+        const [isPut, key] = [rows.number() === PUT, rows.string()];
+        const value = isPut ? rows.string() : undefined;
+        if (key.equals(LOGGED_ROW)) applied = parseLogged(value).seq;
+      }
+    });
+  return applied;
+}
