@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
-import { redisFilesNote } from '../../storage/folder/index.js';
+import { makeFolderDurably, redisFilesNote, WholeFile } from '../../storage/folder/index.js';
 import {
   BUS_PORT_OFFSET,
   ConfigReader,
@@ -40,7 +40,7 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   }
   let secret: string;
   try {
-    secret = clusterSecret(dir);
+    secret = await clusterSecret(dir);
   } catch (error) {
     process.stderr.write(`ringkv: the folder ${dir} cannot be used: ${(error as Error).message}\n`);
     process.exitCode = EXIT_FAILED;
@@ -117,16 +117,11 @@ function socketPath(path: string): string {
 }
 
 /** The secret stays with the data, so that a cluster can be started again. */
-function clusterSecret(dir: string): string {
+async function clusterSecret(dir: string): Promise<string> {
   const path = join(dir, 'cluster-secret');
-  mkdirSync(dir, { recursive: true });
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    const secret = randomBytes(32).toString('hex');
-    writeFileSync(path, `${secret}\n`, { mode: 0o600 });
-    return secret;
-  }
+  await makeFolderDurably(dir, 0o777);
+  if (!existsSync(path)) await WholeFile.put(path, `${randomBytes(32).toString('hex')}\n`);
+  return readFileSync(path, 'utf8').trim();
 }
 
 /**

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
+import { makeFolderDurably } from './durable-names.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
 import { memoryOf, type Packed, Packer, pack, unpack } from './packed-buffers.js';
 import { type Call, CLOSED } from './rocks-calls.js';
@@ -125,7 +126,7 @@ export class RocksEngine implements StorageEngine {
   async open(): Promise<void> {
     loadRocksdb();
     // Create the folder here, because RocksDB would make it readable by every user.
-    if (!existsSync(this.location)) mkdirSync(this.location, { recursive: true, mode: 0o700 });
+    if (!existsSync(this.location)) await makeFolderDurably(this.location);
     await new Promise<void>((resolve, reject) => {
       this.openDatabase((error) => (error ? reject(error) : resolve()));
     });

@@ -1,9 +1,9 @@
 import { constants } from 'node:fs';
-import { access, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { access, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { hasCommitLog } from '../engine/commit-log-files.js';
 import { isOpenElsewhere } from '../engine/database-lock.js';
-import { syncFolder } from '../engine/sync-folder.js';
+import { makeFolderDurably, renameDurably } from '../engine/durable-names.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
 
 /**
@@ -317,7 +317,7 @@ function formatAfterStop({ format }: Identity, databasePath: string): number {
 async function moveAside(databasePath: string): Promise<string> {
   const last = (await brokenOnes(dirname(databasePath))).at(-1) ?? 0;
   const movedTo = brokenPath(databasePath, last + 1);
-  if (await exists(databasePath)) await rename(databasePath, movedTo);
+  if (await exists(databasePath)) await renameDurably(databasePath, movedTo);
   return movedTo;
 }
 
@@ -352,9 +352,7 @@ function nextStart(dir: string, found: Identity): FolderStart {
 
 async function makeFolder(dir: string): Promise<void> {
   try {
-    const firstMade = await mkdir(resolve(dir), { recursive: true, mode: 0o700 });
-    for (let made = resolve(dir); firstMade !== undefined && made.startsWith(firstMade); made = dirname(made))
-      await syncFolder(dirname(made));
+    await makeFolderDurably(dir);
     if (!(await stat(dir)).isDirectory()) throw new Error('it is not a directory');
     await access(dir, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
@@ -426,8 +424,7 @@ async function writeIdentity(dir: string, identity: Identity): Promise<void> {
     const lifeOfLoad = identity.load === 'begun' ? identity.life : undefined;
     const text = `${JSON.stringify({ ...identity, lifeOfLoad }, null, 2)}\n`;
     await writeFile(`${path}.new`, text, { mode: 0o600, flush: true });
-    await rename(`${path}.new`, path);
-    await syncFolder(dir);
+    await renameDurably(`${path}.new`, path);
   } catch (error) {
     throw new Error(`${path} cannot be written: ${reason(error)}`);
   }

@@ -1,8 +1,8 @@
-import { type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { syncFolder } from '../engine/sync-folder.js';
+import { renameDurably } from '../engine/durable-names.js';
 
 /**
  * Matches the name of a temporary file, which holds its writer's machine, pid and start time. The pid alone
@@ -50,6 +50,17 @@ export class WholeFile {
     return new WholeFile(path, draft, await open(draft, 'wx', 0o600));
   }
 
+  /** Replaces or creates a small file. */
+  static async put(path: string, text: string): Promise<void> {
+    const file = await WholeFile.begin(path);
+    try {
+      await file.write(Buffer.from(text));
+      await file.commit();
+    } finally {
+      await file.discard();
+    }
+  }
+
   async write(bytes: Buffer): Promise<void> {
     await this.file.writeFile(bytes);
     this.unsynced += bytes.length;
@@ -61,10 +72,7 @@ export class WholeFile {
   async commit(): Promise<void> {
     await this.file.sync();
     await this.file.close();
-    await rename(this.draft, this.path);
-    await syncFolder(dirname(this.path)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EACCES') throw error;
-    });
+    await renameDurably(this.draft, this.path);
   }
 
   /**

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
-import { copyFile, link, mkdir, open, stat, statfs } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
-import { syncFolder, WholeFile } from '../../../storage/folder/index.js';
+import { copyFile, link, open, stat, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { syncNameOf, WholeFile } from '../../../storage/folder/index.js';
 import { size } from '../../protocol/formats/index.js';
 import { isOwnBackup } from '../../services/rdb/index.js';
 import type { Backup } from './backup.js';
@@ -41,26 +41,16 @@ export async function keepOriginal(path: string): Promise<void> {
     const other = await stat(kept).catch(() => undefined);
     if (other !== undefined && other.ino !== file.ino) continue;
     // Some file systems have no hard links.
-    if (other === undefined) await link(path, kept).catch(() => copySynced(path, kept));
-    // The second name must be on the disk before the first one is given to the backup.
-    return syncFolder(dirname(path));
+    if (other === undefined) await link(path, kept).catch(() => copy(path, kept));
+    // Otherwise a power loss could keep the backup's rename, and lose this name.
+    return syncNameOf(kept);
   }
 }
 
-async function copySynced(from: string, to: string): Promise<void> {
+async function copy(from: string, to: string): Promise<void> {
   await copyFile(from, to, constants.COPYFILE_EXCL);
-  const copy = await open(to, 'r');
-  await copy.sync().finally(() => copy.close());
-}
-
-/** Makes a folder and its missing parents, so that a power loss cannot take them away with their backups. */
-export async function makeSyncedFolder(path: string): Promise<void> {
-  const first = await mkdir(resolve(path), { recursive: true, mode: 0o700 });
-  for (let made = resolve(path); first !== undefined && made.startsWith(first); made = dirname(made))
-    await syncFolder(dirname(made)).catch((error: NodeJS.ErrnoException) => {
-      // A folder may be writable without being readable.
-      if (error.code !== 'EACCES') throw error;
-    });
+  const file = await open(to);
+  await file.sync().finally(() => file.close());
 }
 
 /** Rejects if writing this many bytes would use the space that backups leave free. */

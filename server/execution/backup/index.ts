@@ -2,6 +2,6 @@
 // scheduled backups.
 
 export { Backup, type BackupHost, type Definitions, definitionsOf, type GivenMoment } from './backup.js';
-export { leaveReserve, makeSyncedFolder } from './backup-file.js';
+export { leaveReserve } from './backup-file.js';
 export { Backups } from './backups.js';
 export { resolveSiblings } from './key-writer.js';

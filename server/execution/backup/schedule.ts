@@ -1,8 +1,8 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Log } from '../../../cluster/environment.js';
+import { makeFolderDurably } from '../../../storage/folder/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
-import { makeSyncedFolder } from './backup-file.js';
 
 /**
  * A failed backup is retried after this time, or in the next period of `backup-interval` if that begins
@@ -83,7 +83,7 @@ export class Schedule {
     this.newestMs = times.at(-1) ?? 0;
     this.doneMs = times.find((ms) => this.isInPeriod(ms, now));
     if (this.doneMs !== undefined) return;
-    await this.host.write(join(folder, this.nameOf(now)), () => makeSyncedFolder(folder));
+    await this.host.write(join(folder, this.nameOf(now)), () => makeFolderDurably(folder));
     this.doneMs = now;
     const hasJumped = Math.abs(clockLeadMs - this.clockLeadMs) > JUMP_MS;
     this.clockLeadMs = clockLeadMs;

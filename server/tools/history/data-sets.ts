@@ -4,17 +4,11 @@
 import { createReadStream } from 'node:fs';
 import { chmod, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { WholeFile } from '../../../storage/folder/index.js';
 import { type AofItem, readAof } from '../../services/rdb/index.js';
 import type { Target } from '../import/index.js';
 import { foldersIn, shareFolder } from './data-folders.js';
-import {
-  type Checkpoint,
-  clockSecondOf,
-  type Generation,
-  LOG_FILE,
-  SNAPSHOT_FILE,
-  writeWhole,
-} from './generation.js';
+import { type Checkpoint, clockSecondOf, type Generation, LOG_FILE, SNAPSHOT_FILE } from './generation.js';
 
 const RESTORES_FILE = 'restores.json';
 
@@ -78,7 +72,7 @@ export async function noteRestore({ last }: DataSet, target: Pick<Target, 'repea
   const restore = { folders: foldersIn(ring), second: Number((time as readonly string[])[0]), logBytes };
   if (shareFolder(own, restore.folders) === 'yes') return;
   const path = join(last.path, RESTORES_FILE);
-  await writeWhole(path, `${JSON.stringify([...(await restoresOf(last)), restore])}\n`);
+  await WholeFile.put(path, `${JSON.stringify([...(await restoresOf(last)), restore])}\n`);
   // The recorder may run as another user. The subfolder keeps everybody else out.
   await chmod(path, 0o644);
 }

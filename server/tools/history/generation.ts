@@ -121,19 +121,8 @@ export function nextPathIn(dir: string): string {
   return pathOf(dir, (numbersIn(dir).at(-1) ?? 0) + 1);
 }
 
-/** Replaces a small file atomically and durably. */
-export async function writeWhole(path: string, text: string): Promise<void> {
-  const file = await WholeFile.begin(path);
-  try {
-    await file.write(Buffer.from(text));
-    await file.commit();
-  } finally {
-    await file.discard();
-  }
-}
-
 export function writeCheckpoint(folder: string, checkpoint: Checkpoint): Promise<void> {
-  return writeWhole(join(folder, CHECKPOINT_FILE), `${JSON.stringify(checkpoint)}\n`);
+  return WholeFile.put(join(folder, CHECKPOINT_FILE), `${JSON.stringify(checkpoint)}\n`);
 }
 
 function readCheckpoint(folder: string): Checkpoint {

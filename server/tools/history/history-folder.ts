@@ -1,7 +1,7 @@
 import { mkdir, rename, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { holdLock, syncFolder, WholeFile } from '../../../storage/folder/index.js';
-import { leaveReserve, makeSyncedFolder } from '../../execution/backup/index.js';
+import { holdLock, makeFolderDurably, syncFolder, WholeFile } from '../../../storage/folder/index.js';
+import { leaveReserve } from '../../execution/backup/index.js';
 import { crc64 } from '../../services/rdb/index.js';
 import type { StreamPlace } from '../follow/index.js';
 import {
@@ -11,7 +11,6 @@ import {
   nextPathIn,
   SNAPSHOT_FILE,
   writeCheckpoint,
-  writeWhole,
 } from './generation.js';
 import { withClockChecked } from './unchecked-logs.js';
 
@@ -34,7 +33,7 @@ export class HistoryFolder {
   }
 
   static async open(dir: string, say: (line: string) => void): Promise<HistoryFolder> {
-    await makeSyncedFolder(dir).catch(({ code }: NodeJS.ErrnoException) => {
+    await makeFolderDurably(dir).catch(({ code }: NodeJS.ErrnoException) => {
       throw new Error(
         code === 'EEXIST'
           ? `${dir} is a file, but --follow needs a folder`
@@ -78,8 +77,8 @@ export class HistoryFolder {
         clockSecond: 0,
         folders,
       };
-      await writeWhole(join(draft, LOG_FILE), '');
-      await writeWhole(join(draft, MANIFEST_FILE), MANIFEST);
+      await WholeFile.put(join(draft, LOG_FILE), '');
+      await WholeFile.put(join(draft, MANIFEST_FILE), MANIFEST);
       await writeCheckpoint(draft, checkpoint);
       const generation = { path: nextPathIn(dir), checkpoint };
       await rename(draft, generation.path);

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { WholeFile } from '../../../storage/folder/index.js';
 import { type Granted, nameOf, PsyncLink, type StreamPlace } from '../follow/index.js';
 import {
   addressOfMember,
@@ -10,7 +11,6 @@ import {
   Unreachable,
 } from '../operator/index.js';
 import { foldersIn } from './data-folders.js';
-import { writeWhole } from './generation.js';
 
 const MEMBERS_FILE = '.ringkv-members.json';
 
@@ -103,7 +103,7 @@ export class SourceNodes {
       ...new Set([nameOf(this.given), ...members.map(({ address }) => address).filter(Boolean)]),
     ];
     this.nodes = nodes;
-    if (String(nodes) !== String(notedIn(this.path))) await writeWhole(this.path, JSON.stringify(nodes));
+    if (String(nodes) !== String(notedIn(this.path))) await WholeFile.put(this.path, JSON.stringify(nodes));
     return folders;
   }
 }
