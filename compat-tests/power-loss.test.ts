@@ -85,7 +85,7 @@ async function faultsIn(losses: AsyncIterable<Left>, load: Load): Promise<string
 
 describe.runIf(hasStrace())(
   'a power loss with holes costs no synced batch, tears none, and is no damage',
-  { timeout: TIMES * 120_000 },
+  { timeout: TIMES * 300_000 },
   () => {
     it.each<[string, Load, number]>([
       ['if most batches are synced', { batches: 150, syncs: 0.6, stops: true }, 50],

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { Faces, importsBackUp } from './components.js';
-import { isProgram, type SourceFile } from './sources.js';
+import { importsIn, isProgram, type SourceFile } from './sources.js';
 
 /**
  * Matches the simulator's command-line programs, which start runs and print results. They run outside the
@@ -96,6 +96,13 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],
 ];
 
+/**
+ * The files that may rename by themselves. Builds can be repeated after a power loss, and the tools of
+ * continuous backups sync their folders.
+ */
+const MAY_RENAME =
+  /\/(durable-names|build|build-binary|copy-binaries)\.ts$|^server\/tools\/(history|follow)\//;
+
 /** The formatter's width. It does not wrap comments itself. */
 const MAX_WIDTH = 110;
 /** The maximum number of source files directly in one folder. Tests and their fixtures do not count. */
@@ -110,6 +117,7 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...program.flatMap((file) => wrongImports(file, faces)),
     ...faces.breaches(),
     ...program.filter(hasWideComment).map(({ path }) => `${path}: a comment is over ${MAX_WIDTH} columns`),
+    ...program.filter(renamesUnsynced).map(({ path }) => `${path}: must rename with durable-names.ts`),
     ...crowdedFolders(program),
   ];
 }
@@ -118,6 +126,13 @@ export function breaches(files: readonly SourceFile[]): string[] {
 function hasWideComment({ path, text }: SourceFile): boolean {
   const comments = text.match(/^ *(\/\/(?! biome-ignore)|\/\*\*| \*).*/gm) ?? [];
   return !path.startsWith('examples/') && comments.some((line) => line.length > MAX_WIDTH);
+}
+
+function renamesUnsynced(file: SourceFile): boolean {
+  if (!/^(server|storage)\//.test(file.path) || MAY_RENAME.test(file.path)) return false;
+  return importsIn(file).some(
+    ({ target, names }) => target.startsWith('node:fs') && names.some((name) => name.startsWith('rename')),
+  );
 }
 
 function crowdedFolders(program: readonly SourceFile[]): string[] {

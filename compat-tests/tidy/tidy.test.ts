@@ -30,6 +30,7 @@ describe('each rule reports a file that breaks it', () => {
       'imports back up',
     ],
     ['cluster/ring/bad.ts', "import { Sealing } from '../rebalance/sealing.js';", 'imports back up'],
+    ['server/bad.ts', "import { rename } from 'node:fs/promises';", 'must rename with'],
     ['server/attic/bad.ts', '', 'has no place in COMPONENTS'],
     ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {

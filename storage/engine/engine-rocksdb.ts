@@ -293,9 +293,9 @@ export class RocksEngine implements StorageEngine {
     this.gate.pass((passed) => {
       const written: Done = (error) => (error ? passed(error) : this.limitOpenTables(passed));
       const stored = (error: Error | null): void => {
-        if (error || !sync || process.platform !== 'darwin') return written(error);
-        // On macOS, RocksDB's sync reaches only the drive's cache. Node.js syncs with F_FULLFSYNC, which
-        // makes everything that was synced before durable (fcntl(2)).
+        if (error || !sync) return written(error);
+        // RocksDB does not sync the name of a new log that this very write has begun. And on macOS its sync
+        // reaches only the drive's cache, which Node.js empties with F_FULLFSYNC (fcntl(2)).
         syncFolder(this.location).then(() => written(null), written);
       };
       this.call({ op: 'write', rows, sync }, stored, memoryOf(rows));

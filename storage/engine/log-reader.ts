@@ -8,7 +8,7 @@ import {
   type ReadFrame,
   seqBefore,
 } from './log-frame.js';
-import { hasBlankSector } from './sectors.js';
+import { hasBlankSector } from './recovery/sectors.js';
 
 const AHEAD_BYTES = 1 << 20;
 /** The size of the blocks in which a file system allocates space. */
@@ -83,8 +83,8 @@ export class LogReader {
   }
 
   /**
-   * Whether a sync mark (an empty frame that records a sync) from offset `from` on covers a frame after number
-   * `seq`. If so, that frame was once safe, and has been damaged since.
+   * Whether a sync mark (an empty frame that records a sync) from offset `from` on covers a frame after
+   * number `seq`. If so, that frame was once safe, and has been damaged since.
    */
   private marksBeyond(seq: number, from: number): boolean {
     for (let at = from; at < this.file.size; at += AHEAD_BYTES)

@@ -1,9 +1,9 @@
 import { freeMemory } from '../values/free-memory.js';
 import { bufferOf, memoryOf, type Packed, unpack } from './packed-buffers.js';
+import { markLogEnds } from './recovery/torn-log.js';
 import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
 import { readFailure } from './tables/lost-tables.js';
-import { markLogEnds } from './torn-log.js';
 
 /** The result of a call, before it is packed into a `Reply` for the main thread. */
 export interface Outcome {

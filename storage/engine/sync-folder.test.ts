@@ -14,7 +14,6 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'ringkv-sync-'));
 });
 afterEach(() => {
-  vi.restoreAllMocks();
   vi.resetAllMocks();
   rmSync(folder, { recursive: true, force: true });
 });
@@ -31,18 +30,15 @@ it('syncs the names of the commit log before its first write, and after it is re
   expect(synced.at(-1)).toEqual([]);
 });
 
-it('on macOS keeps the commit log until the drive has stored what RocksDB synced', async () => {
+it('keeps the commit log until the folder is synced after RocksDB, whose log may have a new name', async () => {
   const engine = new DiskEngine(folder);
   await engine.open();
   await write(engine, [['a', '1']]);
-  vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
   vi.mocked(syncFolder).mockRejectedValue(new Error('EIO'));
   await engine.close();
   expect(logs()).toHaveLength(2);
-  vi.restoreAllMocks();
   vi.resetAllMocks();
   await engine.open();
-  vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
   await engine.close();
   expect(logs()).toEqual([]);
 });

@@ -1,4 +1,4 @@
-// The batches that `writer.ts` writes. Each follows from its number, so a test knows what a database must hold.
+// The batches that `writer.ts` writes. Each follows from its number, so a test knows what to expect.
 import { SHORT_LIVED } from '../../../storage/engine/engine.js';
 import { SimRandom } from '../../sim/world/sim-random.js';
 

@@ -3,7 +3,7 @@ import type { SimRandom } from '../../sim/world/sim-random.js';
 import { type FileEvent, FOLDER } from './trace.js';
 
 const SECTOR_BYTES = 512;
-/** Each unsynced change of a file is lost with one of these chances: a single hole matters as much as many. */
+/** A file loses its unsynced sectors with one of these chances, so it may have one hole, or many. */
 const LOSS_CHANCES = [0, 0, 0.002, 0.02, 0.3, 1];
 /**
  * RocksDB renames `CURRENT` before it syncs the folder. It relies on a sync of these new files to save their

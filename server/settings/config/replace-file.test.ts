@@ -1,8 +1,11 @@
 import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { syncFolderNow } from '../../../storage/engine/sync-folder.js';
 import { replaceFile } from './replace-file.js';
+
+vi.mock('../../../storage/engine/sync-folder.js', { spy: true });
 
 const NOBODY = 65534;
 const OLD = 'port 1\nrequirepass secret\n';
@@ -59,4 +62,13 @@ it('a file that may not be written either is an error that names it', () => {
     ),
   );
   expect(readFileSync(path, 'utf8')).toBe(OLD);
+});
+
+it('the folder is synced after the rename, which a power loss could otherwise undo', () => {
+  const synced: string[][] = [];
+  vi.mocked(syncFolderNow).mockImplementationOnce(
+    (one) => void synced.push([one, readFileSync(path, 'utf8')]),
+  );
+  replaceFile(path, 'port 2\n', () => {});
+  expect(synced).toEqual([[folder, 'port 2\n']]);
 });

@@ -5,8 +5,8 @@ import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync
 import { basename, join } from 'node:path';
 import { LOGGED_ROW, parseLogged } from '../backlog.js';
 import { isOpenElsewhere } from '../database-lock.js';
-import { logSizes } from '../torn-log.js';
 import { Fields, type Hole, type LogRecord, readLog } from './rocks-log.js';
+import { logSizes } from './torn-log.js';
 
 /** A batch is `sequence number:u64 | count of rows:u32 | rows`, and each row takes one sequence number. */
 const BATCH_HEADER_BYTES = 12;
@@ -77,8 +77,8 @@ function logNumberIn(edit: LogRecord): number {
 }
 
 /**
- * Returns the write-ahead logs from this number on, oldest first. The rows of earlier ones are in tables. Such
- * a log is deleted without a sync, so it may come back with holes that mean nothing.
+ * Returns the write-ahead logs from this number on, oldest first. The rows of earlier ones are in tables.
+ * Such a log is deleted without a sync, so it may come back with holes that mean nothing.
  */
 function logsFrom(folder: string, first: number): string[] {
   const numberOf = (path: string): number => Number.parseInt(basename(path), 10);
@@ -118,7 +118,7 @@ function firstHole(logs: readonly string[]): LogHole | null {
   return null;
 }
 
-/** Returns the last frame of the commit log that the batches before the hole have applied, if they name one. */
+/** Returns the commit log's last frame that the batches before the hole have applied, if they name one. */
 function appliedBefore(logs: readonly string[], hole: LogHole): number | undefined {
   let applied: number | undefined;
   for (const [index, path] of logs.slice(0, hole.index + 1).entries())

@@ -3,8 +3,8 @@
 //
 //     masked crc32c:u32 of what follows the length | length:u16 | type:u8 | bytes
 import { closeSync, openSync, readSync } from 'node:fs';
-import { hasBlankSector } from '../sectors.js';
 import { crc32c } from './crc32c.js';
+import { hasBlankSector } from './sectors.js';
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
