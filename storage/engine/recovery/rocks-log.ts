@@ -98,11 +98,13 @@ function holeAt(block: Buffer, at: number, recordAt: number): Hole {
   const end = endOf(block, at);
   if (end > block.length && block.length < BLOCK_BYTES)
     return { at: recordAt, kind: 'short', isFollowed: false };
-  const isBlank = (to: number): boolean =>
-    hasBlankSector(at, Math.min(to, block.length), (from, length) => block.subarray(from, from + length));
-  const isFollowed =
-    !isBlank(at + HEADER_BYTES) && endsRecord(block, at) && end + HEADER_BYTES <= block.length;
-  return { at: recordAt, kind: isBlank(end) ? 'blank' : 'garbled', isFollowed };
+  const isBlank = (from: number, to: number): boolean =>
+    hasBlankSector(from, Math.min(to, block.length), (start, bytes) => block.subarray(start, start + bytes));
+  // RocksDB may write a header and its bytes separately.
+  const hasHeader = !isBlank(at, at + HEADER_BYTES);
+  const kind = hasHeader && !isBlank(at + HEADER_BYTES, end) ? 'garbled' : 'blank';
+  const isFollowed = hasHeader && endsRecord(block, at) && end + HEADER_BYTES <= block.length;
+  return { at: recordAt, kind, isFollowed };
 }
 
 /** Whether an intact record begins at any byte from this offset on. */
