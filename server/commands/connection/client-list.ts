@@ -19,10 +19,7 @@ export function parseClientType(text: string): ClientType | undefined {
   return word === 'normal' || word === 'master' || word === 'replica' || word === 'pubsub' ? word : undefined;
 }
 
-/**
- * Returns the caller and all clients that are not about to be closed. A killed client thus disappears before
- * its socket closes.
- */
+/** Returns the caller, and all clients except those that only wait for their last replies. */
 export function presentClients(server: ServerContext, self: ClientState): ClientState[] {
   return [...server.clients.values()].filter((client) => client === self || !client.closeAfterReply);
 }

@@ -47,6 +47,8 @@ export class Connection {
   private paused = false;
   /** True once this node has begun to close the connection. */
   ended = false;
+  /** Called when this node ends the connection. The socket may stay open for seconds after that. */
+  onEnded: () => void = () => {};
   /** Set by `Draining` to observe the traffic while the node is stopping. Null until then. */
   watcher: ConnectionWatcher | null = null;
   private wholeChunks = 0;
@@ -281,12 +283,14 @@ export class Connection {
     this.session.close();
     this.outbox.flush();
     endSoon(this.socket);
+    this.onEnded();
   }
 
   destroy(): void {
     this.ended = true;
     this.session.close();
     this.socket.destroy();
+    this.onEnded();
   }
 
   /**

@@ -36,9 +36,11 @@ const WRITES_CHECK_MS = 5;
 
 /** Accepts clients and gives each a session. */
 export class Listener {
+  /** The clients whose connections have not ended. Commands and services know only these. */
   readonly clients = new Map<number, ClientState>();
   private readonly host: ListenerHost & SessionHost;
   private readonly buffers: ClientBuffers;
+  /** Every connection with an open socket, including those that have ended and linger. */
   private readonly connections = new Map<Session, Connection>();
   /**
    * The sessions that may have commands to start at the end of this turn. Those in `toAnswer` may have
@@ -71,7 +73,9 @@ export class Listener {
    * number of connected clients.
    */
   get room(): number {
-    return clientsThatFit(this.host.server.settings.values.maxclients) - this.clients.size;
+    // A lingering socket is no client, but it still has a file descriptor.
+    const descriptors = clientsThatFit(Number.POSITIVE_INFINITY) - this.connections.size;
+    return Math.min(this.host.server.settings.values.maxclients - this.clients.size, descriptors);
   }
 
   /**
@@ -273,6 +277,7 @@ export class Listener {
     client.transaction = new Transaction(client, executor);
     const session = new Session(client, decoder, this.host);
     const connection = new Connection(socket, session, server, this.buffers, executor.defer);
+    connection.onEnded = () => this.forget(client);
     client.transfer = (bytes, done) => connection.transfer(bytes, done);
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
@@ -288,15 +293,22 @@ export class Listener {
     });
     socket.on('drain', () => connection.drained());
     socket.on('end', () => connection.inputEnded());
-    socket.on('close', () => this.forget(connection));
+    socket.on('close', () => this.closed(connection));
     return client;
   }
 
-  private forget(connection: Connection): void {
-    const { server } = this.host;
-    const { client, session } = connection;
+  private closed(connection: Connection): void {
     connection.closed();
-    this.connections.delete(session);
+    this.connections.delete(connection.session);
+    this.forget(connection.client);
+  }
+
+  /**
+   * Removes a client from all services. Redis closes the socket of an ended connection at once, so nothing
+   * may count or address the client while ours lingers. Repeating this call does no harm.
+   */
+  private forget(client: ClientState): void {
+    const { server } = this.host;
     this.clients.delete(client.id);
     server.census.remove(client);
     server.tracking.disable(client);

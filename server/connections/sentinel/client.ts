@@ -41,6 +41,8 @@ export class SentinelClient {
   readonly channels = new Set<string>();
   readonly patterns = new Set<string>();
   readonly host: string;
+  /** Called when this node ends the connection. The socket may stay open for seconds after that. */
+  onEnded: () => void = () => {};
   private readonly decoder: RequestDecoder;
   private isWaiting = false;
 
@@ -108,6 +110,7 @@ export class SentinelClient {
   end(): void {
     this.flush();
     endSoon(this.socket);
+    this.onEnded();
   }
 
   private serve(): void {

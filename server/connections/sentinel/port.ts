@@ -103,7 +103,6 @@ export class SentinelPort implements SentinelContext, NodePart {
     void this.listener?.close();
     this.listener = undefined;
     for (const client of this.clients) client.end();
-    this.clients.clear();
   }
 
   private accept(socket: Socket): void {
@@ -119,10 +118,11 @@ export class SentinelPort implements SentinelContext, NodePart {
     }
     if (tcpKeepalive > 0) socket.setKeepAlive(true, tcpKeepalive * 1000);
     clients.add(client);
-    socket.on('close', () => {
+    client.onEnded = () => {
       this.detectors.forget(client);
       clients.delete(client);
-    });
+    };
+    socket.on('close', client.onEnded);
   }
 
   private announce(before: View, after: View): void {

@@ -371,20 +371,21 @@ export class Tracking implements ChangeListener {
   private tell(client: ClientState, keys: readonly string[] | null, isNow = false): void {
     const tracking = client.tracking!;
     const { redirect } = tracking.options;
-    const to = redirect === 0 ? client : this.host.client(redirect);
-    if (to === undefined) {
-      tracking.brokenRedirect = true;
-      if (client.resp === 3) client.push(brokenRedirect(redirect));
-      return;
-    }
     const slots = isNow ? 'none' : keys === null ? null : new Set(keys.map(slotOf));
     const push = (): void => {
+      const to = redirect === 0 ? client : this.host.client(redirect);
+      // A target that has sent QUIT only waits for its last replies, and reads no message after them.
+      if (to === undefined || (to !== client && to.closeAfterReply)) {
+        tracking.brokenRedirect = true;
+        if (client.resp === 3) client.push(brokenRedirect(redirect));
+        return;
+      }
       const bytes = invalidation(to, redirect !== 0, keys);
       if (bytes !== null) to.push(bytes, to === client ? slots : null);
     };
-    // A redirected invalidation waits for the client's pending replies on these slots. The order of arrival
-    // over two connections still cannot be guaranteed.
-    if (to === client) push();
+    // A redirected invalidation waits for the client's pending replies on these slots, and its target may
+    // end meanwhile. The order of arrival over two connections still cannot be guaranteed.
+    if (redirect === 0 || redirect === client.id) push();
     else client.whenAnswered(push, slots);
   }
 }
