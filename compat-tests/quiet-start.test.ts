@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { STARTING_MS } from '../cluster/rpc/transport.js';
 import { idOf, realClock, TestNode } from '../cluster/transport/nodes.test-support.js';
+import { BOTH_MODES, startAs } from './harness/layouts.js';
 import { freeClusterPorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
 import { MAIN, temporaryFolder } from './harness/servers.js';
@@ -19,6 +20,15 @@ it('a healthy ringkv cluster starts without warnings, and no node waits for itse
         new RegExp(`node ${i + 1}: .*not reached yet.*:${port + i + 10_000}`),
       );
     await cluster.stop();
+  }
+});
+
+it.each(BOTH_MODES)('a new cluster of %s logs no loss', async (layout) => {
+  const cluster = await startAs(layout);
+  onTestFinished(() => cluster.stop());
+  for (const { process } of cluster.nodes) {
+    await process.says(/has founded a new cluster/);
+    expect(process.output).not.toMatch(/missing keys|backup/);
   }
 });
 

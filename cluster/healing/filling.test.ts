@@ -15,7 +15,7 @@ it('a node with damaged tables permanently stops answering from its own copy alo
   const topology = new Topology(membersOf(3), 0, 3, 8);
   for (const peer of [1, 2]) topology.setAlive(peer, true);
   const whole = { isNew: false, isWhole: () => true, idOf: () => '1', factsOf: () => factsOf('1') };
-  const filling = new Filling({ topology: () => topology, log: QUIET, ...whole });
+  const filling = new Filling({ topology: () => topology, log: QUIET, isFounder: () => false, ...whole });
   filling.unreadable(new Error('the database is closed'));
   filling.formed();
   expect([topology.isSource(SLOT), filling.isFilling]).toEqual([true, false]);
@@ -29,6 +29,7 @@ describe('a node whose disk is new', () => {
   let filling: Filling;
   let facts: (MemberFacts | undefined)[];
   let isWhole: boolean;
+  let isFounder: boolean;
   let now: number;
   let lines: string[];
   const tick = (): void => {
@@ -41,12 +42,18 @@ describe('a node whose disk is new', () => {
     for (const peer of [1, 2]) topology.setAlive(peer, true);
     facts = members.map(({ nodeId }) => factsOf(nodeId));
     isWhole = false;
+    isFounder = false;
     now = 0;
     lines = [];
     filling = new Filling({
       topology: () => topology,
-      log: { ...QUIET, info: (_, text) => void lines.push(text) },
+      log: {
+        ...QUIET,
+        info: (_, text) => void lines.push(text),
+        warn: (_, text) => void lines.push(`warning: ${text}`),
+      },
       isNew: true,
+      isFounder: () => isFounder,
       isWhole: () => isWhole,
       idOf: (peer) => members[peer].nodeId,
       factsOf: (peer) => facts[peer],
@@ -66,12 +73,22 @@ describe('a node whose disk is new', () => {
 
   it.each([
     [[1], 'has copied its data'],
-    [[1, 2], 'found no complete replica'],
+    [[1, 2], 'warning: this node found no complete replica'],
   ])('says whether it had a source of data, if the peers %j are new too', (newPeers, text) => {
     for (const peer of newPeers) facts[peer] = factsOf(topology.members[peer].nodeId, true);
     tick();
     for (const peer of [1, 2]) filling.compared(peer);
     expect(lines).toEqual([expect.stringContaining(text)]);
+  });
+
+  it('reports no loss if it is a founder, even if the ring has changed since', () => {
+    isFounder = true;
+    filling.formed();
+    isFounder = false;
+    for (const peer of [1, 2]) facts[peer] = factsOf(topology.members[peer].nodeId, true);
+    tick();
+    for (const peer of [1, 2]) filling.compared(peer);
+    expect(lines).toEqual([expect.stringMatching(/^this node has founded a new cluster/)]);
   });
 
   it('does not say that it has copied its data while it joins', () => {

@@ -7,9 +7,9 @@ import type { PeerId } from '../rpc/index.js';
 
 /** Interval for checking the peers' gossiped state and whether this node has finished filling, in ms. */
 const CHECK_EVERY_MS = 1000;
-/** This is no warning, because the founders of a cluster cannot tell their start from a loss of all disks. */
+const FOUNDED = 'this node has founded a new cluster, and has no earlier data to catch up with';
 const NO_SOURCE =
-  'this node found no complete replica to catch up with, because all replicas of some keys have new or restored data folders; that is normal in a new cluster: otherwise check for missing keys, and restore them from a backup';
+  'this node found no complete replica to catch up with, because all replicas of some keys have new or restored data folders: check for missing keys, and restore them from a backup';
 
 export interface FillingWorld {
   readonly topology: () => Topology;
@@ -19,6 +19,8 @@ export interface FillingWorld {
    * had not finished at the last stop.
    */
   readonly isNew: boolean;
+  /** Whether the first ring was formed with this very disk, which so cannot have lost any of its data. */
+  readonly isFounder: () => boolean;
   /**
    * Whether this node has recovered everything that it may have lost (see
    * `consensus/recovery/vote-recovery.ts`).
@@ -49,6 +51,8 @@ export class Filling {
   /** True if database tables are damaged, so that scans stop there. This lasts until the process ends. */
   private damaged = false;
   private isFormed = false;
+  /** Noted when the cluster forms, because the ring may change before filling ends. */
+  private isFounder = false;
   /**
    * The peers with which this node has been compared since the last ring change. The value is true if the
    * peer had complete data at one of those comparisons.
@@ -76,6 +80,7 @@ export class Filling {
 
   formed(): void {
     this.isFormed = true;
+    this.isFounder = this.world.isFounder();
     this.updateSelf();
     for (const peer of this.world.topology().peers) this.updatePeer(peer);
   }
@@ -117,13 +122,13 @@ export class Filling {
     if (lacksSource) this.onAllLost();
     this.filling = false;
     this.updateSelf();
-    const { ring, members, self } = this.world.topology();
+    const { log, topology } = this.world;
+    const { ring, members, self, alone } = topology();
     // A joining node has lost nothing. Its data is still to come, with the ring change.
-    if (!ring.current.some(({ name }) => name === members[self].name)) return;
-    this.world.log.info(
-      {},
-      lacksSource ? NO_SOURCE : 'this node has copied its data from the other replicas',
-    );
+    if (alone || !ring.current.some(({ name }) => name === members[self].name)) return;
+    if (this.isFounder) log.info({}, FOUNDED);
+    else if (lacksSource) log.warn({}, NO_SOURCE);
+    else log.info({}, 'this node has copied its data from the other replicas');
   }
 
   private updateSelf(): void {

@@ -302,11 +302,12 @@ export class Membership {
    * data.
    */
   get isFounding(): boolean {
-    return (
-      this.isNew &&
-      this.ring?.epoch === 1 &&
-      this.ring.current.some((one) => one.nodeId === this.own().nodeId)
-    );
+    return this.isNew && this.isInFirstRing;
+  }
+
+  /** Whether the ring is still the first, and has this node's id. A new disk in its place has another id. */
+  get isInFirstRing(): boolean {
+    return this.ring?.epoch === 1 && this.ring.current.some((one) => one.nodeId === this.own().nodeId);
   }
 
   /** Returns the latest greeting of the node with this name, which may be this node. */

@@ -318,6 +318,7 @@ export class Assembly {
     return new Filling({
       ...this.context,
       isNew: !this.inputs.saved.registers.whole,
+      isFounder: () => this.inputs.saved.registers.blank && this.node.membership.isInFirstRing,
       isWhole: () => this.voteRecovery.complete,
       idOf: (peer) => this.node.members.memberByGreeting(peer)?.nodeId,
       factsOf: (peer) => this.gossip.factsOf(peer),
