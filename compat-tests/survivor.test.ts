@@ -34,7 +34,7 @@ it('the recovery from one survivor works as docs/failover.md describes it', SLOW
   while (acked < 50) expect(await writer.command('INCR', 'counter')).toBe(`:${++acked}\r\n`);
   writer.send('INCR counter\r\n');
   await machines.dies(B);
-  expect(await statusOf(machines)).toMatch(/^no majority.*force-new-cluster/m);
+  expect(await statusOf(machines)).toMatch(/^no majority.*force-new-cluster/ms);
   await expect(machines.run(A, `ringkv backup /var/backups/no.rdb --host ${A}`)).rejects.toThrow(
     '--minority',
   );

@@ -67,4 +67,12 @@ export {
 export { fittingShards, shardsFor } from './shard-table.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
-export { leaderOf, servesLevel, shardLeaders, shardsLed, spareVoters, votingTrouble } from './voters.js';
+export {
+  leaderOf,
+  servesLevel,
+  shardLeaders,
+  shardsLed,
+  slotsWithoutMajority,
+  spareVoters,
+  votingTrouble,
+} from './voters.js';

@@ -39,6 +39,15 @@ export function spareVoters(topology: Topology): number {
   return spare;
 }
 
+/** Returns the number of slots that have no majority of voters. */
+export function slotsWithoutMajority(topology: Topology): number {
+  if (topology.alone) return 0;
+  let slots = 0;
+  for (const { slot, count } of topology.samples)
+    if (liveVoters(topology, slot) < topology.majorityOf(slot)) slots += count;
+  return slots;
+}
+
 /** Returns the leader of an unsharded cluster, or `NOBODY` if the cluster is sharded or has no majority. */
 export function leaderOf(topology: Topology): number {
   if (topology.alone) return topology.self;

@@ -8,7 +8,7 @@ export interface Actions {
     flags: Record<string, string>,
   ): Promise<void>;
   check(options: { dir: string }): Promise<void>;
-  forceNewCluster(options: { dir: string; dryRun?: boolean }): Promise<void>;
+  forceNewCluster(options: { dir: string; dryRun?: boolean; dropSlots?: boolean }): Promise<void>;
   health(node: NodePort): Promise<void>;
   ready(node: NodePort, password: string, user?: string): Promise<void>;
 }

@@ -5,21 +5,19 @@ import { readFacts, type Survivor, survivorOf, writeNewCluster } from '../../clu
 import { SLOTS } from '../../cluster/ring/index.js';
 import { makeLogger } from '../services/observe/index.js';
 import { Settings } from '../settings/config/index.js';
+import type { Actions } from './actions.js';
 import { expectOwn } from './check-database.js';
 import { EXIT_FAILED } from './exit-codes.js';
 import { openDatabase } from './open-database.js';
 
+type Options = Parameters<Actions['forceNewCluster']>[0];
+
 /** Runs `ringkv force-new-cluster`: turns a stopped member into a one-node cluster, and exits the process. */
-export async function forceNewCluster({
-  dir,
-  dryRun = false,
-}: {
-  dir: string;
-  dryRun?: boolean;
-}): Promise<void> {
+export async function forceNewCluster(options: Options): Promise<void> {
+  const { dir, dryRun } = options;
   try {
-    const survivor = await rewrite(dir, dryRun);
-    const lines = [...lossesOf(survivor), ...(dryRun ? ['Nothing was changed.'] : nextSteps(survivor))];
+    const survivor = await rewrite(options);
+    const lines = [...lossesOf(survivor), ...(dryRun ? [unchangedText(survivor)] : nextSteps(survivor))];
     process.stdout.write(`${lines.join('\n')}\n`, () => process.exit(0));
   } catch (error) {
     process.stderr.write(`ringkv: the database in ${dir} was not changed: ${(error as Error).message}\n`);
@@ -27,7 +25,7 @@ export async function forceNewCluster({
   }
 }
 
-async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
+async function rewrite({ dir, dryRun, dropSlots }: Options): Promise<Survivor> {
   expectOwn(join(dir, 'db', 'CURRENT'));
   const settings = Settings.load({ flags: { dir, port: '0', 'log-level': 'error' }, env: {} });
   const { folder, engine } = await openDatabase(settings, makeLogger(settings.values));
@@ -36,7 +34,12 @@ async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
     const survivor = survivorOf(facts!, folder.nodeId);
     if (survivor === undefined)
       throw new Error('its node is not in a cluster with other members, so force-new-cluster is not needed');
-    if (!dryRun) await promisify(writeNewCluster)(engine, survivor, randomBytes(8).toString('hex'));
+    if (dryRun) return survivor;
+    if (survivor.missingSlots > 0 && !dropSlots)
+      throw new Error(
+        `its node has no copy of ${survivor.missingSlots} of ${SLOTS} slots, and the new cluster would lack their keys. The other members' data folders have them: start those that are left, and replace the lost ones (see ringkv status). To give up these slots, add --drop-slots`,
+      );
+    await promisify(writeNewCluster)(engine, survivor, randomBytes(8).toString('hex'));
     return survivor;
   } finally {
     // The folder is deliberately not marked clean, so that the node's next start uses a new incarnation.
@@ -58,6 +61,10 @@ function lossesOf({ others, missingSlots, facts }: Survivor): string[] {
       ? []
       : ['This disk is new or restored and had not caught up: any key may be missing or outdated.']),
   ];
+}
+
+function unchangedText({ missingSlots }: Survivor): string {
+  return `Nothing was changed.${missingSlots > 0 ? ' A real run needs --drop-slots.' : ''}`;
 }
 
 function nextSteps({ self }: Survivor): string[] {

@@ -60,7 +60,8 @@ export function addNodeCommands(
     .description('make a stopped node a cluster of its own, when most members are lost for good')
     .requiredOption('--dir <folder>', 'data folder of the stopped node')
     .option('--dry-run', 'change nothing; only show which data may be missing')
-    .action((options: { dir: string; dryRun?: boolean }) => actions.forceNewCluster(options));
+    .option('--drop-slots', 'go on even if the node has no copy of some slots; their keys are lost')
+    .action((options: Parameters<Actions['forceNewCluster']>[0]) => actions.forceNewCluster(options));
 }
 
 /** The flag for a row of the settings table. */

@@ -6,6 +6,7 @@ import {
   modeName,
   SLOTS,
   shardsLed,
+  slotsWithoutMajority,
   spareVoters,
   type Topology,
   votingTrouble,
@@ -70,7 +71,7 @@ function writeRing(
       ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
       ...(objection !== null && { 'join-objection': objection }),
     },
-    withVotes ? 11 : 4,
+    withVotes ? 12 : 4,
   );
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
@@ -101,6 +102,8 @@ function writeRing(
   if (withVotes) {
     writeVotes(reply, topology, views);
     writeShards(reply, topology, inRing);
+    reply.bulk('slots-without-majority');
+    reply.integer(slotsWithoutMajority(topology));
   }
 }
 

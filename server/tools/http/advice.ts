@@ -1,3 +1,4 @@
+import { canChangeRing, failingText } from '../operator/index.js';
 import type { Advice, ClusterView, MemberView } from '../page/index.js';
 
 /** A disk with less than this fraction free gets a warning, because the database needs room to compact. */
@@ -30,49 +31,45 @@ export function adviceOn(facts: Facts): Advice[] {
 const down: Rule = (facts) => {
   const dead = facts.members.filter(({ state }) => state === 'down');
   if (dead.length === 0) return undefined;
-  const [{ address }] = dead;
   const { gravity, effect } = effectOf(facts);
   const title = `${names(dead)} ${dead.length === 1 ? 'is' : 'are'} down`;
-  // Adding a member needs a live majority, so do not suggest a replacement without one.
-  if (dead.length * 2 >= facts.members.length)
+  const start = `${effect} Start ${dead.length === 1 ? dead[0].address : 'them'} again: that loses nothing.`;
+  const isServed = facts.ring.withoutMajority === 0;
+  const cost = isServed ? '' : ' Writes that only lost machines had are then missing.';
+  if (!canChangeRing(facts.members))
     return {
       ...{ gravity, title, commands: [] },
-      text: `${effect} Start ${dead.length === 1 ? 'it' : 'them'} again. If a disk is lost, start that node at the same address with an empty data folder.`,
+      text: `${start} If a disk is lost, start that node at the same address with an empty data folder.${cost}`,
     };
-  const spare = facts.members.length > facts.replicas;
+  const spare = isServed && facts.members.length > facts.replicas;
   return {
     ...{ gravity, title },
-    text: `${effect} Start ${address} again. If the machine is lost for good, put a new one in its place${spare ? ', or take it out' : ''}.`,
-    commands: [
-      `ringkv replace ${word(address)} --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`,
-      ...(spare ? [`ringkv remove ${word(address)}${at(facts)}`] : []),
-    ],
+    text: `${start} If a machine is lost for good, put a new one in its place${spare ? ', or take it out' : ''}.${cost}`,
+    commands: dead
+      .slice(0, SHOWN_NAMES)
+      .flatMap(({ address }) => [
+        `ringkv replace ${word(address)} --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`,
+        ...(spare ? [`ringkv remove ${word(address)}${at(facts)}`] : []),
+      ]),
   };
 };
 
 /** Describes the effect of unreachable members on clients, and its severity. */
-function effectOf({
-  ring: { withoutMajority, canLose = 0 },
-}: Facts): Pick<Advice, 'gravity'> & { effect: string } {
-  if (withoutMajority === 0 && canLose < 0)
-    return { gravity: 'critical', effect: 'Too few of the other nodes can vote to form a majority.' };
-  if (withoutMajority === 0)
-    return {
-      gravity: 'warning',
-      effect: 'The other nodes serve all keys, and keep the missed writes for later delivery.',
-    };
+function effectOf({ ring }: Facts): Pick<Advice, 'gravity'> & { effect: string } {
+  if (ring.withoutMajority > 0) return { gravity: 'critical', effect: `${failingText(ring)}.` };
   return {
-    gravity: 'critical',
-    effect: `${percent(withoutMajority)} of the keys have too few copies that are up: requests for them may fail.`,
+    gravity: 'warning',
+    effect: 'The other nodes serve all keys, and keep the missed writes for later delivery.',
   };
 }
 
-const voteless: Rule = ({ ring: { votingTrouble, canLose = 0 } }) => {
-  if (!votingTrouble) return undefined;
+const voteless: Rule = ({ ring }) => {
+  if (!ring.votingTrouble) return undefined;
+  const fails = ring.withoutMajority > 0;
   return {
-    gravity: canLose < 0 ? 'critical' : 'info',
-    title: canLose < 0 ? 'Writes fail: too few nodes can vote' : 'Not all nodes can vote yet',
-    text: `${votingTrouble}.`,
+    gravity: fails ? 'critical' : 'info',
+    title: fails ? 'Writes fail: too few nodes can vote' : 'Not all nodes can vote yet',
+    text: `${fails ? `${failingText(ring)}. ` : ''}${ring.votingTrouble}.`,
     commands: [],
   };
 };

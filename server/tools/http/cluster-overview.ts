@@ -87,7 +87,7 @@ export class ClusterOverview {
           .map(({ address, role }) => `${address} ${role}`)
           .join(', ') || view.change,
       waitingFor: view.waitingFor.map((name) => calledIn(all, name)),
-      withoutMajority: withoutMajority(topology),
+      withoutMajority: view.withoutMajority!,
       current: current.map(plain),
       other: other?.map(plain) ?? null,
       ...(table && { table }),
@@ -161,34 +161,6 @@ function hintsOf(reports: readonly NodeReport[]): HintView[] {
     });
   }
   return [...all.values()];
-}
-
-type Ring = NonNullable<ReturnType<ServerContext['topology']>>;
-
-/**
- * The cached result of `shareWithoutMajority`. It is recomputed when the topology or its membership version
- * changes.
- */
-let judged:
-  | { readonly topology: WeakRef<Ring>; readonly version: number; readonly share: number }
-  | undefined;
-
-function withoutMajority(topology: Ring): number {
-  const { membershipVersion: version } = topology;
-  if (judged?.topology.deref() !== topology || judged.version !== version)
-    judged = { topology: new WeakRef(topology), version, share: shareWithoutMajority(topology) };
-  return judged.share;
-}
-
-function shareWithoutMajority(topology: Ring): number {
-  const slots = topology.firstLive.length;
-  let without = 0;
-  for (let slot = 0; slot < slots; slot++) {
-    let alive = 0;
-    for (const replica of topology.replicas(slot)) alive += topology.alive[replica];
-    if (alive < topology.majorityOf(slot)) without++;
-  }
-  return without / slots;
 }
 
 function hotKey({ db, key, perSecond }: { db: number; key: string; perSecond: number }) {

@@ -5,6 +5,7 @@ export { call, type NodePort } from './call.js';
 export { commandBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
 export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode } from './local-node.js';
+export { canChangeRing, failingText } from './lost-majority.js';
 export { missingCommand } from './missing-command.js';
 export {
   type Answer,

@@ -1,5 +1,8 @@
 import type { Reply } from './node-link.js';
 
+/** Redis Cluster fixes the number of slots. Operator commands load no code of the cluster to learn it. */
+export const SLOTS = 16384;
+
 /** A member in the reply of KV.RING. */
 export interface MemberRow {
   readonly id: string;
@@ -73,6 +76,11 @@ export interface RingView {
    * majority.
    */
   readonly canLose?: number;
+  /**
+   * The fraction of slots, from 0 to 1, that have no majority of voters. Undefined if the node is too old to
+   * report it.
+   */
+  readonly withoutMajority?: number;
   /** A message that names the nodes that cannot vote, with advice. It is empty if all can vote. */
   readonly votingTrouble?: string;
   /**
@@ -109,6 +117,9 @@ export function ringView(reply: Reply): RingView {
       leader: String(fields.get('leader')),
       canLose: number('can-lose'),
       votingTrouble: String(fields.get('voting-trouble')),
+    }),
+    ...(fields.has('slots-without-majority') && {
+      withoutMajority: number('slots-without-majority') / SLOTS,
     }),
     ...(fields.has('shards') && { shards: number('shards'), shardsToBe: number('shards-to-be') }),
     members: ((fields.get('members') as readonly Reply[]) ?? []).map((row) => memberRow(row, voteless, led)),

@@ -99,6 +99,34 @@ describe('ringkv status', () => {
     ]);
   });
 
+  const DOWN = { ...ROW, address: 'b:1', state: 'down' };
+  const PART = { ...ROW, slots: 9000 };
+
+  it.each([
+    [
+      { serialWrites: true, withoutMajority: 0.375 },
+      /^37\.5 % of the keys .*, and the other keys are served$/,
+    ],
+    [{ serialWrites: true, withoutMajority: 1 / 16384 }, /^0\.1 % of the keys/],
+    [{ serialWrites: true, withoutMajority: 16383 / 16384 }, /^99\.9 % of the keys/],
+    [{ serialWrites: true }, /^some of the keys .* fail$/],
+    [{ withoutMajority: 0.3 }, /^30 % of the keys .*: scripts and conditional writes on them fail/],
+    [{ withoutMajority: 1 }, /^no majority: requests fail until 1 more node can vote$/],
+    [{ mode: 'unsharded' }, /^no majority/],
+  ] as const)('says which keys fail with %j', (some, line) => {
+    expect(statusText({ ...STABLE, canLose: -1, ...some }).split('\n')[1]).toMatch(line);
+  });
+
+  it.each([
+    ['most members are up', [PART, PART, PART, DOWN, DOWN], 'ringkv replace', false],
+    ['no survivor has all slots', [PART, PART, DOWN, DOWN, DOWN], 'start an empty node', false],
+    ['one survivor has all slots', [ROW, DOWN, DOWN], 'start an empty node', true],
+  ])('advises what loses least if %s', (_, members, second, mayForce) => {
+    const text = statusText({ ...STABLE, canLose: -1, members });
+    expect(text).toMatch(new RegExp(`^start or reconnect b:1.* loses nothing\\n.*${second}`, 'm'));
+    expect(text.includes('force-new-cluster')).toBe(mayForce);
+  });
+
   it.each([
     [{ serialWrites: true, shards: 0, shardsToBe: 0 }, true],
     [{ serialWrites: true, shards: 0, shardsToBe: 4 }, false],

@@ -1,5 +1,6 @@
 import { size, time } from '../../protocol/formats/index.js';
-import { hasShards, type MemberRow, type RingView } from './ring-view.js';
+import { canChangeRing, failingText } from './lost-majority.js';
+import { hasShards, type MemberRow, type RingView, SLOTS } from './ring-view.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 const BAR_WIDTH = 24;
@@ -63,11 +64,28 @@ function serviceLines(view: RingView): string[] {
   const { canLose, votingTrouble } = view;
   if (canLose === undefined) return [];
   const nodes = `${Math.abs(canLose)} more ${Math.abs(canLose) === 1 ? 'node' : 'nodes'}`;
-  const line =
-    canLose < 0
-      ? `no majority: requests fail until ${nodes} can vote. If most machines are lost for good, see ringkv force-new-cluster`
-      : `${leadersText(view)}; the cluster can lose ${nodes}`;
-  return votingTrouble ? [line, votingTrouble] : [line];
+  const trouble = votingTrouble ? [votingTrouble] : [];
+  if (canLose >= 0) return [`${leadersText(view)}; the cluster can lose ${nodes}`, ...trouble];
+  const isTotal = view.mode === 'unsharded' || view.withoutMajority === 1;
+  const line = isTotal ? `no majority: requests fail until ${nodes} can vote` : failingText(view);
+  return [line, ...trouble, ...remedyLines(view)];
+}
+
+/** Lists the ways to get a majority back. The one that loses least comes first. */
+function remedyLines({ members }: RingView): string[] {
+  const missing = members.filter(({ state }) => state !== 'up').map(({ address }) => address);
+  if (missing.length === 0) return [];
+  const way = canChangeRing(members)
+    ? 'put a new one in its place (ringkv replace)'
+    : 'start an empty node at its address';
+  // The new cluster keeps the data of one node only, so that node must have every slot.
+  const isLastResort =
+    !canChangeRing(members) && members.some(({ state, slots }) => state === 'up' && slots === SLOTS);
+  return [
+    `start or reconnect ${missing.join(', ')}: that loses nothing`,
+    `if a machine is lost for good, ${way}: writes that only lost machines had are then missing`,
+    ...(isLastResort ? ['if the addresses are lost too, see ringkv force-new-cluster'] : []),
+  ];
 }
 
 function leadersText(view: RingView): string {

@@ -54,6 +54,8 @@ export interface RingChangeView {
   readonly change: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
+  /** Set if the cluster is sharded, and its writes are linearizable within each slot. */
+  readonly serialWrites?: true;
   readonly slotsLeft: number;
   readonly slotsTotal: number;
   readonly bytes: number;
@@ -69,7 +71,7 @@ export interface RingChangeView {
   readonly canLose?: number;
   /** A text that says which nodes cannot vote, and what to do. Empty if all can vote. */
   readonly votingTrouble?: string;
-  /** The fraction of slots, from 0 to 1, that have fewer than a majority of their replicas up. */
+  /** The fraction of slots, from 0 to 1, that have no majority of replicas that are up and can vote. */
   readonly withoutMajority: number;
   /**
    * The ring members that own the slots. During a ring change, `other` lists the future members, or the
