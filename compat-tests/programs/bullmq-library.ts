@@ -5,12 +5,16 @@ export interface Job {
   readonly id: string;
   readonly data: { readonly number: number };
   readonly attemptsMade: number;
+  readonly returnvalue: unknown;
 }
 
 export interface Queue extends EventEmitter {
   add(name: string, data: Job['data'], options?: object): Promise<Job>;
   addBulk(jobs: readonly { name: string; data: Job['data'] }[]): Promise<Job[]>;
   getJobCounts(): Promise<Record<string, number>>;
+  getCompleted(): Promise<Job[]>;
+  pause(): Promise<void>;
+  resume(): Promise<void>;
   close(): Promise<void>;
   disconnect(): Promise<void>;
 }

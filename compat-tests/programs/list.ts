@@ -41,7 +41,7 @@ export const NODE_PROGRAMS: readonly Program[] = [
 export const TAGGED_BULLMQ: Program = { name: 'bullmq', command: 'env QUEUE={addition} node bullmq.mjs' };
 
 /** Debian has these for its own Python only. */
-const PYTHON = '/usr/bin/python3';
+export const PYTHON = '/usr/bin/python3';
 
 const DEBIAN_PROGRAMS: readonly Program[] = [
   python('celery-jobs', 'import celery', 'python3-celery python3-redis'),
