@@ -97,11 +97,10 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
 ];
 
 /**
- * The files that may rename by themselves. Builds can be repeated after a power loss, and the tools of
- * continuous backups sync their folders.
+ * The files that may rename by themselves. Builds can be repeated after a power loss, and a continuous
+ * backup syncs its folder itself.
  */
-const MAY_RENAME =
-  /\/(durable-names|build|build-binary|copy-binaries)\.ts$|^server\/tools\/(history|follow)\//;
+const MAY_RENAME = /\/(durable-names|build|build-binary|copy-binaries|history-folder)\.ts$/;
 
 /** The formatter's width. It does not wrap comments itself. */
 const MAX_WIDTH = 110;
