@@ -90,6 +90,7 @@ describe('a replica that does not yet know the ring of a request', () => {
       testProgress(() => now),
       { ofClient: () => 0 },
       { count: () => {} },
+      () => {},
     );
     forwarder.tick(now);
     const query = (_peer: number, kind: number, _payload: string, done: CallDone): void => {

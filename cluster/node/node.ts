@@ -127,6 +127,7 @@ export class Node {
       progress,
       unread,
       this.traffic,
+      (peer, done) => this.calls.ping(peer, done),
       () => context.random.next(),
     );
     this.replica = new Replica(context, hlc, hints, maxPendingWriteBytes);

@@ -67,7 +67,7 @@ export abstract class ForwardedRequest {
    * restart the deadline.
    */
   hasLostLeader = false;
-  /** How many leaders were lost in a way that this step may have caused, for example by its size. */
+  /** How many leaders were lost in a way that this step may have caused (`crash-suspicion.ts`). */
   suspectLosses = 0;
   /**
    * When all live replicas had first declined the request, on the `Clock.elapsed` clock, or 0 if that has not

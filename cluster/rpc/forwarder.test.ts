@@ -52,6 +52,7 @@ let cut: Set<number>;
 let topology: {
   liveReplicas: () => number;
   majorityOf: () => number;
+  alive: Uint8Array;
   firstLive: Uint16Array;
   membershipVersion: number;
   firstLiveReplica: (slot: number, except?: ReadonlySet<number>) => number;
@@ -70,6 +71,7 @@ beforeEach(() => {
   topology = {
     liveReplicas: () => 3,
     majorityOf: () => 2,
+    alive: new Uint8Array(4),
     firstLive,
     membershipVersion: 1,
     firstLiveReplica: liveReplica,
@@ -88,6 +90,7 @@ beforeEach(() => {
     progress,
     { ofClient: () => waitedMs },
     { count: () => {} },
+    () => {},
   );
   forwarder.tick(now);
 });

@@ -1,5 +1,6 @@
 import { lengthOfParts, type TextParts } from '../../storage/values/index.js';
 import { NOBODY, type Topology } from '../ring/index.js';
+import { CrashSuspicion, type Ping } from './crash-suspicion.js';
 import { Effect, Failure, tooFewReachable } from './failure.js';
 import {
   CALL_FAILURES,
@@ -36,15 +37,6 @@ import type { UnreadTime } from './unread-time.js';
  * `start` do not count.
  */
 const MAX_WAITING = 4096;
-
-/**
- * A step is suspected of crashing its leader if it has more bytes than `LARGE_STEP`, or if the leader was
- * busy within `LAST_SIGN_MS` of its loss. After `MAX_SUSPECT_LOSSES` such losses the step is not retried,
- * because it could crash every node.
- */
-const LARGE_STEP = 8 << 20;
-const LAST_SIGN_MS = 2000;
-const MAX_SUSPECT_LOSSES = 2;
 
 /** If no replica can lead, the request is offered to them again after this many ms. */
 const LEADER_AGAIN_MS = 100;
@@ -98,6 +90,7 @@ export class Forwarder {
   private readonly waitingOfSlot = new Map<number, number>();
   private epoch = 0;
   private readonly windows: StepWindows;
+  private readonly suspicion: CrashSuspicion;
   private changedMs = 0;
   /**
    * When to retry requests that wait for a leader or for queue space. No membership event announces either.
@@ -121,10 +114,16 @@ export class Forwarder {
     private readonly unread: Pick<UnreadTime, 'ofClient'>,
     /** Counts each request that goes through `start` or `runsHere` by its slot, whichever node runs it. */
     private readonly traffic: { count(slot: number): void },
+    ping: Ping,
     /** Returns a uniform random number in [0, 1). */
     chance: () => number = () => 0,
   ) {
     this.windows = new StepWindows(chance);
+    this.suspicion = new CrashSuspicion(progress, ping, (isAnswered) => {
+      // A ping may fail at once, so the next one waits for a tick.
+      if (isAnswered) this.tryAgain();
+      else this.retryAt = 0;
+    });
   }
 
   /**
@@ -316,6 +315,7 @@ export class Forwarder {
       return this.attempt(request);
     }
     if (owner === NOBODY) this.waitForCoordinator(request);
+    else if (this.suspicion.delays(request, owner)) this.wait(request, CALL_FAILURES.timeout);
     else this.sendTo(owner, request, this.idOf(request, window));
     laneEntry?.lane.move();
   }
@@ -346,15 +346,17 @@ export class Forwarder {
     const { laneEntry } = request;
     const payload = owner === SELF ? '' : request.payload();
     if (payload === undefined) return this.fail(request, CALL_FAILURES['too-long']);
-    const isLarge = lengthOfParts(payload) > LARGE_STEP;
+    const bytes = lengthOfParts(payload);
+    const sentMs = this.elapsedMs();
     this.underWay++;
     laneEntry?.lane.sent(owner, id?.replyLog);
     const done: CallDone = (given, failure) => {
       const answer = given !== null && request.isDeclinedBy(given) ? DECLINED : given;
       this.underWay--;
       laneEntry?.lane.returned(answer !== null && !isBounce(answer));
-      const isLost = failure === 'connection-lost' && !request.awaitsOutcome;
-      if (isLost && (isLarge || this.progress.isBusy(owner, LAST_SIGN_MS))) request.suspectLosses++;
+      // The calls to a slow peer are given up in the same way, but that peer still shows signs of life.
+      if (failure === 'connection-lost' && this.topology().alive[owner] === 0)
+        this.suspicion.leaderLost(request, owner, bytes, this.elapsedMs() - sentMs);
       if (answer === null) this.failed(request, owner, failure!, id !== undefined);
       else if (isBounce(answer)) this.declined(request, owner, answer);
       else {
@@ -465,7 +467,7 @@ export class Forwarder {
       this.retryAt = 0;
       return this.wait(request, CALL_FAILURES[failure]);
     }
-    const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
+    const mayResend = isStep && !this.suspicion.crashesLeaders(request);
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
       request.lose();
       // Restart the timeout once, because most of it was spent on detecting that the leader is silent.
