@@ -1,3 +1,4 @@
+import type { Topology } from '../ring/index.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 import type { Progress } from './progress.js';
 import { type PeerId, SELF } from './transport.js';
@@ -25,19 +26,29 @@ export class CrashSuspicion {
   private pinged = new Map<PeerId, boolean>();
 
   constructor(
+    private readonly topology: () => Pick<Topology, 'alive'>,
     private readonly progress: Pick<Progress, 'isBusy'>,
     private readonly ping: Ping,
     /** Called when a ping has ended, so that the steps that wait for it are tried again. */
     private readonly pingEnded: (isAnswered: boolean) => void,
   ) {}
 
-  /** Call when a leader has become unreachable `heldMs` after it was sent the request. */
-  leaderLost(request: ForwardedRequest, leader: PeerId, bytes: number, heldMs: number): void {
-    if (request.awaitsOutcome) return;
-    // Work that the leader reported before it got the step was not the step's work.
-    if (bytes <= LARGE_STEP && !this.progress.isBusy(leader, Math.min(heldMs, LAST_SIGN_MS))) return;
+  /** Call when a request has ended with `connection-lost`, `heldMs` after it was sent to this leader. */
+  callLost(request: ForwardedRequest, leader: PeerId, bytes: number, heldMs: number): void {
+    if (request.awaitsOutcome || !this.isGone(leader)) return;
+    if (bytes <= LARGE_STEP && !this.hasWorked(leader, heldMs)) return;
     request.suspectLosses++;
     this.pinged = new Map();
+  }
+
+  /** The calls to a slow peer are given up too, but a busy one still shows signs of life. */
+  private isGone(leader: PeerId): boolean {
+    return this.topology().alive[leader] === 0;
+  }
+
+  /** Work that the leader reported before it got the step was not the step's work. */
+  private hasWorked(leader: PeerId, heldMs: number): boolean {
+    return this.progress.isBusy(leader, Math.min(heldMs, LAST_SIGN_MS));
   }
 
   crashesLeaders({ suspectLosses }: ForwardedRequest): boolean {

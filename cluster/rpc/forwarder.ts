@@ -45,6 +45,8 @@ const LEADER_AGAIN_MS = 100;
  * started.
  */
 const LEADERLESS_MS = 500;
+/** A request that only a silent peer can run is sent to that peer again after this many ms. */
+const SILENT_AGAIN_MS = 500;
 
 /** Stands in for the reply of a step that ran on this node and has already answered its client. */
 const ALREADY_ANSWERED = '=';
@@ -119,7 +121,7 @@ export class Forwarder {
     chance: () => number = () => 0,
   ) {
     this.windows = new StepWindows(chance);
-    this.suspicion = new CrashSuspicion(progress, ping, (isAnswered) => {
+    this.suspicion = new CrashSuspicion(topology, progress, ping, (isAnswered) => {
       // A ping may fail at once, so the next one waits for a tick.
       if (isAnswered) this.tryAgain();
       else this.retryAt = 0;
@@ -354,9 +356,8 @@ export class Forwarder {
       const answer = given !== null && request.isDeclinedBy(given) ? DECLINED : given;
       this.underWay--;
       laneEntry?.lane.returned(answer !== null && !isBounce(answer));
-      // The calls to a slow peer are given up in the same way, but that peer still shows signs of life.
-      if (failure === 'connection-lost' && this.topology().alive[owner] === 0)
-        this.suspicion.leaderLost(request, owner, bytes, this.elapsedMs() - sentMs);
+      if (failure === 'connection-lost')
+        this.suspicion.callLost(request, owner, bytes, this.elapsedMs() - sentMs);
       if (answer === null) this.failed(request, owner, failure!, id !== undefined);
       else if (isBounce(answer)) this.declined(request, owner, answer);
       else {
@@ -406,9 +407,13 @@ export class Forwarder {
     else this.askAllAgain(request);
   }
 
+  private retryIn(ms: number): void {
+    this.retryAt = Math.min(this.retryAt, this.elapsedMs() + ms);
+  }
+
   private askAllAgain(request: ForwardedRequest): void {
     request.passedBy = undefined;
-    this.retryAt = Math.min(this.retryAt, this.elapsedMs() + LEADER_AGAIN_MS);
+    this.retryIn(LEADER_AGAIN_MS);
     // Wait without a slot, so that plain requests for this slot, which need no leader, are not held up.
     this.wait(request, LEADERLESS, null);
   }
@@ -481,9 +486,11 @@ export class Forwarder {
     if (this.isLate(request)) return this.fail(request, CALL_FAILURES[failure]);
     this.counters.retried++;
     const isOver = failure === 'slow' || failure === 'timeout' || this.ownerOf(request) !== owner;
-    if (isOver && !this.holds(request.slot)) this.attempt(request);
+    if (isOver && !this.holds(request.slot)) return this.attempt(request);
+    // A slow peer that was given up is still alive, so no change of the members may follow.
+    if (this.topology().alive[owner] === 1) this.retryIn(SILENT_AGAIN_MS);
     // The coordinator has not changed yet, or earlier requests are waiting, so queue the request.
-    else this.wait(request, CALL_FAILURES[failure]);
+    this.wait(request, CALL_FAILURES[failure]);
   }
 
   private wait(request: ForwardedRequest, failure: Failure, slot: number | null = request.slot): void {

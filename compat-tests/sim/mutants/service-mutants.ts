@@ -2,8 +2,15 @@ import { Duel } from '../../../cluster/consensus/leader/duel.js';
 import { SenderCheck } from '../../../cluster/consensus/leader/sender-check.js';
 import { ReplyLog } from '../../../cluster/consensus/reply-log.js';
 import { ProgressReports } from '../../../cluster/membership/progress-reports.js';
+import { CrashSuspicion } from '../../../cluster/rpc/crash-suspicion.js';
 import { Forwarder } from '../../../cluster/rpc/forwarder.js';
 import { Progress } from '../../../cluster/rpc/progress.js';
+import {
+  leadersDieTogether,
+  leadersWereBusy,
+  slowLeaderIsBusy,
+  stepKillsLeaders,
+} from '../service/crash-scenes.js';
 import { servicePlan } from '../service/service-plan.js';
 import {
   heavyProposalLeft,
@@ -89,6 +96,28 @@ export const serviceMutants: readonly Mutant[] = [
   ),
   inScene('endless duel', 'two leaders of a heavy proposal never make way', heavyProposalLeft, () =>
     replaceGetter(Duel.prototype, 'yields', () => false),
+  ),
+  inScene('deadly step goes on', 'a step crashes one leader after the other', stepKillsLeaders, () =>
+    replace(CrashSuspicion.prototype, 'crashesLeaders', () => () => false),
+  ),
+  inScene(
+    'one outage counts twice',
+    'a suspect step goes to a leader that is dead',
+    leadersDieTogether(true),
+    () => replace(CrashSuspicion.prototype, 'delays', () => () => false),
+  ),
+  inScene('slow counts as crashed', 'a step is blamed for a leader that lives', slowLeaderIsBusy, () =>
+    replace(CrashSuspicion.prototype, 'isGone', () => () => true),
+  ),
+  inScene('blamed for earlier work', 'a step is blamed for work before it came', leadersWereBusy, () =>
+    replace<CrashSuspicion, [number, number], boolean>(
+      CrashSuspicion.prototype,
+      'hasWorked',
+      (original) =>
+        function (leader) {
+          return original.call(this, leader, Number.POSITIVE_INFINITY);
+        },
+    ),
   ),
   inScene('sender not asked', 'a leader runs an old step that its sender has given up', senderGivesUp, () =>
     replace(SenderCheck.prototype, 'delays', () => () => false),

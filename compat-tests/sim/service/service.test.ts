@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Transport } from '../../../cluster/rpc/index.js';
 import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import * as crashes from './crash-scenes.js';
 import { POP_NAMES } from './pop-kinds.js';
 import { servicePlan, shardServicePlan } from './service-plan.js';
 import * as scenes from './service-scenes.js';
@@ -13,6 +14,16 @@ describe('a leader is replaced', () => {
     ['when it freezes in a long task', scenes.busyLeaderFreezes],
     ['when it loses power in a long task', scenes.busyLeaderLosesPower],
     ['when it is cut off in a long task', scenes.busyLeaderIsCutOff],
+  ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
+});
+
+describe('a step', () => {
+  it.each([
+    ['is given up after its work has ended two leaders', crashes.stepKillsLeaders],
+    ['outlives two busy leaders that die together', crashes.leadersDieTogether(false)],
+    ['outlives two leaders that die together, although it is large', crashes.leadersDieTogether(true)],
+    ['outlives two leaders that were busy before it came', crashes.leadersWereBusy],
+    ['waits for a slow leader that is busy', crashes.slowLeaderIsBusy],
   ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
 });
 

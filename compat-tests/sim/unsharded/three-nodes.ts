@@ -1,5 +1,5 @@
 import { ONLY_GROUP } from '../../../cluster/ring/index.js';
-import { ClientLink, type Reply } from '../commands/client-link.js';
+import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
 import type { SimSettings } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 import { SimWorld } from '../world/sim-world.js';
@@ -43,8 +43,13 @@ export class ThreeNodes {
    * spaces.
    */
   send(node: SimNode, ...lines: string[]): () => string {
-    let replies: readonly Reply[] | undefined;
     const commands = lines.map((line) => line.split(' '));
+    return this.sendCommands(node, commands);
+  }
+
+  /** The same for commands whose arguments may contain spaces. */
+  sendCommands(node: SimNode, commands: readonly Command[]): () => string {
+    let replies: readonly Reply[] | undefined;
     new ClientLink(node).send(commands, (all) => {
       replies = all;
     });

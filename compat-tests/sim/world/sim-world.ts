@@ -259,6 +259,14 @@ export class SimWorld {
     );
   }
 
+  /** Returns the key's replicas in the order in which they would lead. */
+  lineOf(key: string): SimNode[] {
+    const { topology } = this.nodes.find(({ running }) => running)!.instance!.node;
+    return [...topology.successors(slotOf(key))].map(
+      (replica) => this.nodes.find(({ address }) => address === topology.members[replica].busAddress)!,
+    );
+  }
+
   /** Runs the simulation until the condition holds. Returns false if it does not hold within `withinMs`. */
   runUntil(holds: () => boolean, withinMs = FORM_WITHIN_MS): boolean {
     const end = this.queue.now + withinMs;
