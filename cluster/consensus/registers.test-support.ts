@@ -102,7 +102,7 @@ export class RegistersBench {
       reads: () => ({ start: () => {} }),
       missedBy: () => {},
       diskLags: () => {},
-      scriptSpoiled: () => {},
+      scriptClaims: { runBegan: () => {}, runEnded: () => {}, scriptEnded: () => {}, mustWait: () => false },
       currentHold: () => null,
       isLeased: () => false,
       replyRoom: { holdsBackInRegister: () => false, ran: () => {} },

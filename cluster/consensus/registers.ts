@@ -529,7 +529,8 @@ export class Registers implements SerialOperations {
 
   private end(task: Task, failure: Failure | null): void {
     this.keepNotices(task);
-    const { operation, entries } = task;
+    const { operation, entries, suspendedIn } = task;
+    if (suspendedIn !== undefined) this.options.scriptClaims.scriptEnded(suspendedIn);
     // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
     // are up for its consistency level.

@@ -11,10 +11,13 @@ import type {
   MemberFacts,
   MemberView,
   RingProgress,
+  ScriptClaim,
   SentinelFacts,
   State,
 } from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
+import { ScriptClaims } from './script-claims.js';
+import type { SlowMembers } from './slow-members.js';
 
 /** The most suspects that a member gossips. A member that names so many may suspect any other too. */
 const MAX_SUSPECTS = 4;
@@ -28,11 +31,7 @@ export interface GossipPartOptions extends NodeContext {
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
-  /**
-   * Called with each probe answer that the failure detector is not waiting for. These include the answers to
-   * `GossipPart.probe`.
-   */
-  readonly sign: (peer: PeerId, number: number) => void;
+  readonly slowMembers: () => Pick<SlowMembers, 'answered' | 'hasDiskTrouble'>;
   readonly loads: PeerLoads;
   readonly node: {
     /** Called when requests can be sent to the peer (`usable` is true), and when they no longer can. */
@@ -44,6 +43,7 @@ export interface GossipPartOptions extends NodeContext {
 /** Connects gossip and the failure detector to the node's messages, ticks and log. */
 export class GossipPart implements NodePart, Names {
   readonly messages = GOSSIP_MESSAGES;
+  readonly scriptClaims: ScriptClaims;
   private gossip: Gossip | undefined;
   /** The names of the ring's members and of this node, indexed by member number. */
   private names: (string | undefined)[] = [];
@@ -63,6 +63,7 @@ export class GossipPart implements NodePart, Names {
 
   constructor(private readonly options: GossipPartOptions) {
     this.bornAt = options.clock.now();
+    this.scriptClaims = new ScriptClaims(options, this, () => options.slowMembers().hasDiskTrouble);
   }
 
   nameOf(member: PeerId): string {
@@ -162,7 +163,7 @@ export class GossipPart implements NodePart, Names {
           this.tell(peer, is);
           node.setUsable(peer, is);
         },
-        sign: (peer, number) => this.options.sign(peer, number),
+        sign: (peer, number) => this.options.slowMembers().answered(peer, number),
         heldDown: (peer) => this.tellDown(peer),
         clock: (peer, theirs, askedAt) => this.checkClock(peer, theirs, askedAt),
       },
@@ -189,7 +190,8 @@ export class GossipPart implements NodePart, Names {
     this.gossip?.linkDown(peer);
   }
 
-  tick(now: number): void {
+  tick(now: number, elapsedMs: number): void {
+    this.scriptClaims.tick(elapsedMs);
     this.gossip!.table.declare(this.ownFacts());
     this.gossip!.tick(now);
   }
@@ -227,6 +229,7 @@ export class GossipPart implements NodePart, Names {
     const hinted = topology().shards > 1 ? hints.targets().slice(0, MAX_HINTED) : [];
     const facts = {
       ...this.options.facts(),
+      scriptClaim: this.scriptClaims.own,
       ...(suspects.length > 0 && { suspects }),
       ...(hinted.length > 0 && { hinted: hinted.map(({ target }) => target) }),
     };
@@ -270,7 +273,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
       ...(said.hasLargeWork === true && { hasLargeWork: true }),
-      ...(said.hasRival === true && { hasRival: true }),
+      ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
@@ -282,6 +285,10 @@ function parseFacts(text: string): MemberFacts | undefined {
   } catch {
     return undefined;
   }
+}
+
+function claimOf({ group, round }: Record<string, unknown>): ScriptClaim {
+  return { group: Number(group), round: Number(round) };
 }
 
 function sentinelOf({ port, since, isUsed }: Record<string, unknown>): SentinelFacts {

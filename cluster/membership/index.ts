@@ -29,4 +29,5 @@ export { type Outlived, type SavedStarts, STARTS_ROW } from './process-starts.js
 export { ProgressReports } from './progress-reports.js';
 export { randomId } from './random-id.js';
 export { redisId } from './redis-id.js';
+export type { ScriptClaims } from './script-claims.js';
 export { SlowMembers } from './slow-members.js';

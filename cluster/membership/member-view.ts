@@ -20,8 +20,8 @@ export interface MemberFacts {
   readonly diskFails?: boolean | undefined;
   /** True while the member runs, stores or waits for a large request, which delays its answers. */
   readonly hasLargeWork?: boolean | undefined;
-  /** True from when a long script of the member is spoiled during a broken link, until no link is broken. */
-  readonly hasRival?: boolean | undefined;
+  /** Set while the member runs a long script that has had to start anew (`script-claims.ts`). */
+  readonly scriptClaim?: ScriptClaim | undefined;
   /**
    * The names of the members that this member finds slow, possibly including itself. The list may be cut
    * short (see `slow-members.ts`).
@@ -43,6 +43,13 @@ export interface MemberFacts {
    * undefined if there are none.
    */
   readonly crossSlot?: readonly CrossSlotUse[] | undefined;
+}
+
+/** A leader's request that the other leaders of a register wait until its long script has ended. */
+export interface ScriptClaim {
+  readonly group: number;
+  /** The ballot round in which the script first began. A lower round is an older claim. */
+  readonly round: number;
 }
 
 /** The facts that a member gossips about its Sentinel port. */

@@ -79,8 +79,8 @@ export interface SlowMembersOptions extends NodeContext {
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
-  /** Returns the live members to which the member's link is broken. */
-  readonly cutFrom: (member: PeerId) => readonly PeerId[];
+  /** Returns the live members to which this node's link is broken. */
+  readonly brokenLinks: () => readonly PeerId[];
   /** Gossips at once, after a change of `SlowMembers.facts`. */
   readonly tell: () => void;
 }
@@ -107,7 +107,7 @@ interface Sign {
  * for comparison.
  *
  * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
- * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead.
+ * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth(
@@ -121,10 +121,6 @@ export class SlowMembers implements NodePart {
   private isDiskFailing = false;
   /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
   private hasLargeWork = false;
-  /** Gossiped, so that the ends of a broken link leave the lead to others. */
-  private hasRival = false;
-  /** Becomes `hasRival` at the next tick, if a link is broken then. */
-  private isScriptSpoiled = false;
   private isCopying = false;
   private isUnfit = false;
   /**
@@ -144,18 +140,21 @@ export class SlowMembers implements NodePart {
   constructor(private readonly options: SlowMembersOptions) {}
 
   /** What this node gossips. `slow` has up to `MAX_NAMED` members, possibly including this one. */
-  get facts(): Pick<MemberFacts, 'diskFails' | 'hasLargeWork' | 'hasRival' | 'slow'> {
+  get facts(): Pick<MemberFacts, 'diskFails' | 'hasLargeWork' | 'slow'> {
     const slow = this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
     return {
       diskFails: this.isDiskFailing || undefined,
       hasLargeWork: this.hasLargeWork || undefined,
-      hasRival: this.hasRival || undefined,
       slow: slow.length > 0 ? slow : undefined,
     };
   }
 
+  get hasDiskTrouble(): boolean {
+    return this.isDiskFailing || this.lag !== null;
+  }
+
   private get named(): readonly PeerId[] {
-    return this.isDiskFailing || this.isCopying || this.isUnfit || this.lag !== null
+    return this.hasDiskTrouble || this.isCopying || this.isUnfit
       ? [this.options.topology().self, ...this.found]
       : this.found;
   }
@@ -183,8 +182,7 @@ export class SlowMembers implements NodePart {
     this.countFailingDisks(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
-    this.checkRival(topology());
-    this.checkFitness(topology());
+    if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
     this.avoidSlowMembers(this.accusations(topology()), topology());
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
   }
@@ -268,36 +266,15 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  /** Call when a long script must start anew. That counts only while a link between any members is broken. */
-  scriptSpoiled(): void {
-    this.isScriptSpoiled = true;
-  }
-
-  private checkRival({ self, peers, alive }: Topology): void {
-    if (!this.isScriptSpoiled) return;
-    const { cutFrom, tell } = this.options;
-    this.isScriptSpoiled = [self, ...peers].some(
-      (member) => alive[member] === 1 && cutFrom(member).length > 0,
-    );
-    if (this.isScriptSpoiled === this.hasRival) return;
-    this.hasRival = this.isScriptSpoiled;
-    tell();
-  }
-
   /**
    * Leaves the lead of shards to others while this node cannot vote, or its link to another member is broken.
    * That member would use another leader, and the two leaders would keep deposing each other.
-   *
-   * Other kinds of cluster keep their leaders, because short commands get through all the same. A long script
-   * would never end, so both ends of the link give way once one has been spoiled.
    */
   private checkFitness(topology: Topology): void {
-    const { cutFrom, factsOf, log, tell } = this.options;
-    const { voteless, self, peers, alive, shards } = topology;
-    const isDuel = (end: PeerId): boolean =>
-      this.hasRival || peers.some((peer) => (peer === end || alive[peer] === 1) && factsOf(peer)?.hasRival);
-    const cut = cutFrom(self).find((end) => shards > 1 || isDuel(end));
-    if ((cut !== undefined || (shards > 1 && voteless.has(self))) === this.isUnfit) return;
+    const { brokenLinks, log, tell } = this.options;
+    const { voteless, self, shards } = topology;
+    const [cut] = brokenLinks();
+    if ((shards > 1 && (cut !== undefined || voteless.has(self))) === this.isUnfit) return;
     this.isUnfit = !this.isUnfit;
     if (this.isUnfit && cut !== undefined)
       log.warn(

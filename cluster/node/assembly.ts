@@ -77,7 +77,7 @@ export class Assembly {
   readonly damaged: DamagedRecords;
   readonly node: Node;
   readonly gossip: GossipPart;
-  private readonly slowMembers: SlowMembers;
+  readonly slowMembers: SlowMembers;
   private readonly peerLoads: PeerLoads = new PeerLoads(
     () => this.node.coordinator.begun + this.registers.keysRun + this.node.forwarder.counters.sent,
     () => this.context.clock.elapsed(),
@@ -277,7 +277,7 @@ export class Assembly {
       clocks: this.clocks,
       hints: this.hints,
       loads: this.peerLoads,
-      sign: (peer, number) => this.slowMembers.answered(peer, number),
+      slowMembers: () => this.slowMembers,
       node: this.node,
     });
   }
@@ -291,7 +291,7 @@ export class Assembly {
       hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
-      cutFrom: (member) => this.gossip.cutFrom(member),
+      brokenLinks: () => this.gossip.cutFrom(this.node.topology.self),
       ask: (peer, number) => this.gossip.probe(peer, number),
       factsOf: (member) => this.gossip.factsOf(member),
       tell: () => this.gossip.spread(),
@@ -345,7 +345,7 @@ export class Assembly {
       reads: () => this.node.coordinator.reads,
       missedBy: (replicas) => this.node.coordinator.shipments.missedBy(replicas),
       diskLags: () => this.slowMembers.diskLags(),
-      scriptSpoiled: () => this.slowMembers.scriptSpoiled(),
+      scriptClaims: this.gossip.scriptClaims,
       currentHold: () => this.node.coordinator.holds.current,
       isLeased: (request) => this.leasedReads.covers(request),
       replyRoom: this.node.coordinator.replyRoom,

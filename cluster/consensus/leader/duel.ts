@@ -61,7 +61,6 @@ export class Duel {
 export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): void {
   const { firstLive, self } = world.topology();
   if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return;
-  world.scriptSpoiled();
   giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
 }
 

@@ -1,3 +1,4 @@
+import type { ScriptClaims } from '../../membership/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { Hold, ReplyRoom, Request, UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
@@ -25,8 +26,7 @@ export interface LeaderContext
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
-  /** Reports that a long script must start anew, usually because a rival has led meanwhile. */
-  scriptSpoiled(): void;
+  readonly scriptClaims: Pick<ScriptClaims, 'runBegan' | 'runEnded' | 'scriptEnded' | 'mustWait'>;
   /** Reports that these replicas may lack a chosen proposal, so that WAIT does not count them. */
   missedBy(replicas: Iterable<number>): void;
   /** Whether the read lease covers this request, so that no majority need confirm what it has read. */

@@ -172,6 +172,8 @@ export abstract class Leader {
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
     if (live < needed) return this.handOn(tooFewReachable(live, needed));
+    // The rival's script is long work that this leader's tasks wait for, so they must not time out.
+    if (this.world.scriptClaims.mustWait(this.slot)) return this.world.progress.made();
     // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
@@ -337,7 +339,10 @@ export abstract class Leader {
     const host = { knows: this.knows, missed: () => this.missed(task), plan: () => this.world.plan(this) };
     this.suspended = new SuspendedTask(task, this.world, host);
     suspension.source = this.suspended;
+    task.suspendedIn = this.slot;
+    this.world.scriptClaims.runBegan(this.slot, this.ballot.round);
     suspension.onEnd.push(() => {
+      this.world.scriptClaims.runEnded(this.slot);
       this.suspended = null;
       this.wake();
     });

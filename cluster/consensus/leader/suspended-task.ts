@@ -4,9 +4,6 @@ import { pinAdded, type Task } from '../task.js';
 import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** A task that is suspended a second time has had to start anew. */
-const suspendedBefore = new WeakSet<Task>();
-
 /** The leader's methods that a suspended task uses. */
 export interface SuspendedHost {
   /** Whether the entry is known to hold the key's latest record under the current tenure. */
@@ -35,8 +32,6 @@ export class SuspendedTask implements KeySource {
     private readonly host: SuspendedHost,
   ) {
     this.nameChanges = world.names.changes;
-    if (suspendedBefore.has(task)) world.scriptSpoiled();
-    suspendedBefore.add(task);
   }
 
   /** The run's dots are valid only under the writer names that it has used. */

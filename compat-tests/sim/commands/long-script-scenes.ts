@@ -1,3 +1,5 @@
+import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { grow } from '../growth/cut-scenes.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { ClientLink, type Command, errorIn, type Reply } from './client-link.js';
@@ -31,20 +33,21 @@ class Stage extends ThreeNodes {
   readonly next: SimNode;
   readonly last: SimNode;
 
-  constructor(seed: number, mode: Mode = 'unsharded', cacheBytes = 64 << 20) {
-    super(seed, { sharding: SHARDING[mode], cacheBytes });
+  constructor(seed: number, mode: Mode = 'unsharded', cacheBytes = 64 << 20, nodes = 3) {
+    super(seed, { sharding: SHARDING[mode], cacheBytes, replicas: mode === 'unsharded' ? nodes : 3 });
+    if (nodes > 3) grow(this.world, nodes - 3);
     [this.leader, this.next, this.last] =
       mode === 'unsharded' ? [this.first, this.second, this.third] : this.world.replicasOf('{t}');
   }
 
   /** Sends a pipeline. The returned function waits for its replies, but not for ever. */
-  begin(node: SimNode, ...commands: Command[]): () => readonly Reply[] {
+  begin(node: SimNode, ...commands: Command[]): (withinMs?: number) => readonly Reply[] {
     let replies: readonly Reply[] | undefined;
     new ClientLink(node).send(commands, (all) => {
       replies = all;
     });
-    return () => {
-      for (let ms = 0; replies === undefined && ms < SCRIPT_WAIT_MS; ms++) this.world.runFor(1);
+    return (withinMs = SCRIPT_WAIT_MS) => {
+      for (let ms = 0; replies === undefined && ms < withinMs; ms++) this.world.runFor(1);
       return replies ?? [new Error('no answer')];
     };
   }
@@ -91,6 +94,11 @@ class Stage extends ThreeNodes {
     this.expect("the writer's errors", writer().errors, '');
     this.expect('the count', this.ask(leader, 'GET {t}n'), String(CALLS));
     return this.violations;
+  }
+
+  breakLink(one: SimNode, other: SimNode): void {
+    this.world.network.reset(one.address, other.address);
+    this.world.network.cutBoth(one.address, other.address);
   }
 
   sum(of: (instance: NonNullable<SimNode['instance']>) => number): number {
@@ -182,7 +190,7 @@ export function declinedOnce(mode: Mode, sender: 'next' | 'last'): Scene {
   };
 }
 
-/** The ends of a broken link use different leaders. They give way once that has spoiled a long script. */
+/** The ends of a broken link use different leaders. Only among shards do they give way to a third. */
 export function brokenLink(mode: Mode, sender: Place, writer: Place): Scene {
   return (seed) => {
     const stage = new Stage(seed, mode);
@@ -191,18 +199,71 @@ export function brokenLink(mode: Mode, sender: Place, writer: Place): Scene {
     const expectSlow = (when: string, due: string): void =>
       stage.expect(`the slow members ${when}`, last.instance!.node.topology.slow.join(''), due);
     stage.begin(leader, longScript(times(CALLS, 'INCR {t}earlier')))();
-    for (const isLong of [false, true, false]) {
-      world.network.reset(leader.address, next.address);
-      world.network.cutBoth(leader.address, next.address);
+    for (const isLong of [false, true]) {
+      stage.breakLink(leader, next);
       world.runFor(NOTICED_MS);
       if (isLong) stage.expectEndBeside(stage[writer], stage.begin(stage[sender], COUNTING));
       else for (const node of [next, leader, next]) stage.ask(node, 'KV.AT SERIAL INCR {t}short');
       world.runFor(BEGUN_MS);
-      expectSlow('during the cut', isLong || mode === 'cut into shards' ? '011' : '000');
+      expectSlow('during the cut', mode === 'cut into shards' ? '011' : '000');
       world.network.healAll();
       world.runFor(SCRIPT_WAIT_MS);
       expectSlow('after the cut', '000');
     }
+    return stage.violations;
+  };
+}
+
+/**
+ * Each node that reaches a majority of the replicas sends a long script, while all of them write its key.
+ * `links` names the broken links as in `0-1 2-3`. The replicas come first, in the order in which they lead.
+ */
+export function brokenLinks(mode: Mode, nodes: number, links: string, writerPauseMs = BEGUN_MS): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode, undefined, nodes);
+    const { world } = stage;
+    const replicas = world.lineOf('{t}');
+    const inLine = [...new Set([...replicas, ...world.nodes])];
+    for (const link of links.split(' ')) {
+      const [one, other] = link.split('-').map((place) => inLine[Number(place)]);
+      stage.breakLink(one, other);
+    }
+    world.runFor(NOTICED_MS);
+    const reachesMajority = ({ address }: SimNode): boolean =>
+      2 * replicas.filter((one) => !world.network.isCut(address, one.address)).length > replicas.length;
+    const served = inLine.filter(
+      (node) =>
+        reachesMajority(node) &&
+        replicas.some((one) => reachesMajority(one) && !world.network.isCut(node.address, one.address)),
+    );
+    const writers = served.map((node) => stage.repeat(node, 'KV.AT SERIAL INCRBY {t}n 0', writerPauseMs));
+    const scripts = served.map((node) => stage.begin(node, COUNTING));
+    for (const script of scripts) stage.expectCounted(script(served.length * SCRIPT_WAIT_MS)[0]);
+    for (const stop of writers) stage.expect("a writer's errors", stop().errors, '');
+    for (const node of served)
+      stage.expect('the count', stage.ask(node, 'KV.AT SERIAL GET {t}n'), String(served.length * CALLS));
+    return stage.violations;
+  };
+}
+
+/** A script that its rival waits for never ends. The rival's clients must not wait much longer. */
+export function claimantFails(outage: 'dies' | 'has a slow disk' | 'loses its majority'): Scene {
+  return (seed) => {
+    const stage = new Stage(seed);
+    const { world, leader, next, last } = stage;
+    stage.breakLink(leader, next);
+    world.runFor(NOTICED_MS);
+    const writer = stage.repeat(next, 'INCR {t}other');
+    stage.begin(leader, longScript(times(10 * CALLS, 'INCR {t}n')));
+    const isWaiting = (): boolean => next.instance!.assembly.gossip.scriptClaims.mustWait(ONLY_GROUP);
+    stage.expect('the rival waits', String(world.runUntil(isWaiting)), 'true');
+    // The wait is longer than `request-timeout`.
+    world.runFor(NOTICED_MS);
+    if (outage === 'dies') leader.crash(true);
+    else if (outage === 'has a slow disk') leader.instance!.assembly.slowMembers.diskLags();
+    else stage.breakLink(leader, last);
+    stage.expect('the wait ends', String(world.runUntil(() => !isWaiting(), NOTICED_MS)), 'true');
+    stage.expect("the errors of the rival's client", writer().errors, '');
     return stage.violations;
   };
 }

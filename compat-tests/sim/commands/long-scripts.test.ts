@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest';
 import {
   besideWriters,
   brokenLink,
+  brokenLinks,
   busyAndKilled,
+  claimantFails,
   computedKeys,
   connectionsTakeTurns,
   declinedOnce,
@@ -49,6 +51,27 @@ it.each(['unsharded', 'sharded', 'cut into shards'] as const)(
     expect(brokenLink(mode, 'leader', 'next')(1)).toEqual([]);
     expect(brokenLink(mode, 'next', 'last')(1)).toEqual([]);
   },
+);
+
+it('long scripts end on five nodes of which none reaches all others', () => {
+  expect(brokenLinks('unsharded', 5, '0-1 2-3 2-4')(1)).toEqual([]);
+});
+
+it.each([
+  ['unsharded', 6, '0-1 2-3 4-5'],
+  ['sharded', 5, '0-1 2-3 2-4'],
+  ['cut into shards', 6, '0-3 1-4 2-5'],
+] as const)(
+  'long scripts end in a cluster that is %s, of %i nodes without the links %s',
+  { tags: ['long'] },
+  (mode, nodes, links) => {
+    expect(brokenLinks(mode, nodes, links)(1)).toEqual([]);
+  },
+);
+
+it.each(['dies', 'has a slow disk', 'loses its majority'] as const)(
+  'a rival stops waiting for a long script whose leader %s',
+  (outage) => expect(claimantFails(outage)(1)).toEqual([]),
 );
 
 it.each([

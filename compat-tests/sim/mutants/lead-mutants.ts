@@ -1,7 +1,8 @@
 import { LeaderCatchUp } from '../../../cluster/handover/leader-catch-up.js';
 import { Succession } from '../../../cluster/handover/succession.js';
-import { SlowMembers } from '../../../cluster/membership/slow-members.js';
-import { brokenLink } from '../commands/long-script-scenes.js';
+import { GossipPart } from '../../../cluster/membership/gossip-part.js';
+import { ScriptClaims } from '../../../cluster/membership/script-claims.js';
+import { brokenLink, claimantFails } from '../commands/long-script-scenes.js';
 import { followerReturns, leaderReturns, writersReturn } from '../scenarios/ring/lead-scenes.js';
 import { inScene, type Mutant, replace } from './mutant.js';
 
@@ -20,6 +21,9 @@ export const leadMutants: readonly Mutant[] = [
     'lead across a broken link',
     'two leaders go on spoiling a long script',
     brokenLink('unsharded', 'leader', 'next'),
-    () => replace(SlowMembers.prototype, 'scriptSpoiled', () => () => {}),
+    () => replace(ScriptClaims.prototype, 'mustWait', () => () => false),
+  ),
+  inScene('claim of a dead leader', 'a rival waits for a script that cannot end', claimantFails('dies'), () =>
+    replace(GossipPart.prototype, 'cutFrom', () => () => [1, 2]),
   ),
 ];

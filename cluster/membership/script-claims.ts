@@ -1,0 +1,92 @@
+import type { NodeContext } from '../node-part.js';
+import type { PeerId } from '../rpc/index.js';
+import type { MemberFacts, ScriptClaim } from './member-view.js';
+
+/** A claim lasts this many ms without a run, so that it spans the pause before the script's next start. */
+const LAPSE_MS = 1000;
+
+/** The methods of `GossipPart` that carry claims. */
+interface GossipOfClaims {
+  factsOf(member: PeerId): MemberFacts | undefined;
+  cutFrom(member: PeerId): readonly PeerId[];
+  spread(): void;
+}
+
+/**
+ * Lets a long script end although its register has several leaders. That is so while links are broken: each
+ * node uses a leader that it can reach, and perhaps no replica reaches all nodes. Each round of a rival would
+ * make the script start anew.
+ *
+ * So a leader whose script starts a second time *claims* the register, and the other leaders wait until the
+ * script has ended. Gossip carries the claim around the broken links. It decides only who waits.
+ */
+export class ScriptClaims {
+  /** The claim that this node gossips. A node runs one long script at a time. */
+  own: ScriptClaim | undefined;
+  /** By group, the ballot round in which a script began here that has not ended. */
+  private readonly begun = new Map<number, number>();
+  private lapsesAtMs = Number.POSITIVE_INFINITY;
+  /** The claims of the other members, as of the last tick. */
+  private others: (ScriptClaim & { readonly member: PeerId })[] = [];
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'clock' | 'topology'>,
+    private readonly gossip: GossipOfClaims,
+    /** Whether this node's disk fails or stalls. Its script may then never end, so nobody must wait for it. */
+    private readonly hasDiskTrouble: () => boolean,
+  ) {}
+
+  /** Call when a run of a long script begins, with the round of its leader's ballot. */
+  runBegan(group: number, round: number): void {
+    const firstRound = this.begun.get(group);
+    if (firstRound === undefined) return void this.begun.set(group, round);
+    this.lapsesAtMs = Number.POSITIVE_INFINITY;
+    if (this.own?.group !== group && !this.hasDiskTrouble())
+      this.announce({ group, round: firstRound });
+  }
+
+  /** Call when that run is over, whether or not its script must start anew. */
+  runEnded(group: number): void {
+    if (this.own?.group === group) this.lapsesAtMs = this.context.clock.elapsed() + LAPSE_MS;
+  }
+
+  /** Call when a long script has its reply. */
+  scriptEnded(group: number): void {
+    this.begun.delete(group);
+    if (this.own?.group === group) this.announce(undefined);
+  }
+
+  /**
+   * Whether this node's leader of the group must wait for another member's script. Of two claims the older
+   * one goes first, so leaders never wait for each other, and each gets its turn.
+   */
+  mustWait(group: number): boolean {
+    if (this.others.length === 0) return false;
+    const { members, self } = this.context.topology();
+    const ownRound = this.own?.group === group ? this.own.round : Number.POSITIVE_INFINITY;
+    return this.others.some(
+      ({ group: claimed, round, member }) =>
+        claimed === group &&
+        (round === ownRound ? members[member].name < members[self].name : round < ownRound),
+    );
+  }
+
+  tick(elapsedMs: number): void {
+    const { gossip, hasDiskTrouble } = this;
+    if (this.own !== undefined && (elapsedMs >= this.lapsesAtMs || hasDiskTrouble()))
+      this.announce(undefined);
+    const { self, peers, alive } = this.context.topology();
+    this.others = [];
+    for (const member of peers) {
+      const claim = gossip.factsOf(member)?.scriptClaim;
+      // The facts of a dead member stay in the gossip, but its script will never end.
+      if (claim !== undefined && (alive[member] === 1 || gossip.cutFrom(self).includes(member)))
+        this.others.push({ ...claim, member });
+    }
+  }
+
+  private announce(claim: ScriptClaim | undefined): void {
+    this.own = claim;
+    this.gossip.spread();
+  }
+}
