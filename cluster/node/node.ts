@@ -415,6 +415,7 @@ export class Node {
   }
 
   private memberUp(peer: PeerId): void {
+    this.calls.linkUp(peer);
     for (const part of this.parts) part.linkUp?.(peer);
   }
 

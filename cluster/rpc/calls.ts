@@ -112,7 +112,13 @@ export class Calls {
       requestTimeout,
       vitals,
       mayClaim: () => topology().clusterLevel >= ClusterLevel.Progress,
-      ask: (peer, ids, done, isClaim) => this.query(peer, isClaim ? CLAIM_QUERY : AWAITED_QUERY, ids, done),
+      ask: (peer, ids, done, isClaim) => {
+        const askedMs = clock.elapsed();
+        this.query(peer, isClaim ? CLAIM_QUERY : AWAITED_QUERY, ids, (answer, failure) => {
+          if (answer !== null) this.ages.answered(peer, askedMs);
+          done(answer, failure);
+        });
+      },
       isCongested: (peer) => this.waiting.length > 0 && this.waiting.some((answer) => answer.peer === peer),
     });
   }
@@ -204,6 +210,7 @@ export class Calls {
         this.reply({ peer, type: Message.ForwardReply, id, text: call.isGivenUp ? DECLINED : answer });
     });
     call.step = step;
+    call.surelyAwaitedAt = this.ages.earliestSent(peer, age, now);
     if (!call.isDoubtful) this.handlers?.forwarded(call);
     // The sender may have given up, so ask it first. A step (a request for a Paxos register) runs at most
     // once even if it was also sent elsewhere, so for a step a late answer is enough.
@@ -255,6 +262,11 @@ export class Calls {
   /** Completes a call with the peer's reply. A duplicate or late reply is ignored. */
   answer(peer: PeerId, id: number, answer: string): void {
     this.open.take(peer, id)?.done(answer, null);
+  }
+
+  /** Handles a new connection, on which no message is older than the handshake. */
+  linkUp(peer: PeerId): void {
+    this.ages.answered(peer, this.clock.elapsed());
   }
 
   /**

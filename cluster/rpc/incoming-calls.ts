@@ -39,6 +39,8 @@ export class IncomingCall {
    * if the sender has made no such promise.
    */
   claimedAtStop = -1;
+  /** Like `awaitedAt`, but earlier if the call's time in transit may have been underestimated. */
+  surelyAwaitedAt: number;
 
   constructor(
     private readonly calls: IncomingCalls,
@@ -52,11 +54,13 @@ export class IncomingCall {
      * clock.
      */
     readonly deadline: number,
-    /** The latest time at which the sender is known to have been waiting for the reply. */
+    /** When the sender sent the call, by estimate, or last confirmed that it waits for the reply. */
     public awaitedAt: number,
     /** Sends the reply to the sender. Must be called exactly once. */
     readonly reply: (answer: string) => void,
-  ) {}
+  ) {
+    this.surelyAwaitedAt = awaitedAt;
+  }
 
   /** Tells the sender that the command was not started, so that the sender may retry it on any node. */
   decline(): void {
@@ -133,7 +137,8 @@ export interface IncomingWorld {
  * this node.
  *
  * Guarantees: an unclaimed plain write never starts if its sender gave up more than `STILL_WAITING_MS` ago,
- * or if its connection is known to have ended. The commands of one peer stay in order.
+ * or if its connection is known to have ended. Until a prompt call has shown the sender's clock, that time
+ * is `request-timeout`. The commands of one peer stay in order.
  */
 export class IncomingCalls {
   /** For each peer, the calls that wait for its confirmation, in arrival order. */
@@ -170,14 +175,17 @@ export class IncomingCalls {
     return this.links[peer] ?? 0;
   }
 
-  doubts({ from, awaitedAt, link, claimedAtStop }: IncomingCall): boolean {
+  doubts({ from, awaitedAt, surelyAwaitedAt, link, claimedAtStop }: IncomingCall): boolean {
     if (link !== this.linkOf(from) || this.world.isCongested(from)) return true;
     if (claimedAtStop !== -1 && claimedAtStop === this.world.vitals.stoppedMs()) return false;
-    return this.doubtful.has(from) || this.world.clock.elapsed() >= awaitedAt + STILL_WAITING_MS;
+    const now = this.world.clock.elapsed();
+    // An age that is merely uncertain gets more time, or most first calls of a connection would be delayed.
+    if (now >= surelyAwaitedAt + Math.max(STILL_WAITING_MS, this.world.requestTimeout())) return true;
+    return this.doubtful.has(from) || now >= awaitedAt + STILL_WAITING_MS;
   }
 
-  isStale({ from, awaitedAt }: IncomingCall, now: number): boolean {
-    return now >= awaitedAt + this.world.requestTimeout() || this.world.isCongested(from);
+  isStale({ from, surelyAwaitedAt }: IncomingCall, now: number): boolean {
+    return now >= surelyAwaitedAt + this.world.requestTimeout() || this.world.isCongested(from);
   }
 
   confirm(doubt: Doubt): void {
@@ -215,6 +223,7 @@ export class IncomingCalls {
       if (i < asked) {
         if (isLateForWork && needsPromptAnswer) call.lateAnswers++;
         call.awaitedAt = askedAt;
+        call.surelyAwaitedAt = askedAt;
         call.link = this.linkOf(peer);
       }
       // Run the call if it needs no further confirmation. Otherwise ask again, unless it has timed out.

@@ -53,3 +53,13 @@ it('a new connection begins anew', () => {
   expect(ages.age(PEER, 3, 2000)).toBe(0);
   expect(ages.age(PEER, 13, 2015)).toBe(5);
 });
+
+it('only a round trip bounds the age of messages until one of them was prompt', () => {
+  const ages = new TransitAges();
+  const earliest = (sentMs: number, now: number): number =>
+    ages.earliestSent(PEER, ages.age(PEER, sentMs, now), now);
+  ages.answered(PEER, 1000);
+  expect([earliest(501_100, 5000), earliest(501_200, 5000)]).toEqual([1000, 1000]);
+  ages.answered(PEER, 5010);
+  expect([earliest(505_020, 5020), earliest(509_000, 9000)]).toEqual([5020, 9000]);
+});

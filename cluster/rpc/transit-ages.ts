@@ -3,13 +3,15 @@
  * include an idle moment, and short enough to ignore clock drift.
  */
 const WINDOW_MS = 300_000;
+/** A message that arrives within this many ms of a round trip's start shows the true clock offset. */
+const PROMPT_MS = 200;
 
 interface Least {
   since: number;
   now: number;
   before: number;
-  /** When this node sent the latest request that the peer has answered, on this node's clock. */
-  asked: number;
+  /** When the latest message arrived that is known to have been prompt. */
+  promptMs: number;
 }
 
 /**
@@ -19,6 +21,8 @@ interface Least {
  */
 export class TransitAges {
   private readonly least = new Map<number, Least>();
+  /** When this node sent the latest request that the peer has answered, on this node's clock. */
+  private readonly asked = new Map<number, number>();
 
   /**
    * Returns the estimated delay of a message, in ms. `sentMs` is the sender's `Clock.elapsed` modulo 2^32,
@@ -28,7 +32,7 @@ export class TransitAges {
     const offset = (Math.floor(now) - sentMs) | 0;
     let least = this.least.get(peer);
     if (least === undefined) {
-      least = { since: now, now: offset, before: offset, asked: Number.NEGATIVE_INFINITY };
+      least = { since: now, now: offset, before: offset, promptMs: Number.NEGATIVE_INFINITY };
       this.least.set(peer, least);
     }
     if (now - least.since > WINDOW_MS) {
@@ -39,7 +43,8 @@ export class TransitAges {
     // Subtracting modulo 2^32 gives the right result even if a clock has wrapped around.
     if (((offset - least.now) | 0) < 0) least.now = offset;
     const age = Math.max(0, (offset - least.now) | 0, (offset - least.before) | 0);
-    const most = Math.ceil(now - least.asked);
+    const most = Math.ceil(now - this.askedOf(peer));
+    if (most <= PROMPT_MS) least.promptMs = now;
     if (age <= most) return age;
     // The message cannot be that old, so the sender's clock must have stopped, as in a paused virtual
     // machine. Reset the minimum.
@@ -49,12 +54,24 @@ export class TransitAges {
   }
 
   /**
+   * Returns the earliest time at which the peer's latest message can have been sent, given its estimated
+   * `age`. The estimate is too low if all messages were late, such as the first ones after a network split.
+   */
+  earliestSent(peer: number, age: number, now: number): number {
+    const { since, promptMs } = this.least.get(peer)!;
+    return promptMs >= since - WINDOW_MS ? now - age : Math.min(now - age, this.askedOf(peer));
+  }
+
+  private askedOf(peer: number): number {
+    return this.asked.get(peer) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /**
    * Records that the peer has answered a request sent at local time `askedMs`. All further messages on this
    * connection were sent after that time.
    */
   answered(peer: number, askedMs: number): void {
-    const least = this.least.get(peer);
-    if (least !== undefined) least.asked = askedMs;
+    this.asked.set(peer, askedMs);
   }
 
   /**
@@ -63,5 +80,6 @@ export class TransitAges {
    */
   forget(peer: number): void {
     this.least.delete(peer);
+    this.asked.delete(peer);
   }
 }

@@ -5,6 +5,7 @@ import { ProgressReports } from '../../../cluster/membership/progress-reports.js
 import { CrashSuspicion } from '../../../cluster/rpc/crash-suspicion.js';
 import { Forwarder } from '../../../cluster/rpc/forwarder.js';
 import { Progress } from '../../../cluster/rpc/progress.js';
+import { TransitAges } from '../../../cluster/rpc/transit-ages.js';
 import {
   leadersDieTogether,
   leadersWereBusy,
@@ -13,6 +14,7 @@ import {
 } from '../service/crash-scenes.js';
 import { servicePlan } from '../service/service-plan.js';
 import {
+  firstForwardIsLate,
   heavyProposalLeft,
   leaderFreezes,
   leaderHangs,
@@ -118,6 +120,9 @@ export const serviceMutants: readonly Mutant[] = [
           return original.call(this, leader, Number.POSITIVE_INFINITY);
         },
     ),
+  ),
+  inScene('first call counts as new', 'a leader runs a step that a split has held back', firstForwardIsLate, () =>
+    replace(TransitAges.prototype, 'earliestSent', () => (_: number, age: number, now: number) => now - age),
   ),
   inScene('sender not asked', 'a leader runs an old step that its sender has given up', senderGivesUp, () =>
     replace(SenderCheck.prototype, 'delays', () => () => false),

@@ -205,3 +205,21 @@ export const senderGivesUp: Scene = (seed) => {
   scene.expect('a later read of the lock', scene.ask(second, 'KV.AT SERIAL GET lock'), outcome);
   return scene.violations;
 };
+
+/**
+ * A network split holds back the first command that a node forwards to the leader, so the leader has no
+ * earlier one by which to tell its age. It must not run after a read has shown the outcome.
+ */
+export const firstForwardIsLate: Scene = (seed) => {
+  const scene = new ThreeNodes(seed);
+  const { world, second, third } = scene;
+  scene.isolate(third);
+  const claim = scene.ask(third, 'SET lock mine NX');
+  scene.expect('the claim', claim.replace(/.*; /, ''), 'the write may have been applied');
+  world.runFor(world.settings.requestTimeoutMs);
+  scene.expect('a read of the lock', scene.ask(second, 'KV.AT SERIAL GET lock'), 'nil');
+  world.network.healAll();
+  world.runFor(NOTICED_MS);
+  scene.expect('a later read of the lock', scene.ask(second, 'KV.AT SERIAL GET lock'), 'nil');
+  return scene.violations;
+};

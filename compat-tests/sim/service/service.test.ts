@@ -38,6 +38,7 @@ it.each([
   ['a pop whose outcome cannot be known ends its connection', scenes.outcomeNeverKnown],
   ['XREADGROUP does not begin to wait for a client that has gone', scenes.readerGoes],
   ['a read after a claim in doubt is final, though the leader was busy', scenes.senderGivesUp],
+  ['a read after a claim in doubt is final, though a split held the claim back', scenes.firstForwardIsLate],
 ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
 
 it.each([true, false])('clients of a live majority get no error (unsharded: %s)', (unsharded) => {
