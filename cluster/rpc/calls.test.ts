@@ -41,6 +41,7 @@ function told(answer: string, commands = 1): string | undefined {
     setTimer: (_: number, run: () => void) => timers.push(run),
   } as unknown as Clock;
   asked = callsOn(transport, clock);
+  asked.linkUp(PEER);
   asked.serve({ forwarded: (call) => call.reply(answer), query: () => {} });
   const command = new FrameWriter(LONGEST);
   for (const number of [7, 0, 2000]) command.u32(number);

@@ -56,12 +56,13 @@ export class Duel {
 /**
  * Sends a long script, and the steps around it, back to their senders once a rival has the lead and this node
  * is not the coordinator. Each round of the coordinator would spoil the script here, and each new start would
- * depose the coordinator, so no long script would end on either node.
+ * depose the coordinator, so no long script would end on either node. Returns true in that case.
  */
-export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): void {
+export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): boolean {
   const { firstLive, self } = world.topology();
-  if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return;
+  if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return false;
   giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
+  return true;
 }
 
 function isMovableScript({ operation }: Task): boolean {

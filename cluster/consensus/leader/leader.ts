@@ -159,7 +159,9 @@ export abstract class Leader {
 
   /** Starts the leader's next piece of work, unless it is still waiting for the previous one. */
   advance(): void {
-    if (this.suspended !== null) yieldLongScript(this.world, this.slot, this.queue);
+    const hasYielded = this.suspended !== null && yieldLongScript(this.world, this.slot, this.queue);
+    // A sender that cannot reach the coordinator sends the script here again. It needs a new ballot then.
+    if (hasYielded && !this.busy) this.endTenure();
     if (this.isWoken) this.queue.unpark();
     this.isWoken = false;
     this.park();

@@ -72,6 +72,8 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'lead taken back',
     'lead without followers',
     'lead while behind',
+    'lead across a broken link',
+    'claim of a dead leader',
     'log cut too early',
     'log not replayed',
     'dots used again',
