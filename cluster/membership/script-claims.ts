@@ -41,8 +41,7 @@ export class ScriptClaims {
     const firstRound = this.begun.get(group);
     if (firstRound === undefined) return void this.begun.set(group, round);
     this.lapsesAtMs = Number.POSITIVE_INFINITY;
-    if (this.own?.group !== group && !this.hasDiskTrouble())
-      this.announce({ group, round: firstRound });
+    if (this.own?.group !== group && !this.hasDiskTrouble()) this.announce({ group, round: firstRound });
   }
 
   /** Call when that run is over, whether or not its script must start anew. */

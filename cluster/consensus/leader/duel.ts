@@ -1,3 +1,4 @@
+import type { Ballot } from '../../paxos/index.js';
 import { isStep, type Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
@@ -51,6 +52,13 @@ export class Duel {
     this.defeats = 0;
     this.untilMs = 0;
   }
+}
+
+/** Call when a run of the task is suspended. If it is not the script's first, rivals wait for it. */
+export function noteLongRun({ scriptClaims }: LeaderWorld, slot: number, ballot: Ballot, task: Task): void {
+  task.suspendedIn = slot;
+  scriptClaims.runBegan(slot, ballot.round);
+  task.operation.suspension!.onEnd.push(() => scriptClaims.runEnded(slot));
 }
 
 /**

@@ -13,7 +13,7 @@ import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Tas
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
-import { Duel, yieldLongScript } from './duel.js';
+import { Duel, noteLongRun, yieldLongScript } from './duel.js';
 import { HeldKeys } from './held-keys.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import { KnownKeys } from './known-keys.js';
@@ -341,10 +341,8 @@ export abstract class Leader {
     const host = { knows: this.knows, missed: () => this.missed(task), plan: () => this.world.plan(this) };
     this.suspended = new SuspendedTask(task, this.world, host);
     suspension.source = this.suspended;
-    task.suspendedIn = this.slot;
-    this.world.scriptClaims.runBegan(this.slot, this.ballot.round);
+    noteLongRun(this.world, this.slot, this.ballot, task);
     suspension.onEnd.push(() => {
-      this.world.scriptClaims.runEnded(this.slot);
       this.suspended = null;
       this.wake();
     });

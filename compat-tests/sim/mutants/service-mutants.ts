@@ -7,8 +7,8 @@ import { Forwarder } from '../../../cluster/rpc/forwarder.js';
 import { Progress } from '../../../cluster/rpc/progress.js';
 import { TransitAges } from '../../../cluster/rpc/transit-ages.js';
 import {
-  leadersDieTogether,
   leadersWereBusy,
+  secondLeaderLingers,
   slowLeaderIsBusy,
   stepKillsLeaders,
 } from '../service/crash-scenes.js';
@@ -104,8 +104,8 @@ export const serviceMutants: readonly Mutant[] = [
   ),
   inScene(
     'one outage counts twice',
-    'a suspect step goes to a leader that is dead',
-    leadersDieTogether(true),
+    'a step is blamed for a leader that never read it',
+    secondLeaderLingers,
     () => replace(CrashSuspicion.prototype, 'delays', () => () => false),
   ),
   inScene('slow counts as crashed', 'a step is blamed for a leader that lives', slowLeaderIsBusy, () =>
@@ -121,8 +121,16 @@ export const serviceMutants: readonly Mutant[] = [
         },
     ),
   ),
-  inScene('first call counts as new', 'a leader runs a step that a split has held back', firstForwardIsLate, () =>
-    replace(TransitAges.prototype, 'earliestSent', () => (_: number, age: number, now: number) => now - age),
+  inScene(
+    'first call counts as new',
+    'a leader runs a step that a split has held back',
+    firstForwardIsLate,
+    () =>
+      replace(
+        TransitAges.prototype,
+        'earliestSent',
+        () => (_: number, age: number, now: number) => now - age,
+      ),
   ),
   inScene('sender not asked', 'a leader runs an old step that its sender has given up', senderGivesUp, () =>
     replace(SenderCheck.prototype, 'delays', () => () => false),

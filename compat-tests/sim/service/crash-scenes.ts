@@ -11,8 +11,6 @@ type Scene = (seed: number) => readonly string[];
 
 /** A time in ms in which peers learn that a node is busy. */
 const PULSED_MS = 600;
-/** A step with a value of this length is suspect by its size alone. */
-const LARGE_BYTES = 9 << 20;
 
 /** Five replicas, of which two may fail. */
 class FiveNodes extends ThreeNodes {
@@ -54,22 +52,34 @@ export const stepKillsLeaders: Scene = (seed) => {
 };
 
 /** Two busy leaders die together during a long task of the sender, which then loses one after the other. */
-export function leadersDieTogether(isLarge: boolean): Scene {
-  return (seed) => {
-    const scene = new FiveNodes(seed);
-    const { world, leaders, sender } = scene;
-    for (const leader of leaders) leader.work(NOTICED_MS);
-    const reply = set(scene, sender, 'x'.repeat(isLarge ? LARGE_BYTES : 1));
+export const leadersDieTogether: Scene = (seed) => {
+  const scene = new FiveNodes(seed);
+  const { world, leaders, sender } = scene;
+  for (const leader of leaders) leader.work(NOTICED_MS);
+  const reply = set(scene, sender, 'x');
+  world.runFor(PULSED_MS);
+  sender.work(2 * PULSED_MS);
+  world.runFor(PULSED_MS);
+  // The end of the second connection arrives a moment after the sender has noticed the first.
+  world.network.lag(leaders[1].address, sender.address, PULSED_MS + 10);
+  for (const leader of leaders) leader.crash();
+  scene.expect('a step that has lost two leaders at once', reply(), 'OK');
+  return scene.violations;
+};
+
+/** One outage ends two leaders in long tasks. The second lasts a moment longer, but never reads the step. */
+export const secondLeaderLingers: Scene = (seed) => {
+  const scene = new FiveNodes(seed);
+  const { world, leaders, sender } = scene;
+  for (const leader of leaders) leader.work(NOTICED_MS);
+  const reply = set(scene, sender, 'x');
+  for (const leader of leaders) {
     world.runFor(PULSED_MS);
-    sender.work(2 * PULSED_MS);
-    world.runFor(PULSED_MS);
-    // The end of the second connection arrives a moment after the sender has noticed the first.
-    world.network.lag(leaders[1].address, sender.address, PULSED_MS + 10);
-    for (const leader of leaders) leader.crash();
-    scene.expect('a step that has lost two leaders at once', reply(), 'OK');
-    return scene.violations;
-  };
-}
+    leader.crash();
+  }
+  scene.expect('a step that no leader has read', reply(), 'OK');
+  return scene.violations;
+};
 
 /** Two leaders die one after the other when a step arrives. Their long work had ended before that. */
 export const leadersWereBusy: Scene = (seed) => {

@@ -20,8 +20,8 @@ describe('a leader is replaced', () => {
 describe('a step', () => {
   it.each([
     ['is given up after its work has ended two leaders', crashes.stepKillsLeaders],
-    ['outlives two busy leaders that die together', crashes.leadersDieTogether(false)],
-    ['outlives two leaders that die together, although it is large', crashes.leadersDieTogether(true)],
+    ['outlives two busy leaders that die together', crashes.leadersDieTogether],
+    ['outlives two leaders that die in tasks that began before it', crashes.secondLeaderLingers],
     ['outlives two leaders that were busy before it came', crashes.leadersWereBusy],
     ['waits for a slow leader that is busy', crashes.slowLeaderIsBusy],
   ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
