@@ -32,7 +32,7 @@ export class ScriptClaims {
   constructor(
     private readonly context: Pick<NodeContext, 'clock' | 'topology'>,
     private readonly gossip: GossipOfClaims,
-    /** Whether this node's disk fails or stalls. Its script may then never end, so nobody must wait for it. */
+    /** Whether this node's disk fails or stalls. Its script may then never end, so it claims nothing. */
     private readonly hasDiskTrouble: () => boolean,
   ) {}
 

@@ -55,7 +55,7 @@ export class CrashSuspicion {
     return suspectLosses >= MAX_SUSPECT_LOSSES;
   }
 
-  /** Whether the step must wait until this leader has answered a ping. Sends the ping if none is under way. */
+  /** Whether the step must wait until this leader has answered a ping. Sends the ping if necessary. */
   delays({ suspectLosses }: ForwardedRequest, leader: PeerId): boolean {
     if (suspectLosses === 0 || leader === SELF) return false;
     const { pinged } = this;
