@@ -15,7 +15,7 @@ export {
 } from './collection-edit.js';
 export { keptUntil, outliving, renewed } from './expiry-edit.js';
 export { FlushMarks } from './flush-marks.js';
-export { HybridClock, hlcFromMs, hlcToMs } from './hlc.js';
+export { HybridClock, hlcFromMs } from './hlc.js';
 export { type Addition, type Content, incremented, rewritten } from './increment.js';
 export { KEEP_EXPIRY, type NewDot } from './new-stamps.js';
 export { OwnClock } from './own-clock.js';

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { LocalStore } from '../../../cluster/node/local-store.js';
 import { ClusterLevel } from '../../../cluster/ring/cluster-level.js';
+import type { FlushMarks } from '../../../cluster/versions/flush-marks.js';
 import { andIfLong } from '../../harness/long.js';
 import { judge } from '../checks/judgement.js';
 import { replicasDiffer } from '../checks/replicas.js';
@@ -16,7 +17,8 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** A large database reads few of its records after a start, but a simulated one reads all. */
 function overlookRecordsThatAreRead() {
-  vi.spyOn(LocalStore.prototype, 'admit').mockImplementation(function (db, record) {
+  const store = LocalStore.prototype as unknown as Pick<FlushMarks, 'admit'>;
+  vi.spyOn(store, 'admit').mockImplementation(function (this: LocalStore, db, record) {
     return this.marks.admit(db, record);
   });
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { isHead } from '../body-head.js';
+import { TimeScale } from '../hlc-time.js';
 import { isTombstone, makeRecord } from '../record.js';
 import { isSketch } from '../sketch.js';
 import { unitedSketch } from '../sketch-siblings.js';
@@ -27,7 +28,7 @@ it('checking that a large collection exists does not encode it', () => {
   expect(visible(record, 0, writers)).toBe(version);
   expect(standing(record, writers)).toBe(version);
   expect(written(record.siblings)).toEqual([version]);
-  expect(unitedSketch(record.siblings)).toBe(undefined);
+  expect(unitedSketch(record.siblings, new TimeScale())).toBe(undefined);
   for (const isMeant of [isHead, isCounted, isSketch]) expect(isMeant(version)).toBe(false);
   expect(isTombstone(record) || haveFieldsExpired(version, 0)).toBe(false);
 });
