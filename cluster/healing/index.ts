@@ -5,6 +5,7 @@ export { AntiEntropy, type RepairControl, type StreamEnd } from './anti-entropy/
 export type { RepairFigures } from './anti-entropy/peer-repair.js';
 export { type Throttle, Worker } from './anti-entropy/worker.js';
 export { type AskOthers, DamagedRecords, LOST } from './damaged-records.js';
+export { EarlySweeps, SWEPT_ROW } from './early-sweeps.js';
 export { renews } from './expiry-renewal.js';
 export { FieldSweeper } from './field-sweeper.js';
 export { Filling } from './filling.js';

@@ -80,6 +80,8 @@ export class Sweeper {
    * have renewed them, or because writes are paused.
    */
   isHeld: () => boolean = () => false;
+  /** Called before an expired version is swept. */
+  beforeExpiry: () => void = () => {};
   /** Whether the disk may still have values that were flushed. A flush of an empty database leaves none. */
   hasFlushedValues = false;
   /** The row at which the next sweep for flushed records starts; null if none is scheduled. */
@@ -275,6 +277,7 @@ export class Sweeper {
     if (this.spares(entry)) return;
     const left = record == null ? undefined : withoutExpired(record, expireAt);
     if (left !== undefined) {
+      this.beforeExpiry();
       this.store.put(entry, left);
       if (entry.db !== INTERNAL_DB) {
         this.counters.expired++;

@@ -22,9 +22,8 @@ import {
   FieldSweeper,
   Filling,
   Handoff,
-  renews,
   StreamPace,
-  Sweeper,
+  type Sweeper,
   SweepWrites,
   servedBy,
   type TombstoneCollector,
@@ -57,7 +56,7 @@ import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { Snapshots } from '../snapshot/index.js';
 import { type OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
-import { addClockParts, isSparedReplyLog } from './clock-parts.js';
+import { addClockParts, makeSweeper } from './clock-parts.js';
 import { Deliveries } from './deliveries.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LargeTurns, TURN_QUERY } from './large-turns.js';
@@ -171,13 +170,7 @@ export class Assembly {
     this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     const sweepWrites = new SweepWrites(clock, this.node.coordinator);
     this.fieldSweeper = new FieldSweeper(this.context, sweepWrites);
-    this.sweeper = new Sweeper(
-      store,
-      clock,
-      () => this.ownClock.isRight,
-      this.fieldSweeper.sweep,
-      (entry) => isSparedReplyLog(entry, this.ownClock, settings) || renews(this.context, sweepWrites, entry),
-    );
+    this.sweeper = makeSweeper(this.context, inputs, this, this.ownClock, sweepWrites);
     this.forgetting = this.makeForgetting();
     this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);

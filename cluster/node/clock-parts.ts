@@ -1,13 +1,14 @@
 // Joins the parts that deal with a wrong wall clock.
 import { INTERNAL_DB, type RecordEntry } from '../../storage/records/index.js';
 import { type Registers, replyLogLifeMs, type SerialNames } from '../consensus/index.js';
+import { EarlySweeps, type FieldSweeper, renews, Sweeper, type SweepWrites } from '../healing/index.js';
 import type { ClockGuard, GossipPart } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { ClusterSettings } from '../settings.js';
 import { OwnClock } from '../versions/index.js';
 import { ClockSlews } from './clock-slews.js';
 import type { LocalStore } from './local-store.js';
 import type { Node } from './node.js';
+import type { NodeInputs } from './node-inputs.js';
 
 interface OtherParts {
   readonly node: Node;
@@ -44,14 +45,23 @@ export function addClockParts(
   return ownClock;
 }
 
-/**
- * Whether the entry is a reply log that may look expired only because the clocks jumped ahead. It has to stay
- * while its steps may be sent again, or they would run twice.
- */
-export function isSparedReplyLog(
-  { db }: RecordEntry,
+/** Makes the sweeper of expired keys, which must do no lasting harm when the clocks are ahead. */
+export function makeSweeper(
+  context: NodeContext,
+  { settings, saved }: NodeInputs,
+  { node, fieldSweeper }: { readonly node: Node; readonly fieldSweeper: FieldSweeper },
   ownClock: OwnClock,
-  { requestTimeout }: Pick<ClusterSettings, 'requestTimeout'>,
-): boolean {
-  return db === INTERNAL_DB && ownClock.wasSetAheadWithin(replyLogLifeMs(requestTimeout()));
+  writes: SweepWrites,
+): Sweeper {
+  const isClockRight = (): boolean => ownClock.isRight;
+  // A jump ahead makes a reply log look expired. It has to stay while its steps may be sent again, or they
+  // would run twice.
+  const isLiveReplyLog = ({ db }: RecordEntry): boolean =>
+    db === INTERNAL_DB && ownClock.mayHaveJumpedWithin(replyLogLifeMs(settings.requestTimeout()));
+  const spares = (entry: RecordEntry): boolean => isLiveReplyLog(entry) || renews(context, writes, entry);
+  const sweeper = new Sweeper(context.store, context.clock, isClockRight, fieldSweeper.sweep, spares);
+  const early = new EarlySweeps(context, writes, isClockRight, saved.sweptAtMs);
+  sweeper.beforeExpiry = (): void => early.noteSweep();
+  node.addPart(early);
+  return sweeper;
 }

@@ -16,7 +16,7 @@ import {
 import type { Slew } from '../../storage/values/index.js';
 import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
-import { FLUSHING_ROW } from '../healing/index.js';
+import { FLUSHING_ROW, SWEPT_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
 import {
   type CrossSlotUse,
@@ -62,6 +62,8 @@ export interface SavedFacts {
   /** `HybridClock.stored`, if it was ever above the clock at a clean stop. Otherwise 0. */
   readonly stored: number;
   readonly slew: Slew | undefined;
+  /** When the node last swept an expired key, in Unix ms by its clock of that time. */
+  readonly sweptAtMs: number;
   readonly marks: readonly number[] | undefined;
   /** The databases whose flushed records are not all deleted yet. */
   readonly flushing: readonly number[];
@@ -119,11 +121,13 @@ export function readFacts(
     KEYS_ROW,
     CROSS_SLOT_ROW,
     SLEW_ROW,
+    SWEPT_ROW,
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
     const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, ...own] = values;
-    const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew] = own;
+    const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew, swept] =
+      own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
@@ -156,6 +160,7 @@ export function readFacts(
           clock: reading,
           stored: (stored && (parseJsonRow(stored) as number | undefined)) ?? 0,
           slew: slew && (parseJsonRow(slew) as Slew | undefined),
+          sweptAtMs: (swept && (parseJsonRow(swept) as number | undefined)) ?? 0,
           marks: marks && readMarks(marks, latestMark),
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
           ring: members && readRing(members),

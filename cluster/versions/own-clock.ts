@@ -58,11 +58,12 @@ export class OwnClock {
   private wasSetAhead = false;
   private isConfirmed = false;
   private compareAt = Number.POSITIVE_INFINITY;
-  private setAheadAt = Number.NEGATIVE_INFINITY;
+  private setAheadAt: number;
 
   constructor(private readonly options: OwnClockOptions) {
     const { clock } = options;
     this.startedAt = clock.elapsed();
+    this.setAheadAt = this.startedAt;
     this.offset = clock.now() - this.startedAt;
   }
 
@@ -94,8 +95,8 @@ export class OwnClock {
     return (!this.isRight && this.wasSetAhead) || hlc.isTooFarAhead(hlc.latest, clock.now());
   }
 
-  /** Whether the wall clock has jumped ahead within the last `ms`. */
-  wasSetAheadWithin(ms: number): boolean {
+  /** Whether the wall clock has jumped ahead within the last `ms`, or may have before the process started. */
+  mayHaveJumpedWithin(ms: number): boolean {
     return this.options.clock.elapsed() - this.setAheadAt < ms;
   }
 

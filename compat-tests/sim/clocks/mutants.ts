@@ -1,3 +1,4 @@
+import { EarlySweeps } from '../../../cluster/healing/early-sweeps.js';
 import { TombstoneCollector } from '../../../cluster/healing/tombstone-collector.js';
 import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
 import { ClockSlews } from '../../../cluster/node/clock-slews.js';
@@ -24,7 +25,13 @@ export const clockMutants: readonly Mutant[] = [
     'reply log expired early',
     'a reply log is swept as soon as the clocks have jumped past its expiry',
     scenes.stepRunsOnce,
-    () => replace(OwnClock.prototype, 'wasSetAheadWithin', () => () => false),
+    () => replace(OwnClock.prototype, 'mayHaveJumpedWithin', () => () => false),
+  ),
+  inScene(
+    'early sweep kept to itself',
+    'keys that only some replicas have swept by a wrong clock stay on the others',
+    scenes.sweptKeysStayAway,
+    () => replace(EarlySweeps.prototype, 'noteSweep', () => () => {}),
   ),
   inScene(
     'any clock is right',

@@ -85,19 +85,48 @@ export function tombstonesGo(seed: number): readonly string[] {
 }
 
 /** A step's reply is lost as the clocks jump ahead, so its reply log looks expired when it is sent again. */
-export function stepRunsOnce(seed: number): readonly string[] {
+export function stepRunsOnce(seed: number, withRestart = false): readonly string[] {
   const scene = new WrongClocks(seed, { requestTimeoutMs: 20 * SECOND_MS });
   const { world, first, second, third } = scene;
   world.network.lag(first.address, third.address, 10 * SECOND_MS);
   const reply = scene.send(third, 'INCR n');
   world.runFor(50);
   third.freeze();
+  if (withRestart) second.crash();
   scene.set(AHEAD_MS);
-  world.runFor(NOTICED_MS);
+  second.start();
+  world.runFor(2 * NOTICED_MS);
   first.crash(true);
   third.thaw();
   scene.expect('the step whose reply was lost', reply(), '1');
   scene.says(second, 'GET n', '1');
+  return scene.violations;
+}
+
+/** Two nodes sweep keys by clocks that are ahead. The third one, whose clock is right, leads afterwards. */
+export function sweptKeysStayAway(
+  seed: number,
+  settings: Partial<SimSettings> = {},
+  withRestart = false,
+): readonly string[] {
+  const scene = new WrongClocks(seed, settings);
+  const { world, first, second, third } = scene;
+  const keys = Array.from({ length: 300 }, (_, i) => `{k}${i}`);
+  scene.ask(first, ...keys.map((key) => `SET ${key} 1 EX 3600`), 'RPUSH list a', 'EXPIRE list 3600');
+  scene.ask(first, 'SET lock A EX 3600', 'SET lasting 1 EX 86400');
+  world.runFor(SECOND_MS);
+  for (const node of [second, third]) node.skewMs = AHEAD_MS;
+  world.runFor(2 * NOTICED_MS);
+  scene.says(third, 'SET lock B NX', 'OK');
+  if (withRestart) for (const node of [second, third]) node.crash();
+  scene.set(0);
+  world.startAll();
+  world.runFor(3 * NOTICED_MS);
+  second.crash();
+  scene.putFirst(first);
+  world.runFor(NOTICED_MS);
+  const left = scene.ask(first, `EXISTS ${keys.join(' ')}`, 'LLEN list', 'GET lock', 'GET lasting');
+  scene.expect('the keys after the correction', left, '0 0 B 1');
   return scene.violations;
 }
 

@@ -9,7 +9,7 @@ import { simulate } from '../simulation.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
 import { SimWorld } from '../world/sim-world.js';
-import { AHEAD_MS, AT_ONE, WrongClocks, writesGoOn } from './scenes.js';
+import { AHEAD_MS, AT_ONE, stepRunsOnce, sweptKeysStayAway, WrongClocks, writesGoOn } from './scenes.js';
 
 // The hunt for `mutants.ts` runs the other scenes, with and without their mistakes.
 
@@ -48,6 +48,10 @@ describe.each(['auto', 'consensus', 'yes'] as const)(
       expect(scene.ask(scene.third, 'GET k', 'SET k 2', 'GET k')).toBe('nil OK 2');
     });
 
+    it('keeps the keys away that only some replicas have swept, also after a crash', () => {
+      expect(sweptKeysStayAway(1, { sharding }, true)).toEqual([]);
+    });
+
     it('expires keys and dates versions by the corrected time', () => {
       const scene = new WrongClocks(1, { sharding });
       const { world, first, third } = scene;
@@ -78,6 +82,10 @@ describe.each(['auto', 'consensus', 'yes'] as const)(
     });
   },
 );
+
+it('a step runs once although a replica has started with a clock that is ahead', () => {
+  expect(stepRunsOnce(1, true)).toEqual([]);
+});
 
 it('idle times go by the corrected time', () => {
   const scene = new WrongClocks(1);
