@@ -93,6 +93,12 @@ it('reports a hole among synced batches, and keeps those behind it', async () =>
   expect(await recovered()).toEqual({ batches: expect.toSatisfy((n) => n >= 4), loss: expect.any(String) });
 });
 
+it('keeps the synced batches behind a hole at the very start', async () => {
+  await crash(SHORT_LOG);
+  change(fileOf(/\.log$/), (log) => log.fill(0, 0, 512));
+  expect(await recovered()).toEqual({ batches: expect.toSatisfy((n) => n >= 4), loss: expect.any(String) });
+});
+
 it('reports that RocksDB has lost synced batches, also if no write has followed their sync', async () => {
   await crash(SHORT_LOG);
   change(fileOf(/\.log$/), (log) => log.fill(0));

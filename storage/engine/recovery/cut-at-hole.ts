@@ -5,7 +5,7 @@ import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync
 import { basename, join } from 'node:path';
 import { LOGGED_ROW, parseLogged } from '../backlog.js';
 import { isOpenElsewhere } from '../database-lock.js';
-import { Fields, type Hole, type LogRecord, readLog } from './rocks-log.js';
+import { Fields, type Hole, intactRecords, type LogRecord, readLog } from './rocks-log.js';
 import { logSizes } from './torn-log.js';
 
 /** A batch is `sequence number:u64 | count of rows:u32 | rows`, and each row takes one sequence number. */
@@ -90,10 +90,11 @@ function cutsOfLogs(logs: readonly string[], syncedSeq: SyncedSeq): Cut[] {
   const hole = firstHole(logs);
   // RocksDB itself stops at a record that the last log's end cuts short.
   if (hole === null || (hole.kind === 'short' && hole.index === logs.length - 1)) return [];
-  const [applied, synced] = [appliedBefore(logs, hole), syncedSeq()];
+  const synced = syncedSeq();
+  const applied = appliedAround(logs, hole);
   // A hole among synced batches is damage. A cut would add to the loss, since the commit log lacks them.
-  const isUnsynced =
-    applied === undefined || synced === undefined ? hole.kind !== 'garbled' : applied >= synced;
+  if (applied !== undefined && synced !== undefined && applied.seq < synced) return [];
+  const isUnsynced = hole.kind !== 'garbled' || (applied?.isBefore === true && synced !== undefined);
   return isUnsynced ? logs.slice(hole.index).map((path, i) => [path, i === 0 ? hole.at : 0]) : [];
 }
 
@@ -118,17 +119,24 @@ function firstHole(logs: readonly string[]): LogHole | null {
   return null;
 }
 
-/** Returns the commit log's last frame that the batches before the hole have applied, if they name one. */
-function appliedBefore(logs: readonly string[], hole: LogHole): number | undefined {
-  let applied: number | undefined;
-  for (const [index, path] of logs.slice(0, hole.index + 1).entries())
-    readLog(path, (batch) => {
-      if (index === hole.index && batch.at >= hole.at) return;
+/**
+ * Returns the commit log's last frame that the batches before the hole have applied. If they name none, it
+ * returns the first frame that a batch behind the hole names.
+ */
+function appliedAround(
+  logs: readonly string[],
+  hole: LogHole,
+): { readonly seq: number; readonly isBefore: boolean } | undefined {
+  let applied: ReturnType<typeof appliedAround>;
+  for (const [index, path] of logs.entries())
+    for (const batch of intactRecords(path)) {
+      const isBefore = index < hole.index || (index === hole.index && batch.at < hole.at);
+      if (!isBefore && applied !== undefined) return applied;
       for (const rows = new Fields(batch, BATCH_HEADER_BYTES); !rows.isOver; ) {
         const [isPut, key] = [rows.number() === PUT, rows.string()];
         const value = isPut ? rows.string() : undefined;
-        if (key.equals(LOGGED_ROW)) applied = parseLogged(value).seq;
+        if (key.equals(LOGGED_ROW)) applied = { seq: parseLogged(value).seq, isBefore };
       }
-    });
+    }
   return applied;
 }

@@ -58,6 +58,24 @@ export function readLog(path: string, visit: (record: LogRecord) => void): Hole 
   return hole ?? (record && { at: record.at, kind: 'short', isFollowed: false });
 }
 
+/** Yields a file's intact records as RocksDB finds them: behind a hole it goes on with the next block. */
+export function* intactRecords(path: string): Generator<LogRecord> {
+  let record: { at: number; fragments: Buffer[] } | null = null;
+  for (const [blockAt, block] of blocksOf(path))
+    for (let at = 0; at + HEADER_BYTES <= block.length; at = endOf(block, at)) {
+      const fragment = fragmentAt(block, at);
+      if (fragment === null) {
+        record = null;
+        break;
+      }
+      if (beginsRecord(block, at)) record = { at: blockAt + at, fragments: [] };
+      record?.fragments.push(fragment);
+      if (record === null || !endsRecord(block, at)) continue;
+      yield record;
+      record = null;
+    }
+}
+
 function* blocksOf(path: string): Generator<readonly [at: number, block: Buffer]> {
   const file = openSync(path, 'r');
   try {
