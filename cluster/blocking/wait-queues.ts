@@ -56,7 +56,9 @@ export interface WaitQueuesHost {
   stockOf(record: KeyRecord | null): Stock;
   /** Tells the client's node that it is the client's turn in that slot. */
   call(waiter: Waiter, slot: number): void;
-  /** The time of the hybrid clock, in Unix ms. It does not fall behind tickets from a clock that was ahead. */
+  /**
+   * The time of the hybrid clock, in Unix ms. It does not fall behind tickets from a clock that was ahead.
+   */
   now(): number;
   /** Requests a call of `flush` at the end of this event-loop turn. */
   plan(): void;

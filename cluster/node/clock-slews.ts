@@ -14,8 +14,8 @@ const RESEND_MS = 1000;
  * Begins the slews of the hybrid clocks, and shares them with all members.
  *
  * Promise: once the wall clocks agree, no stored timestamp is refused for being ahead of them, and every new
- * one is higher. Only a node whose wall clock a majority has confirmed begins a slew, and only for what it has
- * stored. So a clock drags nobody along while it is ahead.
+ * one is higher. Only a node whose wall clock a majority has confirmed begins a slew, and only for what it
+ * has stored. So a clock drags nobody along while it is ahead.
  */
 export class ClockSlews implements NodePart {
   readonly messages = [Message.Slew];
@@ -72,7 +72,8 @@ export class ClockSlews implements NodePart {
     const now = clock.now();
     const before = timeScale.hybridMs(now);
     if (!timeScale.adopt(slew)) return;
-    // The row needs no sync. If it is lost, a peer tells the slew again, or the stored records begin a new one.
+    // The row needs no sync. If it is lost, a peer tells the slew again, or the stored records begin a new
+    // one.
     store.putRow(SLEW_ROW, jsonRow(slew));
     // A connection keeps its order, so each peer has the slew before this node's next timestamp.
     this.tellAll();

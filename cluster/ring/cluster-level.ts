@@ -81,7 +81,9 @@ export const ClusterLevel = {
   Replicas: 17,
   /** From this level, a script that declares no key is sent to a shard with its first key, as a step. */
   FirstKeys: 18,
-  /** From this level, hybrid clocks go on from timestamps of clocks that were ahead (`node/clock-slews.ts`). */
+  /**
+   * From this level, hybrid clocks go on from timestamps of clocks that were ahead (`node/clock-slews.ts`).
+   */
   Slews: 19,
   /** From this level, such a script takes along the time and chance that led to its first key (`Draws`). */
   Draws: 19,

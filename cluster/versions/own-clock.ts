@@ -129,7 +129,9 @@ export class OwnClock {
     }
   }
 
-  /** Without this, peers would refuse the readings of a clock that was ahead until their own had caught up. */
+  /**
+   * Without this, peers would refuse the readings of a clock that was ahead until their own had caught up.
+   */
   private bringInLine(nowMs: number): void {
     const { hlc, topology, latestFlush, slew, rename } = this.options;
     // Later writes and flushes must be above what is stored, so all hybrid clocks have to go on from there.

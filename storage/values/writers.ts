@@ -11,7 +11,9 @@ import { TimeScale } from './hlc-time.js';
 export const WRITER_BYTES = 18;
 
 export class WriterTable {
-  /** Says when the writers issued their readings. Every merge needs it beside their ids, to judge expiries. */
+  /**
+   * Says when the writers issued their readings. Every merge needs it beside their ids, to judge expiries.
+   */
   readonly timeScale = new TimeScale();
   private readonly ids: string[] = [];
   private readonly rawIds: Buffer[] = [];

@@ -311,7 +311,9 @@ export class SimInstance {
     return timeScale.timeOf(latest);
   }
 
-  /** Tells the checker the time of each reading that is issued during a slew, which the reading does not show. */
+  /**
+   * Tells the checker the time of each reading that is issued during a slew, which the reading does not show.
+   */
   private watchSlews(): void {
     const { hlc } = this.assembly.records;
     const next = hlc.next.bind(hlc);

@@ -1,4 +1,3 @@
-import type { TimeScale } from '../../../storage/values/index.js';
 import { isVersionText } from '../../commands/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { answer, errorAnswer, json, refuse, sound } from './answer.js';
@@ -18,6 +17,9 @@ import {
   versionIn,
 } from './kv-request.js';
 
+/** Returns the time of a hybrid clock reading, in Unix ms. */
+type TimeOf = (reading: number) => number;
+
 type Command = readonly (string | Buffer)[];
 
 /**
@@ -33,7 +35,7 @@ interface Conditions {
 const CACHING = { 'cache-control': 'no-cache', vary: 'accept' };
 
 /** Answers a GET with the key's value, and an ETag made from its version. */
-export async function getKey(c: KeyRequest, timeScale: TimeScale): Promise<Response> {
+export async function getKey(c: KeyRequest, timeOf: TimeOf): Promise<Response> {
   const key = keyOf(c);
   const { level, siblings } = getOf(c);
   const oneOf = tagsOf(c, 'if-match')?.map(versionIn);
@@ -44,7 +46,7 @@ export async function getKey(c: KeyRequest, timeScale: TimeScale): Promise<Respo
   if (siblings) return getSiblings(client, key);
   const [value, , version] = sound(await client.command('KV.GET', key)) as readonly (Buffer | null)[];
   if (value === null) return json(404, { error: 'key_not_found' });
-  const found = versionOf(version, timeScale);
+  const found = versionOf(version, timeOf);
   if (oneOf !== undefined && !names(oneOf, found.version)) changed();
   const wantsBytes = c.req.header('accept')?.includes(RAW) === true;
   const tag = tagOf(found.version, wantsBytes);
@@ -75,7 +77,7 @@ async function getSiblings(client: InnerClient, key: Buffer): Promise<Response> 
   });
 }
 
-export async function putKey(c: KeyRequest, timeScale: TimeScale): Promise<Response> {
+export async function putKey(c: KeyRequest, timeOf: TimeOf): Promise<Response> {
   const key = keyOf(c);
   const asked = await putOf(c);
   const conditions = conditionsOf(c);
@@ -93,7 +95,7 @@ export async function putKey(c: KeyRequest, timeScale: TimeScale): Promise<Respo
   const [done, now] = await together(client, write, ['KV.GET', key]);
   const outcome = sound(done);
   if (outcome === null || outcome === 0) changed();
-  const found = versionOf((sound(now) as readonly (Buffer | null)[])[2], timeScale);
+  const found = versionOf((sound(now) as readonly (Buffer | null)[])[2], timeOf);
   return json(200, { key: key.toString(), ...found }, { etag: `"${tagOf(found.version, isRaw(c))}"` });
 }
 
@@ -185,8 +187,8 @@ function changed(): never {
  * Returns the version text from KV.GET, and its time in Unix ms. If it lists concurrent versions, the time is
  * that of the first, which is the newest.
  */
-function versionOf(version: Buffer | null, timeScale: TimeScale): { version: string; timestamp: number } {
+function versionOf(version: Buffer | null, timeOf: TimeOf): { version: string; timestamp: number } {
   const name = version?.toString() ?? '';
   const hlc = Number(/:(\d+)/.exec(name)?.[1]);
-  return { version: name, timestamp: timeScale.timeOf(hlc) };
+  return { version: name, timestamp: timeOf(hlc) };
 }

@@ -53,6 +53,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       );
     return next();
   };
+  const timeOf = (reading: number): number => server.writers.timeScale.timeOf(reading);
   const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
 
   const app = new Hono<HttpEnv>()
@@ -75,8 +76,8 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       const file = files.get(c.req.path);
       return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
     })
-    .get('/kv/', ours, known, certified, (c) => getKey(c, server.writers.timeScale))
-    .put('/kv/', ours, known, certified, limit, (c) => putKey(c, server.writers.timeScale))
+    .get('/kv/', ours, known, certified, (c) => getKey(c, timeOf))
+    .put('/kv/', ours, known, certified, limit, (c) => putKey(c, timeOf))
     .delete('/kv/', ours, known, certified, limit, deleteKey);
 
   for (const path of new Set(app.routes.map(({ path }) => path))) {
