@@ -40,6 +40,8 @@ export interface Checkpoint extends StreamPlace {
   readonly folders?: readonly string[];
   /** True once the source has come back without the data that this generation ends with. */
   readonly isLost?: boolean;
+  /** True if it has come back so with the same data folders, which then prove nothing about later data. */
+  readonly isEmptied?: boolean;
 }
 
 export interface Generation {

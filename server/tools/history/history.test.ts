@@ -13,6 +13,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RdbWriter, type SavedData } from '../../services/rdb/index.js';
 import type { Target } from '../import/index.js';
+import { hasNoKey } from './contents.js';
 import { type Generation, holdsHistory, isSetBack, LOG_FILE, writeCheckpoint } from './generation.js';
 import { HistoryFolder } from './history-folder.js';
 import { LogAppender } from './log-appender.js';
@@ -21,6 +22,9 @@ import { Pruner } from './pruner.js';
 
 const START = Date.parse('2026-01-01T00:00:00Z');
 const SNAPSHOT = Buffer.concat([...new RdbWriter('redis-8').end()]);
+const writer = new RdbWriter('redis-8');
+writer.string(0, 'saved', 0, '1');
+const SNAPSHOT_WITH_KEY = Buffer.concat([...writer.end()]);
 
 let folder: HistoryFolder;
 beforeEach(async () => {
@@ -32,10 +36,18 @@ afterEach(() => rmSync(folder.dir, { recursive: true }));
  * `source` is the stream's id, and then the members' folders. A number in the stream is the leader's time, in
  * seconds after `START`. Each entry takes one offset.
  */
-async function record(source: string, ...stream: (string | number)[]): Promise<Generation> {
+function record(source: string, ...stream: (string | number)[]): Promise<Generation> {
+  return recordAfter(SNAPSHOT, source, ...stream);
+}
+
+async function recordAfter(
+  snapshot: Buffer,
+  source: string,
+  ...stream: (string | number)[]
+): Promise<Generation> {
   const [id, ...folders] = source.split(' ');
   const first = folder.generations.findLast(({ checkpoint }) => checkpoint.id === id)?.checkpoint.offset ?? 1;
-  const generation = await folder.add(Readable.from([SNAPSHOT]), { id, offset: first - 1 }, folders);
+  const generation = await folder.add(Readable.from([snapshot]), { id, offset: first - 1 }, folders);
   const log = await LogAppender.open(generation, () => {});
   await log.append(
     stream.map((one, offset) => {
@@ -60,21 +72,22 @@ async function outdated(keep: number, later = 0): Promise<number[]> {
   return (await pruner.outdated(folder.generations, later)).map((one) => folder.generations.indexOf(one));
 }
 
-async function deletedIn(opening: SavedData | Promise<SavedData>): Promise<string[]> {
+async function keysIn(opening: SavedData | Promise<SavedData>): Promise<string[]> {
   const data = await opening;
   const keys: string[] = [];
   for await (const items of data.read())
-    for (const item of items) if (item.kind === 'command' && item.argv[0] === 'DEL') keys.push(item.argv[1]);
+    for (const item of items)
+      if (item.kind === 'command' && /^(DEL|SET)$/.test(item.argv[0])) keys.push(item.argv[1]);
   return keys;
 }
 
 it('a second has its own writes and no later ones, even if a value looks like a timestamp', async () => {
   const odd = '\r\n#TS:9999999999\r\n';
   await record('a', 1, `DEL ${odd}`, 1.5, 'PING', 'DEL b', 4, 'DEL c', 4.5, 'DEL d', 5, 'DEL e');
-  expect(await deletedIn(at(1))).toEqual([odd, 'b']);
-  expect(await deletedIn(at(3))).toEqual([odd, 'b']);
-  expect(await deletedIn(at(4))).toEqual([odd, 'b', 'c', 'd']);
-  expect(await deletedIn(newest())).toEqual([odd, 'b', 'c', 'd', 'e']);
+  expect(await keysIn(at(1))).toEqual([odd, 'b']);
+  expect(await keysIn(at(3))).toEqual([odd, 'b']);
+  expect(await keysIn(at(4))).toEqual([odd, 'b', 'c', 'd']);
+  expect(await keysIn(newest())).toEqual([odd, 'b', 'c', 'd', 'e']);
 });
 
 it('a link that breaks within a transaction resumes before it', async () => {
@@ -93,24 +106,24 @@ it('a second that is not recorded in full is refused, with the nearest ones', as
 
 it('the seconds that end within a transaction are refused', async () => {
   await record('a', 1, 'DEL a', 2, 'MULTI', 'DEL b', 4, 'EXEC', 'DEL c', 5, 'MULTI', 7);
-  expect(await deletedIn(at(1))).toEqual(['a']);
+  expect(await keysIn(at(1))).toEqual(['a']);
   for (const second of [2, 3]) await expect(at(second)).rejects.toThrow(/gap.*:01Z.* and \S+:04Z/);
-  expect(await deletedIn(at(4))).toEqual(['a', 'b', 'c']);
+  expect(await keysIn(at(4))).toEqual(['a', 'b', 'c']);
   expect(folder.generations[0].checkpoint.lastStamp).toBe(START / 1000 + 5);
 });
 
 it('a log that has lost its end gives only the seconds before that', async () => {
   const log = join((await record('a', 1, 'DEL a', 2, 'DEL b', 3)).path, LOG_FILE);
   truncateSync(log, readFileSync(log).lastIndexOf('*'));
-  expect(await deletedIn(at(1))).toEqual(['a']);
-  await expect(deletedIn(at(2))).rejects.toThrow('try an earlier time');
+  expect(await keysIn(at(1))).toEqual(['a']);
+  await expect(keysIn(at(2))).rejects.toThrow('try an earlier time');
 });
 
 it('a restore goes on when its generation is deleted', async () => {
   const generation = await record('a', 1, 'DEL a', 2);
   const data = await at(1);
   await folder.remove(generation);
-  expect(await deletedIn(data)).toEqual(['a']);
+  expect(await keysIn(data)).toEqual(['a']);
 });
 
 it('a generation stays until later ones reach back far enough', async () => {
@@ -140,6 +153,8 @@ it("a user's dated copy of an AOF does not make a folder a continuous backup", a
 });
 
 describe('a new cluster at the address of a lost one', () => {
+  const SOON = START + 5000;
+
   /** Reports the restore to a cluster with this folder, at this second. */
   async function restoreInto(id: string, created: number, second: number, path?: string): Promise<void> {
     const ring = ['members', [['id', id, 'keys', 1, 'folder-created', created]]];
@@ -154,52 +169,120 @@ describe('a new cluster at the address of a lost one', () => {
     ['was recorded by 0.28.3', 'a', 'b'],
   ])('leaves the lost data to a restore, and undeleted, if it %s', async (_, lost, fresh) => {
     await record(lost, 1, 2);
-    await record(lost, 2, 'DEL lost', 3);
+    await record(lost, 2, 'SET lost 1', 3);
     await record(fresh, 10, 20);
     await record(fresh, 20, 30);
-    expect(await deletedIn(newest())).toEqual(['lost']);
-    await expect(at(15)).rejects.toThrow(/new, empty cluster.*aof-000002, which ends at \S+:03Z/);
+    expect(await keysIn(newest())).toEqual(['lost']);
+    await expect(at(15)).rejects.toThrow(/empty.*aof-000002, which ends at \S+:03Z/);
     expect(await outdated(1, 999)).toEqual([0, 2]);
   });
 
   it('makes the user choose if it has data of its own', async () => {
-    const { path } = await record('a A@1', 1, 'DEL lost', 2, 'DEL last');
-    await record('b B@2', 10, 'DEL fresh', 20);
+    const { path } = await record('a A@1', 1, 'SET lost 1', 2, 'SET last 1');
+    await record('b B@2', 10, 'SET fresh 1', 20);
     await expect(newest()).rejects.toThrow(/2 clusters.*aof-000001, which ends at \S+:02Z.*aof-000002/);
-    expect(await deletedIn(newest(path))).toEqual(['lost', 'last']);
-    expect(await deletedIn(at(1))).toEqual(['lost']);
-    expect(await deletedIn(at(10))).toEqual(['fresh']);
+    expect(await keysIn(newest(path))).toEqual(['lost', 'last']);
+    expect(await keysIn(at(1))).toEqual(['lost']);
+    expect(await keysIn(at(10))).toEqual(['fresh']);
   });
 
   it('takes the place of the lost one once the restored data is recorded', async () => {
-    const { path } = await record('a A@1', 1, 'DEL lost', 2);
-    await record('b B@2', 10, 'DEL fresh', 20);
+    const { path } = await record('a A@1', 1, 'SET lost 1', 2);
+    await record('b B@2', 10, 'SET fresh 1', 20);
     await restoreInto('spare', 3, 15, path);
     await restoreInto('B', 2, 20, path);
     await expect(newest()).rejects.toThrow('2 clusters');
-    await record('b B@2', 20, 'DEL restored', 25);
-    expect(await deletedIn(newest())).toEqual(['restored']);
+    await record('b B@2', 20, 'SET restored 1', 25);
+    expect(await keysIn(newest())).toEqual(['restored']);
     expect([await outdated(5), await outdated(4)]).toEqual([[1], [0, 1]]);
   });
 
   it('does not take it with a copy that was made before the last writes', async () => {
-    const generation = await record('a A@1', 1, 'DEL early', 2);
+    const generation = await record('a A@1', 1, 'SET early 1', 2);
     await restoreInto('B', 2, 2);
     const log = await LogAppender.open(generation, () => {});
-    await log.append([{ kind: 'command', argv: ['DEL', 'late'], offset: 3, end: 4 }]);
+    await log.append([{ kind: 'command', argv: ['SET', 'late', '1'], offset: 3, end: 4 }]);
     await log.close();
     await record('b B@2', 10, 20);
     expect(await outdated(1)).toEqual([]);
   });
 
+  it('does not take it with a restore into a cluster that may be another one', async () => {
+    await record('a', 1, 'SET lost 1', 2);
+    await record('b', 10, 20);
+    await restoreInto('spare', 3, 12);
+    expect(await outdated(1)).toEqual([]);
+  });
+
+  it('is judged empty or not at the second that is asked for', async () => {
+    await record('a A@1', 1, 'SET lost 1', 2);
+    const { path } = await record('b B@2', 10, 11, 'SET fresh 1', 12, 'FLUSHALL', 13);
+    expect(await keysIn(at(11))).toEqual(['fresh']);
+    await record('b B@2', 13, 14, 'SET later 1', 15);
+    for (const second of [10, 12, 13]) await expect(at(second)).rejects.toThrow('new, empty cluster');
+    expect(await keysIn(at(10, path))).toEqual([]);
+  });
+
   it.each([
-    ['a restart of an emptied node', ['a A@1', 'DEL a'], 'b A@1'],
-    ['a failover to a new member', ['a A@1 B@1', 'DEL a'], 'b B@1 C@2'],
-    ['a FLUSHALL and a restart of an old node', ['a A', 'DEL a', 'FLUSHALL'], 'b A'],
+    ['a key', ['SET a 1']],
+    ['a key that has not expired', [`SET a 1 PXAT ${START + 60_000}`]],
+    ['a key whose expiry was removed', [`SET a 1 PXAT ${SOON}`, 'PERSIST a']],
+    ['a key of another database', ['SET a 1', 'SELECT 1', 'DEL a', 'FLUSHDB']],
+  ])('is suspected if the same folder comes back without %s', async (_, writes) => {
+    await record('a A@1', 1, ...writes, 2);
+    await record('b A@1', 10, 20);
+    await expect(newest()).rejects.toThrow(/may have lost.*aof-000001.*aof-000002/);
+    await expect(at(15)).rejects.toThrow(/was empty, and may have lost.*aof-000001/);
+    expect(await outdated(1, 999)).toEqual([]);
+  });
+
+  it('is told from a drained source with more keys than are followed at once', async () => {
+    const keys = seconds(1, 200).map((i) => `key${i}`);
+    const [writes, deletes] = [keys.map((key) => `SET ${key} 1`), keys.map((key) => `DEL ${key}`)];
+    const stream = [1, ...writes, 2, ...deletes.slice(1), 3, deletes[0], 4];
+    const generation = await record('a A@1', ...stream);
+    const emptyAt = (second: number, mostKeys: number): Promise<boolean> =>
+      hasNoKey(generation, START / 1000 + second, START / 1000 + second, mostKeys);
+    expect([await emptyAt(1, 80), await emptyAt(2, 80), await emptyAt(3, 80)]).toEqual([false, false, true]);
+    expect(await emptyAt(3, 5)).toBe(false);
+  });
+
+  it('stays suspected when the empty snapshot is deleted, until the restored data is recorded', async () => {
+    const { path } = await record('a A@1', 1, 'SET lost 1', 2);
+    const empty = await record('b A@1', 10, 'SET fresh 1', 20);
+    await recordAfter(SNAPSHOT_WITH_KEY, 'b A@1', 20, 30);
+    expect(await outdated(1)).toEqual([1]);
+    await folder.remove(empty);
+    expect(await outdated(1)).toEqual([]);
+    await expect(newest()).rejects.toThrow('may have lost');
+    await restoreInto('A', 1, 25, path);
+    expect(await keysIn(newest())).toEqual([]);
+    expect(await outdated(1)).toEqual([0]);
+  });
+
+  it('that is only suspected stops no restore of keys a day later', async () => {
+    await recordAfter(SNAPSHOT_WITH_KEY, 'a A@1', 1, 2);
+    await record('b A@1', 90_000, 90_010);
+    await expect(newest()).rejects.toThrow('may have lost');
+    await record('b A@1', 90_010, 'SET job 1', 90_020);
+    expect(await keysIn(newest())).toEqual(['job']);
+    expect(await outdated(1)).toEqual([1]);
+  });
+
+  it.each([
+    ['a restart of an emptied node', ['a A@1', 'SET a 1', 'DEL a'], 'b A@1'],
+    ['a failover to a new member', ['a A@1 B@1', 'SET a 1', 'DEL a'], 'b B@1 C@2'],
+    ['a FLUSHALL and a restart of an old node', ['a A', 'SET a 1', 'FLUSHALL'], 'b A'],
+    ['a drained queue that 0.28.3 recorded', ['a', 'MULTI', 'RPUSH q job', 'EXEC', 'DEL q'], 'b'],
+    ['a cache that expired in the gap', ['a A@1', `SET a 1 PXAT ${SOON}`, 'SETRANGE a 0 2'], 'b A@1'],
+    ['an expired hash', ['a A@1', 'HSET h f 1', `PEXPIREAT h ${SOON}`, 'HSET h g 1'], 'b A@1'],
+    ['an index without keys', ['a A@1', 'FT.CREATE i SCHEMA t TEXT'], 'b A@1'],
+    ['a deleted stream', ['a A@1', 'XGROUP CREATE s g 0 MKSTREAM', 'DEL s'], 'b A@1'],
+    ['a swapped and flushed database', ['a A@1', 'SET a 1', 'SWAPDB 0 1', 'SELECT 1', 'FLUSHDB'], 'b A@1'],
   ])('is not seen in %s', async (_, [before, ...writes], after) => {
     await record(before, 1, ...writes, 2);
-    await record(after, 10, 'DEL b', 20);
-    expect(await deletedIn(newest())).toEqual(['b']);
+    await record(after, 10, 'SET b 1', 20);
+    expect(await keysIn(newest())).toEqual(['b']);
     expect(await outdated(1)).toEqual([0]);
   });
 });
@@ -208,34 +291,34 @@ describe("a jump of the leader's clock", () => {
   it('ahead and back leaves a gap, and calls for a new log', async () => {
     const first = await record('a', 1, 'DEL a', 2, 3602, 'DEL b', 3603, 5, 'DEL c', 6);
     expect(isSetBack(first)).toBe(true);
-    expect(await deletedIn(newest())).toEqual(['a', 'b', 'c']);
+    expect(await keysIn(newest())).toEqual(['a', 'b', 'c']);
     await record('a', 6, 'DEL d', 7);
-    expect(await deletedIn(at(1))).toEqual(['a']);
+    expect(await keysIn(at(1))).toEqual(['a']);
     for (const second of [2, 5, 7, 3601]) await expect(at(second)).rejects.toThrow('gap');
-    expect(await deletedIn(at(6))).toEqual(['d']);
+    expect(await keysIn(at(6))).toEqual(['d']);
   });
 
   it('of a few seconds is followed in the same log', async () => {
     const generation = await record('a', 1, 'DEL a', 2, 7, 'DEL b', 8, 5, 'DEL c', 6, 7, 8, 9, 'DEL d', 10);
     expect(isSetBack(generation)).toBe(false);
     for (const second of seconds(2, 8)) await expect(at(second)).rejects.toThrow(/gap|twice/);
-    expect(await deletedIn(at(9))).toEqual(['a', 'b', 'c', 'd']);
+    expect(await keysIn(at(9))).toEqual(['a', 'b', 'c', 'd']);
   });
 
   it('back makes the user choose between the two times of a second', async () => {
     const { path } = await record('a', ...seconds(1, 10), 'DEL first', ...seconds(11, 30), 5);
     const second = await record('a', 5, 'DEL second', ...seconds(6, 40));
     for (const twice of [5, 10]) await expect(at(twice)).rejects.toThrow(/twice.*aof-000001, .*aof-000002/);
-    expect(await deletedIn(at(10, path))).toEqual(['first']);
-    expect(await deletedIn(at(10, second.path))).toEqual(['second']);
-    expect(await deletedIn(at(35))).toEqual(['second']);
+    expect(await keysIn(at(10, path))).toEqual(['first']);
+    expect(await keysIn(at(10, second.path))).toEqual(['second']);
+    expect(await keysIn(at(35))).toEqual(['second']);
   });
 
   it('back and ahead again costs only the seconds that it touched', async () => {
     await record('a', 1, 'DEL a', ...seconds(2, 30), 5, 'DEL b', 6, 33, 34);
     for (const second of [5, 6, 30, 32]) await expect(at(second)).rejects.toThrow(/gap|twice/);
-    for (const second of [4, 7, 29]) expect(await deletedIn(at(second))).toEqual(['a']);
-    expect(await deletedIn(at(33))).toEqual(['a', 'b']);
+    for (const second of [4, 7, 29]) expect(await keysIn(at(second))).toEqual(['a']);
+    expect(await keysIn(at(33))).toEqual(['a', 'b']);
   });
 
   it('makes no generation old', async () => {
@@ -250,7 +333,7 @@ describe("a jump of the leader's clock", () => {
     await writeCheckpoint(path, { ...checkpoint, clockSecond: undefined, gaps: undefined });
     appendFileSync(join(path, LOG_FILE), '*2\r\n$3\r\nDEL\r\n$1\r\nb\r\n*1\r\n$5\r\nMULTI\r\n*2');
     await expect(at(9)).rejects.toThrow('gap');
-    expect(await deletedIn(at(1))).toEqual(['a']);
-    expect(await deletedIn(newest())).toEqual(['a', 'b']);
+    expect(await keysIn(at(1))).toEqual(['a']);
+    expect(await keysIn(newest())).toEqual(['a', 'b']);
   });
 });

@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { SourceData } from '../import/index.js';
-import { type DataSet, dataSetsOf, endsEmpty, lostOf, noteRestore } from './data-sets.js';
+import { endsEmpty, isEmptyAt, isUnwritten } from './contents.js';
+import { type DataSet, dataSetsOf, isSurelyLost, lostOf, noteRestore } from './data-sets.js';
 import {
   clockSecondOf,
   covers,
@@ -17,6 +18,9 @@ import { Moment } from './moment.js';
 import { secondText } from './second-text.js';
 import { secondOf } from './typed-time.js';
 import { withClockChecked } from './unchecked-logs.js';
+
+/** A source that holds keys this long after a mere doubt about its data is taken to be in order. */
+const DOUBT_SECONDS = 86_400;
 
 const toStderr = (line: string): unknown => process.stderr.write(`${line}\n`);
 
@@ -45,7 +49,7 @@ export async function openHistory(
       ? (named ?? (await newestOf(path, sets, say)))
       : await holderOf(second, named ? [named] : all, named !== undefined);
   const set = sets.find(({ generations }) => generations.includes(found));
-  if (second !== undefined && !isOne) await checkForLoss(found, sets, say);
+  if (second !== undefined && !isOne) await checkForLoss(found, second, sets, say);
   found.checkpoint = await withClockChecked(found);
   const when =
     second === undefined
@@ -69,27 +73,48 @@ async function newestOf(
   if (present === undefined) throw new Error(`${dir} holds no recorded second yet`);
   const lost = await lostOf(sets);
   if (lost.length === 0) return present.last;
-  const choices = (await endsEmpty(present.last)) ? lost : [...lost, present];
-  if (choices.length > 1)
-    throw new Error(
-      `${dir} holds the data of ${choices.length} clusters, because the source came back without its data. Name the subfolder to restore instead: ${choices.map(endOf).join(', or ')}`,
-    );
-  say(`the cluster in ${present.last.path} is empty, so the one that was lost before it is restored`);
-  return lost[0].last;
+  const now = clockSecondOf(present.last);
+  const isSettled = (set: DataSet): boolean =>
+    !isSurelyLost(set, sets) && now - clockSecondOf(set.last) > DOUBT_SECONDS;
+  if (lost.every(isSettled) && !(await endsEmpty(present.last, now))) {
+    say(`the source may have lost earlier data, which is in ${lost.map(endOf).join(', and ')}`);
+    return present.last;
+  }
+  if (lost.length === 1 && !lost[0].isEmptied && (await hasHadNoWrite(present))) {
+    say(`the cluster in ${present.last.path} is empty, so the data that was recorded before it is restored`);
+    return lost[0].last;
+  }
+  const choices = [...lost, present];
+  const why = lost.every((set) => isSurelyLost(set, sets))
+    ? `holds the data of ${choices.length} clusters, because the source came back without its data`
+    : 'shows that the source came back empty, so it may have lost its data';
+  throw new Error(
+    `${dir} ${why}. Name the subfolder to restore instead: ${choices.map(endOf).join(', or ')}`,
+  );
+}
+
+async function hasHadNoWrite({ generations }: DataSet): Promise<boolean> {
+  for (const generation of generations) if (!(await isUnwritten(generation))) return false;
+  return true;
 }
 
 /** A user who names a time soon after a loss may not know that the loss came first. */
 async function checkForLoss(
   found: Generation,
+  second: number,
   sets: readonly DataSet[],
   say: (line: string) => void,
 ): Promise<void> {
   const at = sets.findIndex(({ generations }) => generations.includes(found));
   const lost = (await lostOf(sets)).findLast((set) => sets.indexOf(set) < at);
   if (lost === undefined) return;
-  const advice = `The data of the lost cluster is in ${endOf(lost)}`;
-  if (await endsEmpty(found)) throw new Error(`at that time the source was a new, empty cluster. ${advice}`);
-  say(`at that time the source was a new cluster. ${advice}`);
+  const isEmpty = await isEmptyAt(found, second);
+  const state = isSurelyLost(lost, sets.slice(0, at + 1))
+    ? `was a new${isEmpty ? ', empty' : ''} cluster. The data of the lost cluster`
+    : `${isEmpty ? 'was empty, and ' : ''}may have lost its earlier data. That data`;
+  const warning = `at that time the source ${state} is in ${endOf(lost)}`;
+  if (isEmpty) throw new Error(`${warning}. To restore no keys, keep --until and name ${found.path}`);
+  say(warning);
 }
 
 function endOf({ last }: DataSet): string {

@@ -1,7 +1,7 @@
 // No wall clock decides what is deleted, because one jump would make all history look old. The age of a
 // generation is the number of seconds that were recorded after it, or the time that this process has counted.
 
-import { dataSetsOf, lostOf } from './data-sets.js';
+import { type DataSet, dataSetsOf, isSurelyLost, lostOf } from './data-sets.js';
 import { clockSecondOf, type Generation, reaches, restorableSpans, writeCheckpoint } from './generation.js';
 import { secondText } from './second-text.js';
 
@@ -19,7 +19,7 @@ export class Pruner {
   /** `now` is a monotonic time in seconds. */
   async outdated(generations: readonly Generation[], now: number): Promise<Generation[]> {
     const sets = await dataSetsOf(generations);
-    for (const { last } of await lostOf(sets)) await this.markLost(last);
+    for (const set of await lostOf(sets)) await this.markLost(set, isSurelyLost(set, sets));
     const lastCopies = [...(await lostOf(sets, this.keepSeconds)), ...sets.slice(-1)].map(({ last }) => last);
     const outdated: Generation[] = [];
     let recorded = 0;
@@ -35,17 +35,17 @@ export class Pruner {
     return outdated;
   }
 
-  private async markLost(generation: Generation): Promise<void> {
-    const { path, checkpoint } = generation;
-    if (this.announced.has(generation)) return;
-    this.announced.add(generation);
-    this.say(
-      `the source is a new cluster, without the data that was recorded until ${secondText(clockSecondOf(generation))}. That data stays until you delete it, or bring it back with \`ringkv restore ${path}\``,
-    );
-    if (checkpoint.isLost) return;
+  private async markLost({ last, isEmptied }: DataSet, isSure: boolean): Promise<void> {
+    const { path, checkpoint } = last;
+    if (!this.announced.has(last))
+      this.say(
+        `the source ${isSure ? 'is a new cluster, without' : 'came back empty, and may have lost'} the data that was recorded until ${secondText(clockSecondOf(last))}. That data stays until you delete it, or bring it back with \`ringkv restore ${path}\``,
+      );
+    this.announced.add(last);
+    if (checkpoint.isLost && (checkpoint.isEmptied || !isEmptied)) return;
     // The empty snapshot that may have shown the loss is deleted in its turn.
-    generation.checkpoint = { ...checkpoint, isLost: true };
-    await writeCheckpoint(path, generation.checkpoint);
+    last.checkpoint = { ...checkpoint, isLost: true, isEmptied };
+    await writeCheckpoint(path, last.checkpoint);
   }
 }
 
