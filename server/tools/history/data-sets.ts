@@ -53,8 +53,8 @@ export function isSurelyLost(set: DataSet, sets: readonly DataSet[]): boolean {
 }
 
 /**
- * Returns the data sets whose source has or may have lost them, and of which this folder has no later copy. A copy counts
- * once it has been recorded for `provenSeconds`.
+ * Returns the data sets that their source may have lost, and of which this folder has no later copy. A copy
+ * counts once it has been recorded for `provenSeconds`.
  */
 export async function lostOf(sets: readonly DataSet[], provenSeconds = 0): Promise<DataSet[]> {
   const lost: DataSet[] = [];
@@ -105,7 +105,7 @@ function sameCluster(
   return earlier.id === later.id ? 'yes' : shareFolder(earlier.folders ?? [], later.folders ?? []);
 }
 
-/** Unless the folders differ, the only sign of a loss is a new stream that begins without the old one's keys. */
+/** Unless the folders differ, the only sign of a loss is that a new stream begins without keys. */
 async function continues(set: DataSet, later: Generation): Promise<boolean> {
   const { last, isEmptied } = set;
   const { id, isLost } = last.checkpoint;
