@@ -99,6 +99,15 @@ export class Checker {
     this.issue(key, after.siblings[0], expireAt, before.siblings, before.context, false);
   }
 
+  /** Records that a node has deleted a key that it had swept. Only expired versions may end that way. */
+  deletedAsSwept(key: string, before: Sight, after: Sight): void {
+    if (!this.versionsOf.has(key)) return;
+    if (before.siblings.some(({ value }) => value !== null))
+      this.violation(`${key} was deleted as swept, although it had a value`, key);
+    this.saw(key, before);
+    this.made(key, before, after, 0);
+  }
+
   /**
    * Records a write for which the client passed the causal context `seen`. The write supersedes only versions
    * that this context covers. Returns the write's dot.

@@ -13,13 +13,13 @@ import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
 import { type PeerId, SELF } from '../../../cluster/rpc/transport.js';
 import type { EvictionSettings } from '../../../cluster/settings.js';
 import { Turn } from '../../../cluster/turn.js';
-import { hlcToMs } from '../../../cluster/versions/hlc.js';
 import type { CommitLogOptions } from '../../../storage/engine/commit-log.js';
 import type { StorageEngine } from '../../../storage/engine/engine.js';
 import type { SyncMode } from '../../../storage/records/commit-host.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
 import { STRING } from '../../../storage/values/record.js';
 import type { Checker } from '../checks/checker.js';
+import { watchWrongClocks } from '../checks/clock-watch.js';
 import type { RingWatch } from '../checks/ring-watch.js';
 import { SECOND_DB, SimServer } from '../commands/sim-server.js';
 import type { VoteWatch } from '../linearizability/vote-watch.js';
@@ -232,7 +232,7 @@ export class SimInstance {
       firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
       saved,
     });
-    this.watchSlews();
+    watchWrongClocks(this.assembly, parts.checker);
     this.blocking = new Blocking(this.assembly, transport, clock, turn);
     if (settings.servesCommands) this.server = this.makeServer(turn);
     parts.votes.watch(transport.nodeId, this.assembly.registers.acceptor);
@@ -309,20 +309,6 @@ export class SimInstance {
   get latestMs(): number {
     const { latest, timeScale } = this.assembly.records.hlc;
     return timeScale.timeOf(latest);
-  }
-
-  /**
-   * Tells the checker the time of each reading that is issued during a slew, which the reading does not show.
-   */
-  private watchSlews(): void {
-    const { hlc } = this.assembly.records;
-    const next = hlc.next.bind(hlc);
-    hlc.next = (nowMs, floor): number => {
-      const reading = next(nowMs, floor);
-      const unixMs = hlc.timeScale.timeOf(reading);
-      if (unixMs !== hlcToMs(reading)) this.parts.checker.slewedTimes.set(reading, unixMs);
-      return reading;
-    };
   }
 
   /** Returns the node's current resource use, by gauge name. */
