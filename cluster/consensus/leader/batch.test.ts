@@ -5,6 +5,7 @@ import type { Operation, Request } from '../../replication/operation.js';
 import { RequestKeys } from '../../replication/request-keys.js';
 import { DEFAULT, type Level } from '../../ring/levels.js';
 import type { Failure } from '../../rpc/index.js';
+import { OUT_OF_TURN } from '../../rpc/steps.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
 import { stateOf } from '../../versions/index.js';
 import { highestHlc, supersede } from '../../versions/version.js';
@@ -293,6 +294,20 @@ describe('an operation is not run', () => {
       'NOQUORUM the command timed out while it was queued on the node that coordinates its key: try again; nothing was read',
     ]);
     expect([found(write), batch.written.size, batch.waiting, batch.again]).toEqual([undefined, 0, [], []]);
+  });
+
+  it('but goes back to another node that may still wait for it, if this process was paused', () => {
+    const moved: unknown[] = [];
+    Object.assign(world, {
+      progress: { cutoff: () => 1000, quietMs: 0 },
+      requestTimeout: () => 2000,
+      move: (_: Task, __: Failure, bounce: unknown) => void moved.push(bounce),
+    });
+    const write = sets('1', A);
+    Object.assign(write.operation.request, { incoming: {} });
+    elapsed = 1000;
+    run([write]);
+    expect([refused, moved, found(write)]).toEqual([[], [OUT_OF_TURN], undefined]);
   });
 
   it('if its key has a version from a clock too far ahead', () => {

@@ -29,6 +29,7 @@ import { answerKey, type ReplyLogEntries } from './internal-keys.js';
 import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
 import { familyOf, Moves } from './moves.js';
+import { endLate } from './waiting.js';
 
 export interface BatchWorld extends LeaderWorld {
   /** Runs the operation, and collects its writes in the batch. */
@@ -359,9 +360,19 @@ export abstract class Batch {
     return notApplied(tooFewReachable(live, needed), operation);
   }
 
-  private refusalReason({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {
+  /** After a pause of the process, a batch may meet a late task before the leader's tick does. */
+  protected refuse(task: Task, failure: Failure): void {
+    if (this.isLate(task.operation)) endLate(this.world, task, failure);
+    else this.world.end(task, failure);
+  }
+
+  private isLate({ deadline }: Operation): boolean {
+    return deadline <= this.world.elapsedMs() && deadline <= this.world.progress.cutoff();
+  }
+
+  private refusalReason(operation: Operation, entries: readonly RecordEntry[]): string | null {
     const { world } = this;
-    if (deadline <= world.elapsedMs() && deadline <= world.progress.cutoff())
+    if (this.isLate(operation))
       return 'the command timed out while it was queued on the node that coordinates its key: try again';
     const now = world.now();
     for (const entry of entries) {

@@ -65,7 +65,7 @@ export class GroupBatch extends Batch {
     const replyLog = id && this.replyLogOf(id);
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task);
-    if (refusal !== null) return this.world.end(task, refusal);
+    if (refusal !== null) return this.refuse(task, refusal);
     if (this.waitsForRoom(task)) return this.hold(task, id);
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
     // operation found expired.

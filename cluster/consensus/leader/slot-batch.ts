@@ -34,7 +34,7 @@ export class SlotBatch extends Batch {
       this.checkSuspension(task);
       const refusal = this.isOutdated(task) ? GIVEN_UP : this.refusal(task);
       task.operation.obtain = null;
-      if (refusal !== null) this.world.end(task, refusal);
+      if (refusal !== null) this.refuse(task, refusal);
       else if (this.writes(task)) continue;
       else if (task.operation.obtain === null) idle.push(task);
       else this.putBack(task);

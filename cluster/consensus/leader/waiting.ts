@@ -1,5 +1,5 @@
 // Timeouts of operations that wait at a leader.
-import { IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
+import { type Failure, IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
 import { type Proposal, sameProposal } from '../proposal.js';
 import { canRunPlain, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -30,16 +30,19 @@ export function expireTasks(
   doubts: Doubts,
 ): void {
   const cutoff = world.progress.cutoff();
-  for (const task of queue.takeLate(cutoff)) {
-    // If the task timed out while the cluster still makes progress, as after a pause of this process, a
-    // remote sender may have time left. Return its step instead of failing it.
-    const isSendersToEnd =
-      task.operation.request.incoming !== undefined && world.progress.quietMs < world.requestTimeout();
-    if (isStep(task) && isSendersToEnd) world.move(task, tooLate(task), OUT_OF_TURN);
-    else world.end(task, tooLate(task));
-  }
+  for (const task of queue.takeLate(cutoff)) endLate(world, task, tooLate(task));
   const isOver = (task: Task): boolean => isLate(task, cutoff);
   endInDoubt(world, [...takeFrom(round?.tasks ?? [], isOver), ...doubts.takeOut(isOver)]);
+}
+
+/** Ends a task that has timed out before it ran. */
+export function endLate(world: LeaderWorld, task: Task, failure: Failure): void {
+  // If the task timed out while the cluster still makes progress, as after a pause of this process, a remote
+  // sender may have time left. Return the task instead of failing it.
+  const isSendersToEnd =
+    task.operation.request.incoming !== undefined && world.progress.quietMs < world.requestTimeout();
+  if (isSendersToEnd) world.move(task, failure, OUT_OF_TURN);
+  else world.end(task, failure);
 }
 
 /** Returns waiting tasks to their senders, which route them anew. */

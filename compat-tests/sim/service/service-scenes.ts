@@ -86,6 +86,27 @@ export const busyOutOfReach: Scene = (seed) => {
   return scene.violations;
 };
 
+/**
+ * A request waits at the leader behind a round when the leader is paused for longer than `request-timeout`.
+ * Its sender is busy meanwhile, and so keeps waiting.
+ */
+export function queuedAtPausedLeader(line: string, due: string): Scene {
+  return (seed) => {
+    const scene = new ThreeNodes(seed);
+    const { world, first, second, third } = scene;
+    for (const other of [second, third]) other.disk.slowMs = ROUND_MS;
+    scene.send(first, 'INCR n');
+    const reply = scene.send(third, line);
+    world.runFor(ROUND_MS / 5);
+    first.freeze();
+    for (const other of [second, third]) other.work(NOTICED_MS);
+    world.runFor(NOTICED_MS - 500);
+    first.thaw();
+    scene.expect(line, reply(), due);
+    return scene.violations;
+  };
+}
+
 function replaced(harm: (leader: SimNode, scene: ThreeNodes) => void, afterMs = 0): Scene {
   return (seed) => {
     const scene = new ThreeNodes(seed);

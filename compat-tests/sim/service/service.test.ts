@@ -35,6 +35,7 @@ it.each([
   ['a heavy command runs once, and fails nobody', scenes.heavyCommand],
   ['a step gets its reply when a rival has its proposal chosen', scenes.chosenByRival],
   ['a node waits for a busy one that it cannot hear', scenes.busyOutOfReach],
+  ['a WATCH that waited at a paused leader is sent again', scenes.queuedAtPausedLeader('WATCH n', 'OK')],
   ['a pop whose outcome cannot be known ends its connection', scenes.outcomeNeverKnown],
   ['XREADGROUP does not begin to wait for a client that has gone', scenes.readerGoes],
   ['a read after a claim in doubt is final, though the leader was busy', scenes.senderGivesUp],
