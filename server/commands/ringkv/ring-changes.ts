@@ -103,11 +103,12 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused or lose its atomicity then',
-  syntax: 'KV.SHARD [CONSENSUS | CHECK]',
+    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
+  syntax: 'KV.SHARD [CONSENSUS | CHECK [ALL]]',
   run(call) {
     const { argv, reply, server } = call;
-    if (argv.length === 2 && argv[1].toUpperCase() === 'CHECK') return check(call);
+    const withSplit = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
+    if ((argv.length === 2 || withSplit) && argv[1].toUpperCase() === 'CHECK') return check(call, withSplit);
     const hasShards = argv.length === 2 && argv[1].toUpperCase() === 'CONSENSUS';
     if (argv.length > 1 && !hasShards) return reply.error('ERR syntax error');
     const warning = warningOf(server.crossSlot.uses.all);
@@ -167,21 +168,23 @@ function byFate(all: readonly CrossSlotUse[]): Record<'refused' | 'split', reado
   };
 }
 
-function check({ reply, server }: ServerCall): void {
+/** Programs parse the plain reply, so only `withSplit` adds fields to it. */
+function check({ reply, server }: ServerCall, withSplit: boolean): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
   const { uses } = server.crossSlot;
-  const { all } = uses;
+  const all = uses.all.filter((use) => withSplit || !isSplit(use));
   const objection = server.ring()?.shardingObjection;
   const fields = {
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
-    complete: uses.hasRoom(false) && uses.hasRoom(true) ? 1 : 0,
-    'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])),
+    complete: uses.hasRoom(false) && (!withSplit || uses.hasRoom(true)) ? 1 : 0,
+    ...(withSplit && { 'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])) }),
     ...(objection && { objection }),
   };
-  writeMap(reply, fields, 2);
-  for (const [fate, some] of Object.entries(byFate(all))) {
+  const lists = Object.entries(withSplit ? byFate(all) : { refused: all });
+  writeMap(reply, fields, lists.length);
+  for (const [fate, some] of lists) {
     reply.bulk(fate);
     reply.array(some.length);
     for (const { command, keys, prefix } of some) writeMap(reply, { command, keys, prefix });

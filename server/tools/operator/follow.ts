@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { addressOfMember, type NodeAddress, NodeLink, type Reply, Unreachable } from './node-link.js';
+import { addressOfMember, type NodeAddress, NodeLink, Unreachable } from './node-link.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
@@ -59,7 +59,7 @@ export class RingWatch {
   private async ask(): Promise<RingView> {
     try {
       this.link ??= await this.openAny();
-      return ringView(await askRing(this.link));
+      return ringView(await this.link.commandWith('VOTES', 'KV.RING'));
     } catch (error) {
       if (error instanceof Unreachable) this.link = undefined;
       throw error;
@@ -83,14 +83,6 @@ export class RingWatch {
     this.others = view.members.map(({ address }) => addressOfMember(this.first, address));
     return view;
   }
-}
-
-/** Sends KV.RING VOTES, and falls back to plain KV.RING for nodes before 0.16.0, which lack that option. */
-function askRing(link: NodeLink): Promise<Reply> {
-  return link.command('KV.RING', 'VOTES').catch((error: Error) => {
-    if (!error.message.startsWith('ERR syntax')) throw error;
-    return link.command('KV.RING');
-  });
 }
 
 /** Whether the error is transient, so that a retry or another node may succeed. */

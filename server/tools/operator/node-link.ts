@@ -110,6 +110,14 @@ export class NodeLink {
     return answer;
   }
 
+  /** Sends the command with a last option, and again without it if the node is too old to know it. */
+  commandWith(option: string, ...argv: string[]): Promise<Reply> {
+    return this.command(...argv, option).catch((error: Error) => {
+      if (!error.message.startsWith('ERR syntax')) throw error;
+      return this.command(...argv);
+    });
+  }
+
   /**
    * Sends several commands, and resolves with a reply or an error for each. Arguments and replies are latin1
    * strings. It never rejects, and calls may overlap.

@@ -158,7 +158,7 @@ export function cutIntoShards(options: OperatorOptions): Promise<void> {
 export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
     const link = await NodeLink.open(options);
-    const check = shardCheck(await link.command('KV.SHARD', 'CHECK'));
+    const check = shardCheck(await link.commandWith('ALL', 'KV.SHARD', 'CHECK'));
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
     if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);

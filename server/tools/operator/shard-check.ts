@@ -16,7 +16,7 @@ interface Use {
   readonly prefix: string;
 }
 
-/** The reply of KV.SHARD CHECK. */
+/** The reply of KV.SHARD CHECK ALL. */
 export interface ShardCheck {
   readonly mode: string;
   /** The commands that a sharded cluster would refuse. */

@@ -105,7 +105,7 @@ it('many split writes leave room in the record for a refused command', () => {
   const scene = new ThreeNodes(1);
   for (const letter of 'abcdefghijklmnopqrst') scene.ask(scene.first, `DEL ${letter}:1 ${letter}:2`);
   scene.ask(scene.first, 'COPY x:1 x:2');
-  expect(scene.ask(scene.first, 'KV.SHARD CHECK')).toMatch(
+  expect(scene.ask(scene.first, 'KV.SHARD CHECK ALL')).toMatch(
     /complete 0 .*refused \[\[command COPY keys x:\* prefix x:\]\] split \[\[command DEL keys a:\* /,
   );
 });
