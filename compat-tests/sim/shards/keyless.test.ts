@@ -74,7 +74,8 @@ describe('a script that declares no key', () => {
   it("is served by one node's clock if the clocks disagree", () => {
     const untied = spyOnUntied();
     const scene = new Shards(1);
-    for (const [i, node] of scene.world.nodes.entries()) node.skewMs = 400 * i;
+    // A larger offset would exceed max-clock-drift, and the node would be kept out.
+    for (const node of scene.world.nodes.slice(1)) node.skewMs = 400;
     for (const node of scene.world.nodes)
       for (let i = 0; i < 8; i++) expect(scene.ask(node, countIn(DRAWN_KEYS.TIME))).toMatch(/^\[[12] k\d+]$/);
     expect(untied).toHaveBeenCalled();

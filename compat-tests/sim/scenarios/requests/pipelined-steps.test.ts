@@ -157,7 +157,7 @@ it('a step of any length goes on to the next leader when the first falls silent'
   expect(replies).toEqual(['OK', 'OK']);
 });
 
-it('a step under which two busy leaders have died is not handed to a third', () => {
+it('a step goes to a third leader if the second one died of other work, before it could answer', () => {
   const world = cluster(1, 5, { ...UNSHARDED, replicas: 5 });
   const [first, second, , , node] = world.replicasOf('n');
   send(world, node, ['SET', 'n', '0']);
@@ -173,8 +173,8 @@ it('a step under which two busy leaders have died is not handed to a third', () 
     leader.crash();
   }
   world.runFor(1000);
-  expect(told).toMatch(/may have been applied/);
-  expect(send(world, node, ['INCR', 'n'])).toEqual([1]);
+  expect(told).toBe('1');
+  expect(send(world, node, ['INCR', 'n'])).toEqual([2]);
 });
 
 it('a step gets its reply though its time has gone into noticing that the leader is frozen', () => {
