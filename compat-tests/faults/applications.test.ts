@@ -91,7 +91,7 @@ describe.skipIf(installed(NEEDED).length < NEEDED.length)(
         const disk = new UnsyncedBytes(scratch());
         const { cluster, application } = await start(disk.environment);
         const { nodes } = cluster;
-        const [ioredis, bullmq] = [
+        const [ioredis, bullmq, celery] = [
           application.use(Ioredis),
           application.use(BullMq),
           application.use(Celery),
@@ -116,10 +116,12 @@ describe.skipIf(installed(NEEDED).length < NEEDED.length)(
             await freezeAfter(() => ioredis.store(), nodes, disk);
           });
           await pause(HAND_OVER_MS);
-          await Promise.all(nodes.map(({ process }) => process.stop('SIGKILL')));
-          for (const node of nodes) loseUnsynced(node, disk);
-          await cluster.startAll();
-          await stableRing(nodes);
+          await celery.withoutWorker(async () => {
+            await Promise.all(nodes.map(({ process }) => process.stop('SIGKILL')));
+            for (const node of nodes) loseUnsynced(node, disk);
+            await cluster.startAll();
+            await stableRing(nodes);
+          });
           await application.works();
           await bullmq.resume();
         });

@@ -11,7 +11,8 @@ const WORKER = ['-m', 'celery', '--quiet', '-A', 'celery_defaults', 'worker', '-
 export class Celery implements Library {
   readonly name = 'Celery';
   private readonly producer: ChildProcessWithoutNullStreams;
-  private readonly worker: ChildProcessWithoutNullStreams;
+  private worker: ChildProcessWithoutNullStreams;
+  private readonly startWorker: () => ChildProcessWithoutNullStreams;
   private readonly answers: AsyncIterator<string>;
   /** The number that each accepted task has to square, by the task's id. */
   private readonly accepted = new Map<string, number>();
@@ -29,7 +30,8 @@ export class Celery implements Library {
       return child;
     };
     this.producer = start(['celery_defaults.py']);
-    this.worker = start(WORKER);
+    this.startWorker = () => start(WORKER);
+    this.worker = this.startWorker();
     this.answers = createInterface(this.producer.stdout)[Symbol.asyncIterator]();
   }
 
@@ -40,6 +42,17 @@ export class Celery implements Library {
   /** Runs a task that the worker first puts back into the queue. Call it while no round is under way. */
   requeues(): Promise<void> {
     return this.run('square_after_requeue', -1 - this.accepted.size);
+  }
+
+  /**
+   * Kills the worker, and starts another after `outage`. A worker of Celery 5.2 that has lost its broker may
+   * reconnect and yet take no more tasks, with Redis too (celery/kombu#2492).
+   */
+  async withoutWorker(outage: () => Promise<unknown>): Promise<void> {
+    this.worker.removeAllListeners('exit');
+    process.kill(-this.worker.pid!, 'SIGKILL');
+    await outage();
+    this.worker = this.startWorker();
   }
 
   async check(): Promise<void> {
