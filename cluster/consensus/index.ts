@@ -8,6 +8,7 @@ export {
   type SavedRegisters,
   WHOLE,
 } from './acceptor/register-rows.js';
+export { isOfReplyLog } from './leader/internal-keys.js';
 export { LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';
 export { LEADER_READ_QUERY, type ReadJob, ReadJobs } from './leader-reads/read-jobs.js';

@@ -1,6 +1,6 @@
 // Joins the parts that deal with a wrong wall clock.
-import { INTERNAL_DB, type RecordEntry } from '../../storage/records/index.js';
-import { type Registers, replyLogLifeMs, type SerialNames } from '../consensus/index.js';
+import type { RecordEntry } from '../../storage/records/index.js';
+import { isOfReplyLog, type Registers, replyLogLifeMs, type SerialNames } from '../consensus/index.js';
 import { EarlySweeps, type FieldSweeper, renews, Sweeper, type SweepWrites } from '../healing/index.js';
 import type { ClockGuard, GossipPart } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
@@ -56,8 +56,8 @@ export function makeSweeper(
   const isClockRight = (): boolean => ownClock.isRight;
   // A jump ahead makes a reply log look expired. It has to stay while its steps may be sent again, or they
   // would run twice.
-  const isLiveReplyLog = ({ db }: RecordEntry): boolean =>
-    db === INTERNAL_DB && ownClock.mayHaveJumpedWithin(replyLogLifeMs(settings.requestTimeout()));
+  const isLiveReplyLog = (entry: RecordEntry): boolean =>
+    isOfReplyLog(entry) && ownClock.mayHaveJumpedWithin(replyLogLifeMs(settings.requestTimeout()));
   const spares = (entry: RecordEntry): boolean => isLiveReplyLog(entry) || renews(context, writes, entry);
   const sweeper = new Sweeper(context.store, context.clock, isClockRight, fieldSweeper.sweep, spares);
   const early = new EarlySweeps(context, writes, isClockRight, saved.sweptAtMs);

@@ -23,6 +23,11 @@ export function answerKey(replyLog: RecordEntry, step: number): string {
   return `${replyLog.key} answer ${step}`;
 }
 
+/** Whether the key holds a reply log or one of its long replies. */
+export function isOfReplyLog({ db, key }: RecordEntry): boolean {
+  return db === INTERNAL_DB && key.includes('}journal ');
+}
+
 /** Pins the reply logs that the tasks use in this group, and the long replies that they need. */
 export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], group: number): ReplyLogEntries {
   const entries: ReplyLogEntries = new Map();
