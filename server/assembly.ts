@@ -10,7 +10,13 @@ import { ClusterLevel, writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { beforeLongBuffer } from '../storage/values/index.js';
-import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
+import {
+  BackPressure,
+  ClientPorts,
+  firstClientId,
+  otherNode,
+  tlsOfExtraPort,
+} from './connections/net/index.js';
 import { Monitor, SentinelPort, SingleMaster } from './connections/sentinel/index.js';
 import { answered, Question, type SavedRows } from './execution/node/index.js';
 import { Frontend } from './frontend.js';
@@ -87,12 +93,12 @@ export class ServerAssembly {
       settings.values,
       opened.tls,
       { ...options, allowHalfOpen: true },
-      (socket, path) => listener.accept(socket, path),
+      (socket, entrance) => listener.accept(socket, entrance),
     );
     const { sentinelPort, singleMaster } = settings.values;
     if (sentinelPort >= 0 || singleMaster) {
       const monitor = new Monitor(server, this.cluster);
-      const tls = opened.tls?.sentinel;
+      const tls = tlsOfExtraPort(opened.tls);
       if (sentinelPort >= 0)
         this.sentinel = new SentinelPort(server, monitor, this.cluster, log, { ...options, tls });
       if (singleMaster)
@@ -113,6 +119,9 @@ export class ServerAssembly {
     // have issued version ids (dots).
     await this.sentinel?.listen();
     this.clientPort = await this.ports.listen();
+    const { clusterClientPort } = this.ports;
+    if (clusterClientPort !== undefined)
+      this.opened.log.info({ port: clusterClientPort }, 'cluster clients are served');
     this.cluster.start(
       (call) => remote.run(call),
       (question, payload, reply) => {
@@ -254,7 +263,11 @@ export class ServerAssembly {
       busAddress: `${bus.host}:${bus.port}`,
       isNamed: values.announceHost !== '',
       clientAddress: () => `${bus.host}:${this.clientPort}`,
-      ports: () => ({ tlsPort: values.tlsPort || undefined, sentinel: this.sentinel?.monitor.facts }),
+      ports: () => ({
+        tlsPort: values.tlsPort || undefined,
+        clusterClientPort: this.ports.clusterClientPort,
+        sentinel: this.sentinel?.monitor.facts,
+      }),
       saved: saved.facts,
       markRows: (format, done) => void folder.markRows(format).then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,

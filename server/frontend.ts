@@ -17,6 +17,7 @@ import {
   DATABASES_ROW,
   Databases,
   followReplicas,
+  LostSlots,
   Question,
   type SavedRows,
 } from './execution/node/index.js';
@@ -28,6 +29,7 @@ import {
   Roles,
   type ServerContext,
   SharedEvents,
+  SlotMasters,
   SyncedCopies,
 } from './services/call/index.js';
 import { Census } from './services/client/index.js';
@@ -78,6 +80,7 @@ export class Frontend {
   private readonly tracking: Tracking;
   readonly ringMeter = new RingMeter();
   private readonly subscribers: Subscribers;
+  private readonly masters: SlotMasters;
   private readonly keyEvents: KeyEvents;
   private readonly hotKeys: HotKeys;
   private readonly hotReads: HotReads;
@@ -102,7 +105,13 @@ export class Frontend {
     cluster.snapshots.databases = () => this.keyspace.physical;
     this.tracking = this.makeTracking();
     this.subscribers = Subscribers.of(node, host, turn, clock);
-    this.keyEvents = KeyEvents.of(this.subscribers, settings, cluster, this.keyspace);
+    this.masters = new SlotMasters({
+      settings,
+      topology: () => (node.ready ? node.topology : null),
+      memberViews: () => cluster.gossip.views(),
+      preciseNow: clock.elapsed,
+    });
+    this.keyEvents = KeyEvents.of(this.subscribers, this.masters, settings, cluster, this.keyspace);
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();
     const backupHost = { cluster, clock, log: host.log, settings, server: () => this.server };
@@ -122,6 +131,8 @@ export class Frontend {
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();
     node.addPart({ formed: resume });
+    node.addPart(new LostSlots(this.server));
+    this.adviseClusterPort();
     cluster.eviction.isSuspended = () => this.server.origin.isLoading && !settings.values.loadPartial;
     settings.onChange('maxmemory', () => cluster.eviction.enforce());
     settings.onChange('maxmemory-policy', () => cluster.eviction.enforce());
@@ -136,6 +147,18 @@ export class Frontend {
     this.server.stats.sample(this.server.table, this.server.memory.liveBytes);
     this.hotKeys.tick(this.host.clock.elapsed());
     this.hotReads.tick();
+  }
+
+  private adviseClusterPort(): void {
+    const { redirects } = this.executor;
+    redirects.onRoutesBySlot = ({ address }) => {
+      if (this.masters.namesPorts) return;
+      redirects.onRoutesBySlot = () => {};
+      this.host.log.info(
+        { client: address },
+        'a client routes its keys by slot: set cluster-client-port on all nodes, so that such clients get each key and each event from only one master',
+      );
+    };
   }
 
   private makeUsers(): ClusterUsers {
@@ -342,6 +365,7 @@ export class Frontend {
       sharedEvents: this.makeSharedEvents(),
       availability: cluster.availability,
       roles: new Roles(cluster.availability, this.replicas),
+      masters: this.masters,
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),

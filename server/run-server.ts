@@ -126,12 +126,12 @@ function startFailure(error: unknown, { values }: Settings): string {
     port,
     address = values.host,
   } = error as NodeJS.ErrnoException & Partial<AddressInfo>;
-  const flag =
-    port === values.sentinelPort
-      ? '--sentinel-port'
-      : port === values.tlsPort
-        ? '--tls-port'
-        : '--port or --bus-port';
+  const flags = new Map<number | undefined, string>([
+    [values.sentinelPort, '--sentinel-port'],
+    [values.tlsPort, '--tls-port'],
+    [values.clusterClientPort, '--cluster-client-port'],
+  ]);
+  const flag = flags.get(port) ?? '--port or --bus-port';
   if (code === 'EADDRINUSE')
     return `port ${port} on ${address} is in use: stop the program that listens there, or give another ${flag}`;
   if (code === 'EADDRNOTAVAIL')

@@ -124,6 +124,10 @@ export class BlockedClient {
     this.deadline = timeoutMs === 0 ? 0 : host.clock.elapsed() + timeoutMs;
   }
 
+  get firstSlot(): number {
+    return this.stands[0].slot;
+  }
+
   /**
    * Sends the outstanding requests to the slots' coordinators, one at a time, or ends the command if `end`
    * was called. When the first requests have all found no element, the client begins to wait.

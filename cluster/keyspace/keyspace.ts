@@ -22,6 +22,7 @@ import {
 } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
 import { type Counted, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
+import { type Scanned, scanRuns } from './slot-runs.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
 
 /**
@@ -38,7 +39,6 @@ export interface FoundKey {
 }
 
 type Failure = string | null;
-type Scanned = (failure: Failure, next: number, keys: readonly string[]) => void;
 
 /** Returns the scan cursor that points at this key. */
 export function cursorAt(key: string): number {
@@ -122,6 +122,12 @@ export class ClusterKeyspace implements NodePart {
         next,
         keys.map((key) => ({ key })),
       );
+    if (filter.slots?.includes(0)) {
+      const scanRun = (from: number, endSlot: number, left: number, scanned: Scanned): void =>
+        this.scanBefore(endSlot, db, from, left, scanned, undefined, filter);
+      // Empty runs end at once, and a caller may scan on from its callback. Deferring bounds the stack.
+      return this.context.clock.defer(() => scanRuns(filter.slots!, cursor, count, scanRun, end));
+    }
     if (!this.walks.isElsewhere) return this.scanReplicas(db, cursor, count, end, filter);
     this.walks.scan({ db, from: cursor, count, ...filter }, (found) =>
       found === undefined ? this.scanReplicas(db, cursor, count, end, filter) : end(null, ...found),
@@ -235,7 +241,11 @@ export class ClusterKeyspace implements NodePart {
     });
   }
 
-  size(db: number, done: (f: Failure, keys: number) => void): void {
+  size(db: number, done: (f: Failure, keys: number) => void, slots?: Uint8Array): void {
+    if (slots?.includes(0)) {
+      const wanted = ALL_SLOTS.filter((slot) => slots[slot] === 1);
+      return wanted.length === 0 ? done(null, 0) : this.sizeOf(db, wanted, done);
+    }
     if (!this.walks.isElsewhere) return this.sizeOf(db, ALL_SLOTS, done);
     this.walks.size(db, (keys) => (keys === undefined ? this.sizeOf(db, ALL_SLOTS, done) : done(null, keys)));
   }
@@ -312,11 +322,22 @@ export class ClusterKeyspace implements NodePart {
     });
   }
 
-  randomKey(db: number, done: (f: Failure, key: string | undefined) => void): void {
+  randomKey(db: number, done: (f: Failure, key: string | undefined) => void, slots?: Uint8Array): void {
     const start =
       Math.floor(this.context.random.next() * SLOTS) * HASHES +
       Math.floor(this.context.random.next() * HASHES);
-    this.firstFrom(db, start, true, done);
+    const pickFrom = (cursor: number, mayWrap: boolean): void => {
+      const pick = (failure: Failure, next: number, items: FoundKey[]): void => {
+        if (failure !== null) done(failure, undefined);
+        else if (items.length > 0)
+          done(null, items[Math.floor(this.context.random.next() * items.length)].key);
+        else if (next !== 0) pickFrom(next, mayWrap);
+        else if (mayWrap) pickFrom(0, false);
+        else done(null, undefined);
+      };
+      this.scan(db, cursor, CHOICE, pick, { slots });
+    };
+    pickFrom(start, true);
   }
 
   flush(db: number | undefined, done: (f: Failure) => void): void {
@@ -384,21 +405,6 @@ export class ClusterKeyspace implements NodePart {
   tick(_: number, elapsedMs: number): void {
     this.stale.refresh(this.node.topology);
     this.flushing.spreader.tick(elapsedMs);
-  }
-
-  private firstFrom(
-    db: number,
-    cursor: number,
-    mayWrap: boolean,
-    done: (f: Failure, key?: string) => void,
-  ): void {
-    this.scan(db, cursor, CHOICE, (failure, next, items) => {
-      if (failure !== null) done(failure, undefined);
-      else if (items.length > 0) done(null, items[Math.floor(this.context.random.next() * items.length)].key);
-      else if (next !== 0) this.firstFrom(db, next, mayWrap, done);
-      else if (mayWrap) this.firstFrom(db, 0, false, done);
-      else done(null, undefined);
-    });
   }
 
   /**

@@ -7,10 +7,12 @@ export interface ScanFilter {
   readonly type?: VersionType | undefined;
   /** The scan may leave out keys that lack one of these texts. */
   readonly texts?: readonly string[];
+  /** By slot, 1 if the scan covers it. The default is all slots. */
+  readonly slots?: Uint8Array | undefined;
 }
 
 /** Asks for about `count` keys, from the cursor `from` to before the slot `end`. */
-export interface ScanRequest extends ScanFilter {
+export interface ScanRequest extends Omit<ScanFilter, 'slots'> {
   readonly db: number;
   readonly from: number;
   readonly end: number;

@@ -9,14 +9,13 @@ import {
 } from '../../storage/records/index.js';
 import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
-import { ENOUGH_BYTES, type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
+import { type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
 import { CachedNames } from './cached-names.js';
 import type { ExpiredKeys } from './expired-keys.js';
 import { containsAll, type ScanRequest, scanListed } from './listed-scan.js';
+import { scanRuns } from './slot-runs.js';
 
-/** The maximum number of runs of adjacent slots that are scanned for one answer. */
-const MOST_STRETCHES = 256;
 /** A seek costs as much as reading so many rows. */
 const ROWS_PER_SEEK = 32;
 /** A scan waits for at most so many cached keys to be listed, for each key that it asks for. */
@@ -142,34 +141,18 @@ export class LocalKeyspace {
     return this.counted.known && this.counts.ofClients('total') > ROWS_PER_SEEK * keys;
   }
 
-  /**
-   * Lists about `count` keys of the given slots, which must be in ascending order. The next cursor is 0 when
-   * the slots have no more keys.
-   */
+  /** Lists about `count` keys of the given slots. The next cursor is 0 when the slots have no more keys. */
   scanSlots(db: number, slots: readonly number[], count: number, done: LocalDone): void {
-    const found: string[] = [];
-    let bytes = 0;
-    let stretches = 0;
-    const from = (start: number): void => {
-      let at = start;
-      while (at < slots.length && this.isEmpty(db, slots[at])) at++;
-      if (at === slots.length) return done(null, found, 0);
-      if (found.length >= count || bytes >= ENOUGH_BYTES || stretches++ === MOST_STRETCHES)
-        return done(null, found, slots[at] * HASHES);
-      let after = at + 1;
-      while (slots[after] === slots[after - 1] + 1) after++;
-      const end = slots[after - 1] + 1;
-      this.scan({ db, from: slots[at] * HASHES, end, count: count - found.length }, (failure, keys, next) => {
-        if (failure !== null) return done(failure, [], 0);
-        for (const key of keys) {
-          found.push(key);
-          bytes += key.length;
-        }
-        if (next !== 0 && next < end * HASHES) done(null, found, next);
-        else from(after);
-      });
-    };
-    from(0);
+    const marked = new Uint8Array(SLOTS);
+    for (const slot of slots) if (!this.isEmpty(db, slot)) marked[slot] = 1;
+    scanRuns(
+      marked,
+      0,
+      count,
+      (from, end, left, scanned) =>
+        this.scan({ db, from, end, count: left }, (failure, keys, next) => scanned(failure, next, keys)),
+      (failure, next, keys) => done(failure, [...keys], next),
+    );
   }
 
   size(db: number, slots: readonly number[], done: (keys: number) => void): void {

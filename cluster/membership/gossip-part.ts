@@ -275,6 +275,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(said.hasLargeWork === true && { hasLargeWork: true }),
       ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
+      ...(Number.isInteger(said.clusterClientPort) && { clusterClientPort: said.clusterClientPort }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),

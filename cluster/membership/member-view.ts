@@ -15,6 +15,8 @@ export interface MemberFacts {
   readonly filling?: boolean;
   /** The member's additional client port for TLS, if it has one. */
   readonly tlsPort?: number | undefined;
+  /** The member's port for clients that route by slot, if it has one. */
+  readonly clusterClientPort?: number | undefined;
   readonly sentinel?: SentinelFacts | undefined;
   /** True if the member's disk refuses writes, or did so within the last few seconds. */
   readonly diskFails?: boolean | undefined;

@@ -11,8 +11,18 @@ export interface Subscription {
 
 /** This node's subscribers, as the other nodes' messages reach them. */
 export interface Audience {
-  /** Delivers a message to the subscriptions that began no later than the time `at` and this `change`. */
-  deliver(kind: ChannelKind, channel: string, message: string, at: number, change: number): void;
+  /**
+   * Delivers a message to the subscriptions that began no later than the time `at` and this `change`.
+   * `isForeign` marks a keyspace event whose key has another master.
+   */
+  deliver(
+    kind: ChannelKind,
+    channel: string,
+    message: string,
+    at: number,
+    change: number,
+    isForeign: boolean,
+  ): void;
   /** Disconnects the clients whose subscriptions match a dropped message, if `hasMissed` agrees. */
   disconnect(dropped: Dropped, hasMissed: (subscription: Subscription) => boolean): void;
 }

@@ -20,7 +20,12 @@ export interface Publication {
   readonly message: string;
   /** When it was published, on the scale of `Clock.elapsed`. */
   readonly at: number;
+  /** True for a keyspace event whose key has another master than the receiver. */
+  readonly isForeign?: boolean;
 }
+
+/** The kind, on the wire, of a publication that `isForeign`. */
+export const FOREIGN_EVENT = 253;
 
 export function publicationOf(kind: ChannelKind, channel: string, text: string, at: number): Publication {
   return { kind, channel: copyOf(channel), message: text.length < UNCOPIED_BYTES ? copyOf(text) : text, at };

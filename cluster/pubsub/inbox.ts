@@ -1,5 +1,6 @@
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import type { Audience } from './audience.js';
+import { FOREIGN_EVENT } from './backlog.js';
 import { readDropped } from './dropped-channels.js';
 import { Kind } from './listeners.js';
 import type { UnheardSubscriptions } from './unheard-subscriptions.js';
@@ -59,7 +60,9 @@ export class Inbox {
   }
 
   private take(body: FrameReader, at: number, stream?: number, number?: number): boolean {
-    const kind = body.u8();
+    const told = body.u8();
+    const isForeign = told === FOREIGN_EVENT;
+    const kind = isForeign ? Kind.Channel : told;
     const channel = body.latin1();
     const message = body.latin1();
     if (!body.finished) return false;
@@ -71,7 +74,7 @@ export class Inbox {
     this.servedFrom = Math.max(this.servedFrom, at);
     if (kind !== Kind.Channel && kind !== Kind.ShardChannel) return true;
     if (number !== undefined) this.unheard.delivered(number);
-    this.audience.deliver(kind, channel, message, this.servedFrom, this.unheard.servedUpTo);
+    this.audience.deliver(kind, channel, message, this.servedFrom, this.unheard.servedUpTo, isForeign);
     return true;
   }
 

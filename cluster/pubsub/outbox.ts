@@ -1,5 +1,5 @@
 import { type FrameReader, type FrameWriter, Message, type PeerId, type Transport } from '../rpc/index.js';
-import { bytesOf, type Publication, type UnconfirmedMessages } from './backlog.js';
+import { bytesOf, FOREIGN_EVENT, type Publication, type UnconfirmedMessages } from './backlog.js';
 import { writeDropped } from './dropped-channels.js';
 
 /**
@@ -137,7 +137,8 @@ export class PeerOutbox {
   /** Returns false if the publication is too long for a message between nodes. */
   private end(out: FrameWriter, publication: Publication, isObsolete = false): boolean {
     if (this.transport.isFull(this.peer)) this.reserveUsed += bytesOf(publication);
-    out.u8(isObsolete ? FOR_NOBODY : publication.kind);
+    const kind = publication.isForeign ? FOREIGN_EVENT : publication.kind;
+    out.u8(isObsolete ? FOR_NOBODY : kind);
     out.latin1(publication.channel);
     out.latin1(isObsolete ? '' : publication.message);
     return out.end();

@@ -89,6 +89,8 @@ export const ClusterLevel = {
   Draws: 19,
   /** From this level, every member records its own clients' writes that shards would split by slot. */
   SplitUses: 19,
+  /** From this level, a keyspace event tells its receiver whether the key has another master. */
+  ForeignEvents: 20,
 } as const;
 
 /**

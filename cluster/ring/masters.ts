@@ -11,10 +11,11 @@ const known = new WeakMap<Topology, { readonly version: number; readonly masters
  * Returns, for each slot, the member that cluster clients are told is its master. In a sharded cluster that
  * is `Topology.masters`. An unsharded cluster has one coordinator, but every node serves every key, and
  * `redis-benchmark --cluster` needs several masters. So each replica is reported as the master of one slot
- * range. While it is down or slow, the next replica takes that range.
+ * range. While it is down or slow, the next replica takes that range. A map that `namesPorts` for cluster
+ * clients shows the leader alone, because those ports forward nothing.
  */
-export function mastersOf(topology: Topology): Uint16Array {
-  if (!topology.unsharded) return topology.masters;
+export function mastersOf(topology: Topology, namesPorts = false): Uint16Array {
+  if (namesPorts || !topology.unsharded) return topology.masters;
   const kept = known.get(topology);
   if (kept?.version === topology.membershipVersion) return kept.masters;
   const replicas = [...topology.sources(ONLY_GROUP)];

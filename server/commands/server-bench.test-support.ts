@@ -14,6 +14,7 @@ import { DenialLog } from '../services/acl/denial-log.js';
 import type { Keyspace, ScanItem } from '../services/call/keyspace.js';
 import { Roles } from '../services/call/roles.js';
 import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../services/call/server-call.js';
+import { SlotMasters } from '../services/call/slot-masters.js';
 import { ClientState } from '../services/client/client.js';
 import { Stats } from '../services/observe/stats.js';
 import { Subscribers } from '../services/pubsub/subscribers.js';
@@ -85,6 +86,7 @@ export class TestDesk {
       ringFigures: () => this.topology && new RingMeter().figures(this.topology, this.views, this.holding),
       loads: (done: (loads: readonly (NodeLoad | undefined)[]) => void) => done(this.loads),
       nowMs: () => this.now,
+      preciseNow: () => this.now,
       memberViews: () => this.views,
       links: () => this.links,
       stats: new Stats(
@@ -99,6 +101,7 @@ export class TestDesk {
       pause: (untilMs: number, writesOnly: boolean) => this.pauses.push([untilMs, writesOnly]),
       unpause: () => this.pauses.splice(0),
     } as unknown as ServerContext;
+    Object.assign(this.server, { masters: new SlotMasters(this.server) });
   }
 
   connect(): ClientState {
@@ -151,7 +154,7 @@ export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspac
     subcommands: undefined,
     run: (call) => {
       const later = () => ({ reply: call.reply, done: () => {} });
-      row.run({ ...call, server, later } as unknown as ServerCall);
+      row.run({ ...call, server, later, client: {} } as unknown as ServerCall);
     },
   }));
 }

@@ -1,12 +1,4 @@
-import {
-  type Level,
-  mastersOf,
-  NOBODY,
-  parseLevel,
-  QUORUM,
-  SLOTS,
-  type Topology,
-} from '../../../cluster/ring/index.js';
+import { type Level, NOBODY, parseLevel, QUORUM, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import { topologyRow } from './cluster-row.js';
 
 interface SlotHealth {
@@ -41,21 +33,24 @@ export const clusterInfo = topologyRow(
     summary: 'Reports the state of the cluster',
     complexity: 'O(1)',
   },
-  ({ server, reply }, { topology, members }) => {
+  ({ server, client, reply }, { topology, members }) => {
     const level = parseLevel(server.settings.values.writeQuorum) ?? QUORUM;
     const { ok, short, lost } = slotHealth(topology, level);
-    const coordinators = new Set(mastersOf(topology));
+    const coordinators = new Set(server.masters.bySlot);
     coordinators.delete(NOBODY);
+    // GLIDE scans a master again if its epoch has changed meanwhile, and slots move here within a ring epoch.
+    const epoch = topology.epoch + (client.isOnClusterPort ? server.masters.changes : 0);
     const fields = {
-      cluster_state: ok === SLOTS ? 'ok' : 'fail',
+      // As in Redis with `cluster-require-full-coverage no`. Clients do not start while the state is `fail`.
+      cluster_state: ok > 0 ? 'ok' : 'fail',
       cluster_slots_assigned: SLOTS,
       cluster_slots_ok: ok,
       cluster_slots_pfail: short,
       cluster_slots_fail: lost,
       cluster_known_nodes: members.length,
       cluster_size: coordinators.size,
-      cluster_current_epoch: topology.epoch,
-      cluster_my_epoch: topology.epoch,
+      cluster_current_epoch: epoch,
+      cluster_my_epoch: epoch,
     };
     const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
     reply.verbatim('txt', lines.join(''));

@@ -4,7 +4,6 @@ import type { ServerCall } from '../../services/call/index.js';
 import { isStackExchange } from '../../services/client/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
-import { slotMapOf } from './slot-map.js';
 
 /**
  * Redis's flags for each member state. `fail?` means that this node suspects the member, and `fail` that the
@@ -12,8 +11,8 @@ import { slotMapOf } from './slot-map.js';
  */
 const FLAGS: Readonly<Record<State, string>> = { up: '', suspect: ',fail?', down: ',fail' };
 
-function nodeLines({ topology, members, views, nodes }: Cluster): string {
-  const { spanTexts } = slotMapOf(topology);
+function nodeLines({ topology, members, views, nodes, slotMap }: Cluster): string {
+  const { spanTexts } = slotMap();
   const lines = members.map((i) => {
     const { id, host, port, busPort } = nodes[i];
     const flags = `${i === topology.self ? 'myself,' : ''}master${FLAGS[views[i].state]}`;
@@ -31,7 +30,7 @@ function nodeLines({ topology, members, views, nodes }: Cluster): string {
  */
 function wouldBeMisled({ client, server: { settings } }: ServerCall, { topology }: Cluster): boolean {
   if (!isStackExchange(client)) return false;
-  if (serverMode(settings) === 'cluster') return false;
+  if (serverMode(settings, client.isOnClusterPort) === 'cluster') return false;
   return topology.allowsCrossSlot || settings.values.singleMaster;
 }
 

@@ -1,13 +1,9 @@
 import { type MemberView, redisId } from '../../../cluster/membership/index.js';
 import type { Topology } from '../../../cluster/ring/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
-import {
-  type ClusterNode,
-  clusterNode,
-  type ServerCall,
-  type ServerCommandSpec,
-} from '../../services/call/index.js';
+import type { ClusterNode, ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
+import { type SlotMap, slotMapOf } from './slot-map.js';
 
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &
   Partial<Pick<ServerCommandSpec, 'arity' | 'flags' | 'note' | 'syntax'>>;
@@ -18,7 +14,8 @@ type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexi
  */
 export function ofClusters(spec: Omit<ServerCommandSpec, 'group'>): ServerCommandSpec {
   const run = (call: ServerCall): void => {
-    if (call.server.settings.values.clusterRedirects === 'no') call.reply.error(Errors.notCluster);
+    if (call.server.settings.values.clusterRedirects === 'no' && !call.client.isOnClusterPort)
+      call.reply.error(Errors.notCluster);
     else spec.run(call);
   };
   return { ...spec, group: 'cluster', run };
@@ -33,6 +30,8 @@ export function clusterRow(parts: RowParts, run: (call: ServerCall) => void): Se
 /** The ring's members, as they are shown to cluster clients. */
 export interface Cluster {
   readonly topology: Topology;
+  /** Returns the slots of each master, and notes that the client has them. */
+  slotMap(): SlotMap;
   /** The member numbers of the nodes that are in the ring. */
   readonly members: readonly number[];
   /** Each node's ID and address, indexed by member number. This includes nodes that are not in the ring. */
@@ -52,8 +51,13 @@ export function topologyRow(
     if (topology === null) return call.reply.error(call.server.formingText());
     const views = call.server.memberViews();
     const members = [...topology.members.keys()].filter((member) => topology.inRing[member] === 1);
-    const nodes = topology.members.map((member, i) => clusterNode(member, views[i], call.client.via));
-    show(call, { topology, members, views, nodes });
+    const { masters } = call.server;
+    const nodes = topology.members.map((_, i) => masters.nodeOf(i, views[i], call.client.via));
+    const slotMap = (): SlotMap => {
+      call.client.knewSlotsAt = call.server.preciseNow();
+      return slotMapOf(topology, masters.namesPorts);
+    };
+    show(call, { topology, slotMap, members, views, nodes });
   });
 }
 

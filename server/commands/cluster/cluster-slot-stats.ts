@@ -1,4 +1,4 @@
-import { mastersOf, SLOTS } from '../../../cluster/ring/index.js';
+import { SLOTS } from '../../../cluster/ring/index.js';
 import { parseInteger } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { otherArguments } from '../container.js';
@@ -63,7 +63,7 @@ export const clusterSlotStats = topologyRow(
     const select = selectionOf(argv);
     if (typeof select === 'string') return reply.error(select);
     const own: SlotKeys[] = [];
-    mastersOf(topology).forEach((master, slot) => {
+    server.masters.bySlot.forEach((master, slot) => {
       if (master === topology.self) own.push({ slot, keys: server.keysHere(db, slot) });
     });
     const chosen = select(own);

@@ -1,25 +1,24 @@
 import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
 import type { ClusterNode } from '../../services/call/index.js';
 import { type Cluster, topologyRow } from './cluster-row.js';
-import { slotMapOf } from './slot-map.js';
 
 export const clusterSlots = topologyRow(
   {
     name: 'cluster|slots',
     since: '3.0.0',
     summary: 'Lists ranges of slots with their nodes',
-    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In other sharded clusters the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range",
+    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In other sharded clusters the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range. With `cluster-client-port` it shows only its leader, and no cluster lists replicas",
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {
     const { resp } = reply;
-    const map = slotMapOf(cluster.topology);
+    const map = cluster.slotMap();
     reply.raw(map.reply(`slots ${resp}`, cluster.nodes, () => slotsReply(cluster, resp)));
   },
 );
 
-function slotsReply({ topology, nodes }: Cluster, resp: RespVersion): ReplyBytes {
-  const { ranges } = slotMapOf(topology);
+function slotsReply({ slotMap, nodes }: Cluster, resp: RespVersion): ReplyBytes {
+  const { ranges } = slotMap();
   // Encode each node and each node list only once. They repeat throughout a reply of megabytes, and other
   // clients wait while it is built.
   const encoded = nodes.map((node) => [encodedNode(node, resp)].flat().join(''));
@@ -56,13 +55,13 @@ export const clusterShards = topologyRow(
   },
   ({ reply }, cluster) => {
     const { resp } = reply;
-    const map = slotMapOf(cluster.topology);
+    const map = cluster.slotMap();
     reply.raw(map.reply(`shards ${resp}`, cluster.nodes, () => shardsReply(cluster, resp)));
   },
 );
 
-function shardsReply({ topology, members, nodes }: Cluster, resp: RespVersion): ReplyBytes {
-  const { spans } = slotMapOf(topology);
+function shardsReply({ topology, members, nodes, slotMap }: Cluster, resp: RespVersion): ReplyBytes {
+  const { spans } = slotMap();
   const writer = new ReplyWriter(resp);
   writer.array(members.length);
   for (const i of members) {

@@ -34,7 +34,8 @@ const readonly = modeRow(
   ['loading', 'stale', 'fast'],
   'Says that this connection reads from replicas too',
   ({ client }) => {
-    client.readonlyMode = true;
+    // A master's reads are never stale, and libraries send READONLY to masters too.
+    client.readonlyMode = !client.isOnClusterPort;
   },
 );
 

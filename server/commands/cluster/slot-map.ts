@@ -19,7 +19,7 @@ export interface SlotRange {
  * rarely share their replicas, so there are thousands of ranges. The map and its replies are therefore cached
  * until the topology or its `membershipVersion` changes.
  */
-class SlotMap {
+export class SlotMap {
   readonly epoch: number;
   /** The ranges that cover all slots, in ascending order. */
   readonly ranges: readonly SlotRange[];
@@ -32,9 +32,12 @@ class SlotMap {
   readonly spanTexts: readonly string[];
   private readonly replies = new Map<string, { readonly endpoints: string; readonly bytes: ReplyBytes }>();
 
-  constructor(topology: Topology) {
+  constructor(
+    topology: Topology,
+    readonly namesPorts: boolean,
+  ) {
     this.epoch = topology.membershipVersion;
-    this.ranges = rangesOf(topology);
+    this.ranges = rangesOf(topology, namesPorts);
     const spans: number[][] = topology.members.map(() => []);
     for (const { start, end, nodes } of this.ranges) {
       const own = spans[nodes[0]];
@@ -65,27 +68,28 @@ class SlotMap {
  */
 const maps = new WeakMap<Topology, SlotMap>();
 
-export function slotMapOf(topology: Topology): SlotMap {
+/** A map that `namesPorts` for cluster clients lists no replicas, because each node is a master there. */
+export function slotMapOf(topology: Topology, namesPorts = false): SlotMap {
   const known = maps.get(topology);
-  if (known?.epoch === topology.membershipVersion) return known;
-  const map = new SlotMap(topology);
+  if (known?.epoch === topology.membershipVersion && known.namesPorts === namesPorts) return known;
+  const map = new SlotMap(topology, namesPorts);
   maps.set(topology, map);
   return map;
 }
 
-function rangesOf(topology: Topology): SlotRange[] {
+function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
   const ranges: SlotRange[] = [];
-  const masters = mastersOf(topology);
+  const masters = mastersOf(topology, namesPorts);
   let last: SlotRange | undefined;
   // Many slots have the same replicas, so cache the node lists by replica list and master.
-  const byReplicas = new Map<Uint16Array, (readonly number[])[]>();
+  const byReplicas = new Map<Uint16Array, number[][]>();
   for (let slot = 0; slot < SLOTS; slot++) {
     const sources = topology.sources(slot);
     const first = masters[slot];
     const master = first === NOBODY ? topology.replicas(slot)[0] : first;
     const byMaster = byReplicas.get(sources) ?? [];
     if (byMaster.length === 0) byReplicas.set(sources, byMaster);
-    byMaster[master] ??= nodesOf(topology, master, sources);
+    byMaster[master] ??= namesPorts ? [master] : nodesOf(topology, master, sources);
     const nodes = byMaster[master];
     if (last !== undefined && sameNodes(last.nodes, nodes)) {
       last.end = slot;
@@ -94,7 +98,18 @@ function rangesOf(topology: Topology): SlotRange[] {
       ranges.push(last);
     }
   }
+  equalise([...byReplicas.values()].flat());
   return ranges;
+}
+
+/**
+ * Shortens the lists of each master to the same length. redis-py keeps one position for each master, and uses
+ * it in the list of any of that master's slots.
+ */
+function equalise(lists: readonly number[][]): void {
+  const shortest: number[] = [];
+  for (const list of lists) shortest[list[0]] = Math.min(list.length, shortest[list[0]] ?? list.length);
+  for (const list of lists) list.length = shortest[list[0]];
 }
 
 /**

@@ -93,7 +93,8 @@ function writeGreeting({ client, reply, server }: ServerCall): void {
   reply.integer(client.resp);
   reply.bulk('id');
   reply.integer(client.id);
-  for (const text of ['mode', serverMode(server.settings), 'role', role, 'modules']) reply.bulk(text);
+  for (const text of ['mode', serverMode(server.settings, client.isOnClusterPort), 'role', role, 'modules'])
+    reply.bulk(text);
   writeModules(reply, server);
 }
 

@@ -72,6 +72,7 @@ const select = fastRow({
     if (index === undefined) return reply.error(Errors.notInteger);
     // Redis parses the index as a C int, and has a separate error if it does not fit.
     if (index !== Number(BigInt.asIntN(32, BigInt(index)))) return reply.error(INT_RANGE);
+    if (client.isOnClusterPort && index !== 0) return reply.error(Errors.notInCluster('SELECT'));
     if (index < 0 || index >= server.settings.values.databases) {
       return reply.error('ERR DB index is out of range');
     }
@@ -117,6 +118,7 @@ function forgetAll({ client, server }: ServerCall): void {
   client.readonlyMode = false;
   client.isImporting = false;
   client.routing = new RoutingDetector();
+  client.redirected = null;
 }
 
 /** PING, ECHO, QUIT, SELECT, RESET. */

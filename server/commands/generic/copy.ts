@@ -23,6 +23,8 @@ export const copyCommands: readonly ServerCommandSpec[] = [
       const { argv, reply } = call;
       const options = copyOptions(call);
       if (typeof options === 'string') return reply.error(options);
+      if (call.client.isOnClusterPort && options.db !== 0)
+        return reply.error(Errors.notInCluster('Copying to another database'));
       const [, from, to] = argv;
       if (options.db === call.db && from === to) return reply.error(SAME_OBJECT);
       const value = call.readAny(from);
@@ -49,6 +51,7 @@ export const copyCommands: readonly ServerCommandSpec[] = [
     syntax: 'MOVE key db',
     run(call) {
       const { reply } = call;
+      if (call.client.isOnClusterPort) return reply.error(Errors.notInCluster('MOVE'));
       const key = call.argv[1];
       const target = parseDb(call, call.argv[2]);
       if (typeof target === 'string') return reply.error(target);

@@ -3,6 +3,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import { type ServerCall, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
+import { flushOwnSlots } from './flush-own-slots.js';
 
 const NOT_SERIAL =
   'In a cluster it is not linearizable at any level: a concurrent write may or may not survive';
@@ -89,6 +90,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     extraCategories: ['@keyspace', '@dangerous'],
     syntax: 'SWAPDB index1 index2',
     run(call) {
+      if (call.client.isOnClusterPort) return call.reply.error(Errors.notInCluster('SWAPDB'));
       const a = parseInt32(call.argv[1]);
       if (a === undefined) return call.reply.error('ERR invalid first DB index');
       const b = parseInt32(call.argv[2]);
@@ -119,6 +121,8 @@ function flush(call: ServerCall, db: number | undefined) {
     else reply.ok();
     done();
   };
+  if (call.client.isOnClusterPort && call.server.masters.own.includes(0))
+    return flushOwnSlots(call, db, answer);
   const topology = call.server.topology();
   // A sharded cluster has no indexes. During a switch, another node may have created one already.
   const isSharded = topology !== null && !topology.unsharded && !topology.ring.regrouping;

@@ -60,6 +60,7 @@ export function parseSort(call: ServerCall, mayStore: boolean): SortOptions | st
  * key's slot. Other connections see one server with all keys.
  */
 function asksForCluster({ client, server }: ServerCall): boolean {
+  if (client.isOnClusterPort) return true;
   const { clusterRedirects } = server.settings.values;
   if (server.topology()?.alone !== false || clusterRedirects === 'no') return false;
   return clusterRedirects === 'yes' || client.readonlyMode || client.routing.bySlot;

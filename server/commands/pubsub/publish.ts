@@ -37,7 +37,7 @@ const spublish: ServerCommandSpec = {
 function post(call: ServerCall, kind: ChannelKind): void {
   const [, channel, message] = call.argv;
   const { subscribers } = call.server;
-  call.reply.integer(subscribers.reach(kind, channel));
+  call.reply.integer(subscribers.reach(kind, channel, call.client));
   call.whenCertain(() => subscribers.publish(kind, channel, message));
 }
 

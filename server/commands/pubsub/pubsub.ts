@@ -1,12 +1,13 @@
 import { globMatch } from '../../protocol/formats/index.js';
-import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { type ChannelKind, Kind, type Listeners } from '../../services/client/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
+import { serverMode } from '../../settings/config/index.js';
 import { container, helpRow } from '../container.js';
 import { publishCommands } from './publish.js';
 import { subscribeCommands } from './subscribe.js';
 
-const WHOSE = 'Covers all nodes, or only this one with `cluster-redirects yes`';
+const WHOSE = 'Covers all nodes, or only this one on `cluster-client-port` or with `cluster-redirects yes`';
 const COMMON = { flags: ['pubsub', 'loading', 'stale'], keys: NO_KEYS, group: 'pubsub' } as const;
 
 const channels: ServerCommandSpec = {
@@ -95,17 +96,17 @@ const pubsub = container('pubsub', 'Describes channels and subscriptions', '2.8.
 ]);
 
 /**
- * Returns the subscriptions of all nodes. With `cluster-redirects yes` it returns only this node's, because a
+ * Returns the subscriptions of all nodes. In cluster mode it returns only this node's, because a
  * cluster client may ask every node and add up the counts.
  */
-function listenersOf({ subscribers, settings }: ServerContext): Listeners[] {
+function listenersOf({ client, server: { subscribers, settings } }: ServerCall): Listeners[] {
   const [own, ...others] = subscribers.cluster.everywhere();
-  return settings.values.clusterRedirects === 'yes' ? [own] : [own, ...others];
+  return serverMode(settings, client.isOnClusterPort) === 'cluster' ? [own] : [own, ...others];
 }
 
-function namesOf({ server }: ServerCall, kind: ChannelKind): Set<string> {
+function namesOf(call: ServerCall, kind: ChannelKind): Set<string> {
   const names = new Set<string>();
-  for (const listeners of listenersOf(server)) for (const name of listeners.all(kind).keys()) names.add(name);
+  for (const listeners of listenersOf(call)) for (const name of listeners.all(kind).keys()) names.add(name);
   return names;
 }
 
@@ -121,9 +122,10 @@ function list(call: ServerCall, kind: ChannelKind): void {
   for (const name of names) reply.bulk(name);
 }
 
-function count({ argv, reply, server }: ServerCall, kind: ChannelKind): void {
+function count(call: ServerCall, kind: ChannelKind): void {
+  const { argv, reply } = call;
   const names = argv.slice(2);
-  const all = listenersOf(server);
+  const all = listenersOf(call);
   reply.array(2 * names.length);
   for (const name of names) {
     let clients = 0;

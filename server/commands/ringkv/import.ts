@@ -22,6 +22,10 @@ export const importCommand: ServerCommandSpec = {
   syntax: 'KV.IMPORT [EVICTIONS | ROOM]',
   run(call) {
     const { client, reply, server } = call;
+    if (client.isOnClusterPort)
+      return reply.error(
+        'ERR this is the port for cluster clients, which serves only some slots: use the ordinary port',
+      );
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
     if (call.argv.length === 2 && call.argv[1].toUpperCase() === 'ROOM') return tellRoom(call, topology);

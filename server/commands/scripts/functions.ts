@@ -73,11 +73,12 @@ function load(call: ServerCall): void {
   const odd = options.find((option) => option.toLowerCase() !== 'replace');
   if (odd !== undefined) return reply.error(`ERR Unknown option given: ${odd}`);
   const late = call.later();
-  server.scripts.functions.load(argv.at(-1)!, options.length > 0, (failure, name) => {
+  const loaded = (failure: string | null, name: string): void => {
     if (failure === null) late.reply.bulk(name);
     else late.reply.error(failure);
     late.done();
-  });
+  };
+  server.scripts.functions.load(argv.at(-1)!, options.length > 0, loaded, call.client.isOnClusterPort);
 }
 
 function list({ argv, reply, server }: ServerCall): void {
@@ -143,7 +144,12 @@ function restore(call: ServerCall): void {
     return call.reply.error(
       'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
     );
-  call.server.scripts.functions.restore(dump, policy as RestorePolicy, changed(call));
+  call.server.scripts.functions.restore(
+    dump,
+    policy as RestorePolicy,
+    changed(call),
+    call.client.isOnClusterPort,
+  );
 }
 
 function flush(call: ServerCall): void {
@@ -170,7 +176,8 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     summary: 'Deletes a library with its functions',
     complexity: 'O(1)',
     syntax: 'FUNCTION DELETE library-name',
-    run: (call) => call.server.scripts.functions.remove(call.argv[2], changed(call)),
+    run: (call) =>
+      call.server.scripts.functions.remove(call.argv[2], changed(call), call.client.isOnClusterPort),
   }),
   functionRow('flush', {
     arity: -2,

@@ -5,6 +5,7 @@ import type { ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { takeUserSettings } from '../acl/change-users.js';
 import { container, helpRow } from '../container.js';
+import { SETTINGS_OF_MASTER } from './as-master.js';
 
 const COMMON = {
   flags: ['admin', 'noscript', 'loading', 'stale'],
@@ -20,12 +21,14 @@ const get: ServerCommandSpec = {
   summary: 'Reads the settings whose names fit patterns',
   complexity: 'O(N) for N settings',
   syntax: 'CONFIG GET parameter [parameter ...]',
-  run({ argv, reply, server }) {
+  run({ argv, reply, server, client }) {
     const patterns = argv.slice(2);
     showInSettings(server.users, server.settings);
     const found = server.settings.get((name, isHidden) =>
       patterns.some((one) => (isHidden ? one.toLowerCase() === name : globMatch(one, name, true))),
     );
+    if (client.isOnClusterPort)
+      for (const pair of found) pair[1] = SETTINGS_OF_MASTER.get(pair[0]) ?? pair[1];
     // A setting that was requested by its exact name is returned in the client's spelling.
     for (const pair of found) pair[0] = patterns.find((one) => one.toLowerCase() === pair[0]) ?? pair[0];
     reply.map(found.length);

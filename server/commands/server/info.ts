@@ -1,6 +1,7 @@
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { type InfoFields, roleFields } from '../../services/info/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
+import { sectionOfMaster } from './as-master.js';
 
 /** INFO shows these sections only if they are requested by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);
@@ -33,8 +34,9 @@ export const infoCommand: ServerCommandSpec = {
     for (const title of Object.keys(sections)) {
       const name = title.toLowerCase();
       if (!all && !asked.includes(name) && !(usual && !EXTRA_SECTIONS.has(name))) continue;
-      const text = shared?.get(title) ?? textOf(title, seenBy(call, title, sections[title]));
-      if (!PER_CLIENT.has(title)) shared?.set(title, text);
+      const id = client.isOnClusterPort ? `${title} of a master` : title;
+      const text = shared?.get(id) ?? textOf(title, seenBy(call, title, sections[title]));
+      if (!PER_CLIENT.has(title)) shared?.set(id, text);
       parts.push(text);
     }
     reply.verbatim('txt', parts.join('\r\n'));
@@ -49,11 +51,12 @@ function textOf(title: string, fields: InfoFields): string {
 }
 
 /** Returns a section with the fields that depend on the client. */
-function seenBy({ server, client, argv }: ServerCall, title: string, fields: InfoFields): InfoFields {
+function seenBy(call: ServerCall, title: string, fields: InfoFields): InfoFields {
+  const { server, client, argv } = call;
   // A Redis Cluster has only database 0, so this is not a cluster client. Some clients, such as
   // redis-commander, would otherwise switch to cluster mode and database 0.
   if (title === 'Cluster' && client.db !== 0) return { cluster_enabled: 0 };
-  if (title !== 'Replication') return fields;
+  if (title !== 'Replication') return client.isOnClusterPort ? sectionOfMaster(call, title, fields) : fields;
   // The health checks of load balancers name a section, and the ready checks of libraries name none.
   const role = server.roles.tell(client, argv.length > 1);
   return {

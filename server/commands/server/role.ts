@@ -54,7 +54,8 @@ export const replicaOfCommands: readonly ServerCommandSpec[] = [
   note: 'It always fails: use [`ringkv import --follow`](from-redis.md)',
   complexity: 'O(1)',
   syntax: `${name.toUpperCase()} host port`,
-  run({ reply }) {
+  run({ reply, client }) {
+    if (client.isOnClusterPort) return reply.error('ERR REPLICAOF not allowed in cluster mode.');
     reply.error(
       'ERR a RingKV node cannot be a replica of another server. To copy and follow a Redis, run `ringkv import redis://host:port --follow`; to end that, `ringkv switch redis://host:port`',
     );

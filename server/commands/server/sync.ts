@@ -7,6 +7,8 @@ import { backupError } from './backup.js';
 /** A replica falls back on SYNC if PSYNC was refused. */
 const ONLY_COPIES =
   'ERR SYNC only serves redis-cli --rdb of Redis 6.2 or later. A replica needs PSYNC: if that was refused, its error names the cause';
+const NO_OWN_STREAM =
+  'ERR cluster-client-port sends no copy or stream of the slots of one master: use SCAN here, or copy all keys from the ordinary port of one node';
 const CAPABILITIES: readonly string[] = ['eof', 'rdb-channel-repl', 'ringkv'];
 const LONGEST_HOST = 255;
 
@@ -27,6 +29,7 @@ const sync: ServerCommandSpec = {
   syntax: 'SYNC',
   run(call) {
     const { client, server } = call;
+    if (client.isOnClusterPort) return call.reply.error(NO_OWN_STREAM);
     if (!client.syncOptions?.rdbOnly || !client.syncOptions.capabilities.has('eof'))
       return call.reply.error(ONLY_COPIES);
     server.stats.fullSyncs++;
@@ -55,6 +58,7 @@ const psync: ServerCommandSpec = {
   run(call) {
     const { argv, client, server } = call;
     if (client.isReplica) return;
+    if (client.isOnClusterPort) return call.reply.error(NO_OWN_STREAM);
     if (argv[3]?.toLowerCase() === 'failover')
       return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     const next = parseInt64(argv[2]);

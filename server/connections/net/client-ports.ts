@@ -23,16 +23,33 @@ export function backlogOf({ tcpBacklog, maxclients }: SettingValues): number {
   return tcpBacklog === USUAL_BACKLOG ? Math.max(tcpBacklog, maxclients) : tcpBacklog;
 }
 
-/** The sockets on which clients connect: `port`, `tls-port` and `unixsocket`. */
+/**
+ * Returns the TLS options of the Sentinel port and of `cluster-client-port`. Each is one port for the clients
+ * of both `port` and `tls-port`.
+ */
+export function tlsOfExtraPort(tls: PortsTls | undefined): ListenerTls | undefined {
+  return tls?.clients ?? (tls?.tlsPort && { ...tls.tlsPort, optional: true });
+}
+
+/** Says where a client has connected, unless that is `port` or `tls-port`. */
+export interface Entrance {
+  /** The path of the Unix socket. */
+  readonly path?: string;
+  readonly isClusterPort?: boolean;
+}
+
+/** The sockets on which clients connect: `port`, `tls-port`, `cluster-client-port` and `unixsocket`. */
 export class ClientPorts {
+  /** The number that was bound for `cluster-client-port`. */
+  clusterClientPort: number | undefined;
   private readonly listeners: SocketListener[] = [];
 
   constructor(
     private readonly values: SettingValues,
     private readonly tls: PortsTls | undefined,
     private readonly options: Omit<SocketListenerOptions, 'tls'>,
-    /** Called for each new connection. `path` is set only for clients of the Unix socket. */
-    private readonly letIn: (socket: Socket, path?: string) => void,
+    /** Called for each new connection. */
+    private readonly letIn: (socket: Socket, entrance?: Entrance) => void,
   ) {}
 
   /**
@@ -46,6 +63,10 @@ export class ClientPorts {
     try {
       if (unixsocket !== '') await this.listenOnPath(unixsocket);
       if (tlsPort !== 0) await this.add(tls?.tlsPort).listen(host, tlsPort, backlog);
+      if (values.clusterClientPort >= 0) {
+        const listener = this.add(tlsOfExtraPort(tls), { isClusterPort: true });
+        this.clusterClientPort = await listener.listen(host, values.clusterClientPort, backlog);
+      }
       return hasTcpPort(values) ? await this.add(tls?.clients).listen(host, values.port, backlog) : 0;
     } catch (error) {
       this.close();
@@ -66,8 +87,8 @@ export class ClientPorts {
     for (const listener of this.listeners) void listener.close();
   }
 
-  private add(tls: ListenerTls | undefined, path?: string): SocketListener {
-    const listener = new SocketListener({ ...this.options, tls }, (socket) => this.letIn(socket, path));
+  private add(tls: ListenerTls | undefined, entrance?: Entrance): SocketListener {
+    const listener = new SocketListener({ ...this.options, tls }, (socket) => this.letIn(socket, entrance));
     this.listeners.push(listener);
     return listener;
   }
@@ -76,7 +97,7 @@ export class ClientPorts {
     const mode = Number.parseInt(this.values.unixsocketperm, 8);
     try {
       await removeStale(path);
-      await this.add(undefined, path).listenOn({ path, backlog: backlogOf(this.values) });
+      await this.add(undefined, { path }).listenOn({ path, backlog: backlogOf(this.values) });
       if (mode !== 0) chmodSync(path, mode);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;

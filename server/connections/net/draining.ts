@@ -243,7 +243,8 @@ let sequence = 0;
  */
 export function tellToMove(client: ClientState, endpoint: () => string | null, ms: number): boolean {
   const { movesTo, resp } = client;
-  const address = movesTo === 'endpoint' ? endpoint() : null;
+  // The other address is an ordinary port, which must not take the place of one master.
+  const address = movesTo === 'endpoint' && !client.isOnClusterPort ? endpoint() : null;
   if (resp !== 3 || (address === null && movesTo !== 'own')) return false;
   const writer = new ReplyWriter(3);
   writer.push(4);

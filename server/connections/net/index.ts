@@ -3,7 +3,14 @@
 
 export { BackPressure } from './back-pressure.js';
 export { isKeptOut, logOut, PROTECTED } from './changed-users.js';
-export { backlogOf, ClientPorts, clientsThatFit, LOADING, openLoadingPort } from './client-ports.js';
+export {
+  backlogOf,
+  ClientPorts,
+  clientsThatFit,
+  LOADING,
+  openLoadingPort,
+  tlsOfExtraPort,
+} from './client-ports.js';
 export { isWebBrowser } from './command-checks.js';
 export { endSoon } from './connection.js';
 export { otherNode } from './draining.js';

@@ -6,7 +6,7 @@ import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
-import { type ClientPorts, clientsThatFit } from './client-ports.js';
+import { type ClientPorts, clientsThatFit, type Entrance } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining, type DrainingClock, mayStillReply, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
@@ -237,11 +237,8 @@ export class Listener {
     }
   }
 
-  /**
-   * Creates a session for a new connection of any kind. Returns undefined if the connection is rejected.
-   * `path` is set for the Unix socket.
-   */
-  accept(socket: Socket, path?: string): ClientState | undefined {
+  /** Creates a session for a new connection of any kind. Returns undefined if the connection is rejected. */
+  accept(socket: Socket, { path, isClusterPort = false }: Entrance = {}): ClientState | undefined {
     const { server, executor } = this.host;
     const { values } = server.settings;
     socket.on('error', () => {});
@@ -272,7 +269,9 @@ export class Listener {
       isUsedInPieces: (name, index) =>
         !client.transaction.active && server.table.names.find([name])?.spec.valueAt === index,
     });
-    client.via = viaOf(socket, path, values.tlsPort);
+    client.via = isClusterPort && 'encrypted' in socket ? 'tls-port' : viaOf(socket, path, values.tlsPort);
+    client.isOnClusterPort = isClusterPort;
+    client.knewSlotsAt = server.preciseNow();
     client.become(server.users.default);
     client.transaction = new Transaction(client, executor);
     const session = new Session(client, decoder, this.host);

@@ -9,12 +9,14 @@ import type { ClientState } from '../../services/client/index.js';
  * primary.
  */
 const FAILOVER_MS = 3000;
+const WITHOUT_EFFECT = /^-NOQUORUM .*(not applied|nothing was \w+)\r\n$/;
 
 /**
  * Whether to disconnect the client because this node is cut off. A client that uses Sentinel asks for another
  * node only when its connection ends.
  */
 export function hasToMove(client: ClientState, { settings, availability }: ServerContext): boolean {
+  if (client.isOnClusterPort) return false;
   if (settings.values.sentinelPort < 0 || client.via === 'process' || client.via === 'unixsocket')
     return false;
   return availability.isCutOff && !availability.serves(client);
@@ -28,6 +30,11 @@ export function hasToMove(client: ClientState, { settings, availability }: Serve
 export function explainOutage(reply: ReplyWriter, client: ClientState, server: ServerContext): void {
   const line = reply.errorLine;
   if (line === undefined || !/^-(NOQUORUM|UNBLOCKED|NOREPLICAS) /.test(line)) return;
+  // A cluster client looks for another master only after CLUSTERDOWN. It also repeats the command then.
+  if (client.isOnClusterPort && WITHOUT_EFFECT.test(line)) {
+    reply.take();
+    return reply.raw(line.replace('NOQUORUM', 'CLUSTERDOWN'));
+  }
   if (hasToMove(client, server)) {
     client.closeAfterReply = true;
     if (server.availability.outageMs < FAILOVER_MS) client.replyMode = 'off';

@@ -100,9 +100,9 @@ export class SingleMaster implements NodePart {
   }
 }
 
-/** False for the node's own connections, imports and backups, which work alike in every role. */
-function isApplication({ via, isImporting, syncOptions }: ClientState): boolean {
-  return via !== 'process' && !isImporting && syncOptions === null;
+/** False for the node's own connections, imports, backups and cluster clients, which no role concerns. */
+function isApplication({ via, isImporting, syncOptions, isOnClusterPort }: ClientState): boolean {
+  return via !== 'process' && !isImporting && syncOptions === null && !isOnClusterPort;
 }
 
 /**

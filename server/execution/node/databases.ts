@@ -99,8 +99,8 @@ export class Databases implements Keyspace {
     this.store.whenCurrent(() => this.stored.scan(this.physical[db], cursor, count, done, filter));
   }
 
-  size(db: number, done: (error: Failure, keys: number) => void): void {
-    this.store.whenCurrent(() => this.stored.size(this.physical[db], done));
+  size(db: number, done: (error: Failure, keys: number) => void, slots?: Uint8Array): void {
+    this.store.whenCurrent(() => this.stored.size(this.physical[db], done, slots));
   }
 
   slotSize(db: number, slot: number, done: (error: Failure, keys: number) => void): void {
@@ -116,8 +116,8 @@ export class Databases implements Keyspace {
     this.stored.slotKeys(this.physical[db], slot, count, done);
   }
 
-  randomKey(db: number, done: (error: Failure, key: string | undefined) => void): void {
-    this.store.whenCurrent(() => this.stored.randomKey(this.physical[db], done));
+  randomKey(db: number, done: (error: Failure, key: string | undefined) => void, slots?: Uint8Array): void {
+    this.store.whenCurrent(() => this.stored.randomKey(this.physical[db], done, slots));
   }
 
   flush(db: number | undefined, done: (error: Failure) => void): void {

@@ -3,6 +3,7 @@
 
 export { ClusterUsers } from './cluster-users.js';
 export { Databases } from './databases.js';
+export { LostSlots } from './lost-slots.js';
 export { answered, Question } from './questions.js';
 export { Redirects } from './redirects.js';
 export { followReplicas } from './ring-replicas.js';

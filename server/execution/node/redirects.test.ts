@@ -70,6 +70,15 @@ describe("the node that should run a client's command", () => {
       }
     });
 
+    it('stays the former master until the first redirected command has come back', () => {
+      const key = KEYS.find((one) => topology.replicas(slotOf(one))[1] === 0)!;
+      const line = ask('SET', key, '1');
+      expect(['2', '3', '1'].map((value) => ask('SET', key, value))).toEqual([line, line, line]);
+      topology.setAlive(replicaOf(key), false);
+      const replies = ['2', '3', '1', '2', '3'].map((value) => ask('SET', key, value));
+      expect(replies).toEqual([line, line, null, null, null]);
+    });
+
     it('changes as members go down and come up', () => {
       for (const node of [1, 2, 3]) topology.setAlive(node, false);
       for (const key of KEYS)
@@ -118,7 +127,6 @@ describe("the node that should run a client's command", () => {
     });
 
     it('is the coordinator, for a lone command on one slot', () => {
-      expect(ask('SET', away, 'v')).toMatch(SLOT);
       isLone = false;
       expect(ask('SET', away, 'v')).toBeNull();
       isLone = true;
@@ -126,12 +134,34 @@ describe("the node that should run a client's command", () => {
       client.transaction.begin();
       expect(ask('SET', away, 'v')).toBeNull();
       expect(ask('EXEC')).toBeNull();
+      client.transaction.discard();
+      expect(ask('SET', away, 'v')).toMatch(SLOT);
+    });
+
+    it('is the coordinator for all that follows a redirected command of its slot', () => {
+      expect(ask('SET', away, 'old')).toMatch(SLOT);
+      expect(ask('SET', away, 'new')).toMatch(SLOT);
+      expect(ask('SET', away, 'old')).toMatch(SLOT);
+      for (const _ of [1, 2]) expect(ask('GET', away)).toMatch(SLOT);
+      desk.now += 5000;
+      topology.setSlow(new Set([0]));
+      isLone = false;
+      expect(ask('DEL', `{${away}}1`, `{${away}}2`)).toMatch(SLOT);
+      client.transaction.begin();
+      expect(ask('SET', away, 'newest')).toMatch(SLOT);
+    });
+
+    it('is the coordinator for equal commands whose order shows, unless the client cannot follow', () => {
+      const redirected = () => Array.from({ length: 5 }, () => ask('LPOP', away) !== null);
+      expect(redirected()).toEqual([true, true, true, true, false]);
+      client.libName = 'ioredis';
+      expect(redirected()).toEqual([true, true, true, true, true]);
     });
 
     it('is this one if the client returns without following the redirect', () => {
       const [, another] = KEYS.filter((key) => replicaOf(key) !== 0);
       const sent = [away, away, away, another, away].map((key) => ask('GET', key) !== null);
-      expect(sent).toEqual([true, false, true, true, true]);
+      expect(sent).toEqual([true, false, true, true, false]);
     });
 
     it('is this one again after RESET, and with `no`', () => {
@@ -140,6 +170,7 @@ describe("the node that should run a client's command", () => {
       desk.settings.set([['cluster-redirects', 'auto']]);
       expect(ask('SET', away, 'v')).toMatch(SLOT);
       client.routing = new RoutingDetector();
+      client.redirected = null;
       expect(ask('SET', away, 'v')).toBeNull();
     });
   });

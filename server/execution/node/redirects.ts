@@ -1,18 +1,15 @@
-import { mastersOf, NOBODY, SLOTS, slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { NOBODY, SLOTS, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { clusterNode, type ServerContext } from '../../services/call/index.js';
-import type { ClientState } from '../../services/client/index.js';
+import { NEWS_MS, type ServerContext } from '../../services/call/index.js';
+import { type ClientState, type Redirected, RedirectedSlots } from '../../services/client/index.js';
 import type { CommandRow } from '../../services/table/index.js';
 
-/**
- * The time allowed for all nodes to learn that the set of slow members has changed, in ms. No client is
- * redirected meanwhile.
- */
-const NEWS_MS = 1000;
+/** A client that names no library cannot follow a redirect, if it has got this many for one command. */
+const FUTILE_REDIRECTS = 4;
 
 /**
- * Decides whether a client is redirected to another node. With `cluster-redirects yes`, every client must
- * send each key to its node, as in Redis Cluster (`getNodeByQuery`,
+ * Decides whether a client is redirected to another node. On `cluster-client-port`, and with
+ * `cluster-redirects yes`, every client must send each key to its node, as in Redis Cluster (`getNodeByQuery`,
  * https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto`,
  * only clients whose keys show that they route by slot are redirected. A connection's commands do not show
  * this: plain clients send `CLUSTER NODES` too, and cluster libraries send it on separate connections.
@@ -22,9 +19,11 @@ const NEWS_MS = 1000;
  * A MOVED names a live node that, in this node's view, comes earlier in the slot's preference list. Each node
  * counts itself as alive, so a chain of redirects moves up the list and ends, even while nodes disagree about
  * which are alive. Only a slow node redirects down the list, so redirects pause until all nodes have learned
- * which members are slow.
+ * which members are slow. On `cluster-client-port`, only a slot's former master pauses them.
  */
 export class Redirects {
+  /** Called when the keys of a client on an ordinary port show that it routes by slot. */
+  onRoutesBySlot: (client: ClientState) => void = () => {};
   private shares: Shares = { commands: 0, replicaReads: 0 };
   /** The topology's `membershipVersion` for which `shares` was computed. */
   private sharesAt = 0;
@@ -43,32 +42,67 @@ export class Redirects {
    * is true if the client sent no other command with this one, and awaits no other reply.
    */
   objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
-    const { clusterRedirects } = this.server.settings.values;
-    if (clusterRedirects === 'no' || client.isImporting) return null;
-    const isForAll = clusterRedirects === 'yes';
+    const mode = client.isOnClusterPort ? 'yes' : this.server.settings.values.clusterRedirects;
+    if (mode === 'no' || client.isImporting) return null;
+    const isForAll = mode === 'yes';
     if (!isForAll && client.routing.judged && !client.routing.bySlot) return null;
     const topology = this.server.topology();
     if (topology === null) return null;
     // If this node has every slot, a client's routing cannot be observed, and no other node is closer to a
     // key.
-    if (!isForAll && (topology.alone || topology.unsharded)) return null;
+    if (!isForAll && topology.allowsCrossSlot && client.redirected === null) return null;
     const slot = slotsOf(client, row, argv);
     if (slot === null) return null;
     if (slot === 'several')
-      return isForAll && (topology.alone || !topology.unsharded) ? Errors.crossSlot : null;
+      return client.isOnClusterPort || (isForAll && (topology.alone || !topology.unsharded))
+        ? Errors.crossSlot
+        : null;
+    const isHere = this.isHere(topology, slot, client, row);
+    if (isHere && client.redirected === null) return null;
+    const now = this.server.preciseNow();
+    const master = this.server.masters.bySlot[slot];
+    const earlier = client.redirected?.find(slot, now);
+    // The master has changed while redirected commands are on their way. This one takes the same way, until
+    // one of them has come back.
+    if (
+      earlier !== undefined &&
+      earlier.target !== master &&
+      now - earlier.atMs < NEWS_MS &&
+      !earlier.has(argv)
+    )
+      return this.send(earlier, slot, argv, client);
+    if (master === topology.self) client.redirected?.close(slot);
+    if (isHere || (master === NOBODY && !isForAll)) return null;
+    if (earlier === undefined) {
+      if (!isForAll && !(isLone && canFollow(client) && !topology.allowsCrossSlot)) return null;
+      if (!client.isOnClusterPort && this.isNews(topology)) return null;
+    } else if (!isForAll && isLone && hasComeBack(earlier, client, row, argv)) {
+      earlier.forgetCommands();
+      return null;
+    }
+    if (master === NOBODY) return movedLine(this.server, slot, client);
+    client.redirected ??= new RedirectedSlots();
+    return this.send(client.redirected.open(slot, master, now), slot, argv, client);
+  }
+
+  /** Whether a cluster client would send the command to this node. The client's detector sees the answer. */
+  private isHere(topology: Topology, slot: number, client: ClientState, row: CommandRow): boolean {
+    const { masters } = this.server;
+    if (client.isOnClusterPort) return masters.serves(slot);
     const isWrite =
       row.spec.name === 'exec' ? client.transaction.commands.some((one) => one.row.isWrite) : row.isWrite;
     const readsReplica = client.readonlyMode && !isWrite;
-    const isHere = mastersOf(topology)[slot] === topology.self || (readsReplica && topology.isSource(slot));
-    if (!isForAll) {
-      const { commands, replicaReads } = this.sharesOf(topology);
-      client.routing.sees(slot, isHere, readsReplica ? replicaReads : commands);
-      if (!isLone || !canFollow(client) || topology.masters[slot] === NOBODY) return null;
-    }
-    if (isHere || this.isNews(topology)) return null;
-    // A client that returns with the same slot could not follow the redirect, so serve it here.
-    if (!isForAll && client.routing.comesBack(slot)) return null;
-    return this.moved(topology, slot, client);
+    const isHere = masters.own[slot] === 1 || (readsReplica && topology.isSource(slot));
+    if (topology.allowsCrossSlot || client.routing.judged) return isHere;
+    const { commands, replicaReads } = this.sharesOf(topology);
+    client.routing.sees(slot, isHere, readsReplica ? replicaReads : commands);
+    if (client.routing.bySlot) this.onRoutesBySlot(client);
+    return isHere;
+  }
+
+  private send(redirected: Redirected, slot: number, argv: readonly string[], client: ClientState): string {
+    redirected.add(argv);
+    return movedLine(this.server, slot, client, redirected.target);
   }
 
   /**
@@ -91,13 +125,34 @@ export class Redirects {
     }
     return this.shares;
   }
+}
 
-  private moved(topology: Topology, slot: number, { via }: ClientState): string {
-    const owner = mastersOf(topology)[slot];
-    if (owner === NOBODY) return 'CLUSTERDOWN Hash slot not served';
-    const { host, port } = clusterNode(topology.members[owner], this.server.memberViews()[owner], via);
-    return `MOVED ${slot} ${host}:${port}`;
-  }
+/** Returns the error line that sends a client to a member, by default to the slot's master. */
+export function movedLine(
+  server: ServerContext,
+  slot: number,
+  { via }: ClientState,
+  member: number = server.masters.bySlot[slot],
+): string {
+  if (member === NOBODY) return 'CLUSTERDOWN Hash slot not served';
+  const { host, port } = server.masters.nodeOf(member, server.memberViews()[member], via);
+  return `MOVED ${slot} ${host}:${port}`;
+}
+
+/**
+ * Whether the client has returned with a command because it could not follow the redirect. phpredis never
+ * reconnects to a node that has once refused a connection, and would come back for ever. But an equal command
+ * may also be a later one, so it is served at once only if the order of the two cannot matter.
+ */
+function hasComeBack(
+  earlier: Redirected,
+  client: ClientState,
+  row: CommandRow,
+  argv: readonly string[],
+): boolean {
+  const repeats = earlier.repeatsOf(argv);
+  if (earlier.isUniform && (row.isRead || row.spec.overwrites?.(argv))) return repeats > 0;
+  return client.libName === '' && repeats >= FUTILE_REDIRECTS;
 }
 
 /**

@@ -17,6 +17,7 @@ export const Errors = {
   noKey: 'ERR no such key',
   wrongType: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
+  notInCluster: (what: string) => `ERR ${what} is not allowed in cluster mode`,
   notCluster: 'ERR This instance has cluster support disabled',
   noAuth: 'NOAUTH Authentication required.',
   outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",

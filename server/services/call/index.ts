@@ -18,7 +18,7 @@ export {
   TELL_IMPORT,
   withInternal,
 } from './followed-import.js';
-export type { Keyspace, ScanItem } from './keyspace.js';
+export type { Keyspace, ScanItem, Walks } from './keyspace.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
 export { REPLICATION_ID_DIGITS, type ReplicaCalls } from './replicas.js';
@@ -37,5 +37,6 @@ export {
   type WholeRequest,
 } from './server-call.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
+export { NEWS_MS, SlotMasters } from './slot-masters.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';
-export { type Walks, walksOf } from './walk-quorum.js';
+export { walksOf } from './walk-quorum.js';

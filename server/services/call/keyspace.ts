@@ -21,7 +21,8 @@ export interface Keyspace {
     done: (error: string | null, next: number, items: ScanItem[]) => void,
     filter?: ScanFilter,
   ): void;
-  size(db: number, done: (error: string | null, keys: number) => void): void;
+  /** Counts the live keys. `slots` narrows this and `randomKey` as it does a scan. */
+  size(db: number, done: (error: string | null, keys: number) => void, slots?: Uint8Array): void;
   /** Counts the live keys of one slot. */
   slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void;
   /** Lists up to `count` live keys of one slot. */
@@ -32,7 +33,11 @@ export interface Keyspace {
     done: (error: string | null, keys: readonly string[]) => void,
   ): void;
   /** Picks a random key, or undefined if the database is empty. */
-  randomKey(db: number, done: (error: string | null, key: string | undefined) => void): void;
+  randomKey(
+    db: number,
+    done: (error: string | null, key: string | undefined) => void,
+    slots?: Uint8Array,
+  ): void;
   /**
    * Flushes one database, or all if `db` is undefined. Keys written earlier disappear on every node,
    * including nodes that are down at the time.
@@ -41,3 +46,5 @@ export interface Keyspace {
   /** Swaps two databases. This fails in a cluster of several nodes. */
   swap(a: number, b: number, done: (error: string | null) => void): void;
 }
+
+export type Walks = Pick<Keyspace, 'scan' | 'size' | 'slotSize' | 'slotKeys' | 'randomKey'>;

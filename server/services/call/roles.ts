@@ -68,6 +68,7 @@ export class Roles {
    * may share its host with a client that wants a replica, and must still find a master.
    */
   tell(client: ClientState, mayBeBalancer = false): Role {
+    if (client.isOnClusterPort) return { name: 'master', replicas: [] };
     if (this.singleMaster !== undefined) return this.singleMaster.tell(client, mayBeBalancer);
     if (this.availability.isOutOfService(client)) return STRANDED;
     const master: Role = { name: 'master', replicas: this.replicas.connected };

@@ -36,6 +36,7 @@ import type { Origin } from './origin.js';
 import type { ReplicaCalls } from './replicas.js';
 import type { Roles } from './roles.js';
 import type { SharedEvents } from './shared-events.js';
+import type { SlotMasters } from './slot-masters.js';
 import type { SyncedCopies } from './synced-copies.js';
 
 /**
@@ -175,6 +176,7 @@ export interface ServerContext {
   readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;
   readonly availability: Pick<Availability, 'serves' | 'isCutOff' | 'outageMs' | 'isOutOfService'>;
   readonly roles: Roles;
+  readonly masters: SlotMasters;
   /** Returns why a joining node has to wait for an operator, or null if it need not. */
   shardingObjection(): string | null;
   /** Writes a script's `redis.log` line to the server's log. */

@@ -1,8 +1,7 @@
 import { DEFAULT, parseLevel } from '../../../cluster/ring/index.js';
-import type { Keyspace } from './keyspace.js';
+import type { Walks } from './keyspace.js';
+import { masterWalks } from './master-walks.js';
 import type { ServerCall } from './server-call.js';
-
-export type Walks = Pick<Keyspace, 'scan' | 'size' | 'slotSize' | 'slotKeys' | 'randomKey'>;
 
 /**
  * Returns the walks of the keyspace for this call. They fail if this node reaches too few replicas for the
@@ -10,7 +9,7 @@ export type Walks = Pick<Keyspace, 'scan' | 'size' | 'slotSize' | 'slotKeys' | '
  * that has turned out to be unreachable.
  */
 export function walksOf(call: ServerCall): Walks {
-  const { keyspace } = call.server;
+  const keyspace = call.client.isOnClusterPort ? masterWalks(call) : call.server.keyspace;
   const checked =
     <Result extends unknown[]>(done: (error: string | null, ...result: Result) => void, slot?: number) =>
     (error: string | null, ...result: Result): void =>
@@ -35,6 +34,7 @@ function refusalOf({ server, client, whole }: ServerCall, onlySlot?: number): st
   if (client.readonlyMode && whole.readLevel === DEFAULT) return null;
   const byDefault = parseLevel(server.settings.values.readQuorum)!;
   for (const { slot } of onlySlot === undefined ? topology.samples : [{ slot: onlySlot }]) {
+    if (client.isOnClusterPort && !topology.unsharded && server.masters.own[slot] === 0) continue;
     const live = topology.liveReplicas(slot);
     if (live < topology.majorityOf(slot) && live < topology.needed(slot, whole.readLevel, byDefault))
       return `NOQUORUM only ${live} of ${topology.sizeOf(slot)} replicas can be reached, so the keys may be outdated: ask another node, or read at level ONE; nothing was read`;

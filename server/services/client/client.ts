@@ -8,6 +8,7 @@ import type { ClientSubscriptions } from './client-subscriptions.js';
 import type { ClientTracking } from './client-tracking.js';
 import type { ClientTransaction } from './client-transaction.js';
 import { ClientWrites } from './client-writes.js';
+import type { RedirectedSlots } from './redirected-slots.js';
 import { RoutingDetector } from './routing-detector.js';
 
 /** CLIENT REPLY modes; `skip-next` becomes `skip` for exactly one command. */
@@ -41,6 +42,10 @@ export class ClientState {
    * such as those of HTTP requests and loaders.
    */
   via: 'port' | 'tls-port' | 'unixsocket' | 'process' = 'port';
+  /** True on `cluster-client-port`. `via` then names the ordinary port with the same encryption. */
+  isOnClusterPort = false;
+  /** When the client connected, last asked for the slots or last scanned, by `preciseNow`. */
+  knewSlotsAt = 0;
   name = '';
   libName = '';
   libVersion = '';
@@ -66,6 +71,8 @@ export class ClientState {
   followRun = 0;
   /** Detects whether the client sends each key to the key's coordinator. Such a client can follow a MOVED. */
   routing = new RoutingDetector();
+  /** The client's recent redirects, or null before the first. */
+  redirected: RedirectedSlots | null = null;
   readLevel: Level = DEFAULT;
   writeLevel: Level = DEFAULT;
   /** The time of the client's last command, or of connecting if it has sent none, in Unix ms. */
@@ -108,7 +115,7 @@ export class ClientState {
    */
   subscriptions: ClientSubscriptions | null = null;
   /** The state of the client's running blocking command, such as BLPOP, or null if there is none. */
-  blocked: Pick<BlockedClient, 'isBlocked' | 'end'> | null = null;
+  blocked: (Pick<BlockedClient, 'isBlocked' | 'end'> & { readonly firstSlot?: number }) | null = null;
   /** Whether CLIENT PAUSE is holding back the client's next command. */
   isPaused: () => boolean = () => false;
   /**

@@ -14,4 +14,5 @@ export type {
   WatchedKey,
 } from './client-transaction.js';
 export { WriteSpan } from './client-writes.js';
+export { type Redirected, RedirectedSlots } from './redirected-slots.js';
 export { RoutingDetector } from './routing-detector.js';

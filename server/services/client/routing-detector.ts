@@ -30,11 +30,6 @@ export class RoutingDetector {
   private bits = 0;
   private misses = 0;
   private readonly slots = new Set<number>();
-  /**
-   * The slot of the client's last redirect. It is null if there was none, or if the client has come back with
-   * that slot.
-   */
-  private sentFor: number | null = null;
 
   /**
    * Records that the client used a key in `slot`. `isOwn` is true if this node is the right one for the key.
@@ -47,17 +42,6 @@ export class RoutingDetector {
     this.slots.add(slot);
     this.bits += bits;
     if (this.bits >= ENOUGH_BITS || this.slots.size === MAX_SLOTS) this.judge(this.bits >= ENOUGH_BITS);
-  }
-
-  /**
-   * Call this before redirecting the client. Returns true if its last redirect was for the same slot, which
-   * suggests that it could not follow. phpredis never reconnects to a node that has once refused a
-   * connection, and would come back for ever.
-   */
-  comesBack(slot: number): boolean {
-    const isBack = this.sentFor === slot;
-    this.sentFor = isBack ? null : slot;
-    return isBack;
   }
 
   private miss(): void {

@@ -1,7 +1,8 @@
 import type { Assembly } from '../../../cluster/node/index.js';
+import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { type CollectionType, SET, SORTED_SET, STREAM, TOMBSTONE } from '../../../storage/values/index.js';
 import { type EventClass, parseClasses, type Settings } from '../../settings/config/index.js';
-import { type CallWatcher, runCommand, type ServerCall } from '../call/index.js';
+import { type CallWatcher, runCommand, type ServerCall, type SlotMasters } from '../call/index.js';
 import { Kind } from '../client/index.js';
 import { isLive, longestLife } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
@@ -61,6 +62,8 @@ export class KeyEvents implements CallWatcher {
   constructor(
     private readonly subscribers: Subscribers,
     settings: Settings,
+    /** Returns the member that reports the key's events on `cluster-client-port`, or undefined if all do. */
+    private readonly masterOf: (key: string) => number | undefined,
   ) {
     subscribers.cluster.listenersChanged = () => this.look();
     let own = '';
@@ -80,6 +83,7 @@ export class KeyEvents implements CallWatcher {
   /** Creates an instance that also publishes this node's expirations and evictions. */
   static of(
     subscribers: Subscribers,
+    masters: SlotMasters,
     settings: Settings,
     {
       node,
@@ -89,7 +93,11 @@ export class KeyEvents implements CallWatcher {
     }: Pick<Assembly, 'node' | 'sweeper' | 'fieldSweeper' | 'eviction'>,
     keyspace: { numberOf(stored: number): number },
   ): KeyEvents {
-    const events = new KeyEvents(subscribers, settings);
+    const events = new KeyEvents(subscribers, settings, (key) =>
+      node.ready && node.topology.clusterLevel >= ClusterLevel.ForeignEvents
+        ? masters.bySlot[slotOf(key)]
+        : undefined,
+    );
     // Every replica removes expired keys, but only the slot's first live replica publishes the event.
     sweeper.onExpired = ({ db, slot, key }) => {
       if (!events.isOn || !node.ready || node.topology.firstLive[slot] !== node.topology.self) return;
@@ -149,8 +157,9 @@ export class KeyEvents implements CallWatcher {
   private tell({ type, name, db, key }: KeyEvent, isForAbsent = true): void {
     const wants = (how: EventClass): boolean => this.wanted.some((one) => one.has(type) && one.has(how));
     const { subscribers } = this;
-    if (wants('K')) subscribers.publish(Kind.Channel, `__keyspace@${db}__:${key}`, name, isForAbsent);
-    if (wants('E')) subscribers.publish(Kind.Channel, `__keyevent@${db}__:${name}`, key, isForAbsent);
+    const master = this.masterOf(key);
+    if (wants('K')) subscribers.publish(Kind.Channel, `__keyspace@${db}__:${key}`, name, isForAbsent, master);
+    if (wants('E')) subscribers.publish(Kind.Channel, `__keyevent@${db}__:${name}`, key, isForAbsent, master);
   }
 }
 

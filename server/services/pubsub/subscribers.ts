@@ -12,7 +12,7 @@ import {
   type Subscription,
 } from '../../../cluster/pubsub/index.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
-import type { Transport } from '../../../cluster/rpc/index.js';
+import { type PeerId, SELF, type Transport } from '../../../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../../../cluster/transport/index.js';
 import type { Turn } from '../../../cluster/turn.js';
 import { globMatch } from '../../protocol/formats/index.js';
@@ -103,25 +103,51 @@ export class Subscribers implements Audience {
     client.subscriptions = null;
   }
 
-  /** Returns the number of subscribers in the whole cluster that a message on this channel would reach. */
-  reach(kind: ChannelKind, channel: string): number {
+  /** Ends a subscription that the client has not asked to end, and tells the client. */
+  endShardChannel(client: ClientState, channel: string): void {
+    this.unsubscribe(client, Kind.ShardChannel, channel);
+    const writer = new ReplyWriter(client.resp);
+    writer.push(3);
+    writer.bulk('sunsubscribe');
+    writer.bulk(channel);
+    writer.integer(client.subscriptions!.countWith(Kind.ShardChannel));
+    client.push(writer.take(), NO_SLOTS);
+  }
+
+  /**
+   * Returns the number of subscribers that a message on this channel would reach. A master of a Redis Cluster
+   * counts only its own.
+   */
+  reach(kind: ChannelKind, channel: string, publisher: ClientState): number {
     let clients = 0;
-    for (const listeners of this.cluster.everywhere()) clients += listeners.reached(kind, channel, globMatch);
+    for (const listeners of this.cluster.everywhere()) {
+      clients += listeners.reached(kind, channel, globMatch);
+      if (publisher.isOnClusterPort) break;
+    }
     return clients;
   }
 
-  /** Sends a message to its subscribers in the whole cluster. See `PubSub.publish` for `isForAbsent`. */
-  publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true): void {
-    this.deliver(kind, channel, message, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
-    this.cluster.publish(kind, channel, message, isForAbsent);
+  /** Sends a message to its subscribers in the whole cluster. `PubSub.publish` explains the arguments. */
+  publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true, master?: PeerId): void {
+    const isForeign = (master ?? SELF) !== SELF;
+    this.deliver(kind, channel, message, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, isForeign);
+    this.cluster.publish(kind, channel, message, isForAbsent, master);
   }
 
-  deliver(kind: ChannelKind, channel: string, message: string, at: number, change: number): void {
+  deliver(
+    kind: ChannelKind,
+    channel: string,
+    message: string,
+    at: number,
+    change: number,
+    isForeign: boolean,
+  ): void {
     const type = kind === Kind.ShardChannel ? 'smessage' : 'message';
-    tell(this.clients[kind].get(channel), [type, channel, message], at, change);
+    tell(this.clients[kind].get(channel), [type, channel, message], at, change, isForeign);
     if (kind !== Kind.Channel) return;
     for (const [pattern, clients] of this.clients[Kind.Pattern])
-      if (globMatch(pattern, channel)) tell(clients, ['pmessage', pattern, channel, message], at, change);
+      if (globMatch(pattern, channel))
+        tell(clients, ['pmessage', pattern, channel, message], at, change, isForeign);
   }
 
   disconnect(dropped: Dropped, hasMissed: (subscription: Subscription) => boolean): void {
@@ -148,11 +174,18 @@ export class Subscribers implements Audience {
 }
 
 /** Sends a message to those of the clients that had subscribed by the time `at` and this `change`. */
-function tell(clients: Clients | undefined, words: readonly string[], at: number, change: number): void {
+function tell(
+  clients: Clients | undefined,
+  words: readonly string[],
+  at: number,
+  change: number,
+  isForeign: boolean,
+): void {
   if (clients === undefined) return;
   const written: Partial<Record<RespVersion, ReplyBytes>> = {};
   for (const [client, subscription] of clients) {
-    if (subscription.at > at || subscription.change > change) continue;
+    if (subscription.at > at || subscription.change > change || (isForeign && client.isOnClusterPort))
+      continue;
     written[client.resp] ??= pushed(client.resp, words);
     client.push(written[client.resp]!, NO_SLOTS);
   }

@@ -22,6 +22,8 @@ export type RestorePolicy = 'append' | 'replace' | 'flush';
  */
 export class FunctionLibraries {
   private catalogue: ReadonlyMap<string, Library> | undefined;
+  /** The stored code of the libraries that this node's own clients have loaded, and null for deleted ones. */
+  private readonly askedHere = new Map<string, string | null>();
 
   constructor(
     private readonly engines: LuaEngines,
@@ -29,6 +31,8 @@ export class FunctionLibraries {
   ) {
     store.fact.onChange = () => {
       this.catalogue = undefined;
+      for (const { name, code } of store.fact.value)
+        if (this.askedHere.get(name) !== code) this.askedHere.delete(name);
       for (const engine of engines.all) engine.flushLibraries();
     };
   }
@@ -59,31 +63,51 @@ export class FunctionLibraries {
   }
 
   /** Runs FUNCTION LOAD. `done` gets an error line, or null and the library's name. */
-  load(code: string, mayReplace: boolean, done: (failure: string | null, name: string) => void): void {
-    const library = this.read(code, mayReplace, this.all);
+  load(
+    code: string,
+    mayReplace: boolean,
+    done: (failure: string | null, name: string) => void,
+    asMaster = false,
+  ): void {
+    const library = this.read(code, mayReplace || (asMaster && this.isEcho(code)), this.all);
     if (typeof library === 'string') return done(library, '');
-    this.store.change(new Map([[library.name, code]]), (failure) => done(failure, library.name));
+    this.change(new Map([[library.name, code]]), (failure) => done(failure, library.name));
   }
 
-  remove(name: string, done: Done): void {
-    if (!this.all.has(name)) return done('ERR Library not found');
-    this.store.change(new Map([[name, null]]), done);
+  remove(name: string, done: Done, asMaster = false): void {
+    if (!this.all.has(name) && !(asMaster && this.isEcho(null, name))) return done('ERR Library not found');
+    this.change(new Map([[name, null]]), done);
   }
 
   flush(done: Done): void {
     this.replaceAll(new Map(), done);
   }
 
-  restore(dump: string, policy: RestorePolicy, done: Done): void {
+  restore(dump: string, policy: RestorePolicy, done: Done, asMaster = false): void {
     const codes = librariesOf(dump, dump.length * 300);
     if (typeof codes === 'string') return done(codes);
     const all = new Map(policy === 'flush' ? [] : this.all);
     for (const code of codes) {
-      const library = this.read(code, policy === 'replace', all);
+      const library = this.read(code, policy === 'replace' || (asMaster && this.isEcho(code)), all);
       if (typeof library === 'string') return done(library.replace(/^(ERR Library) '(\w+)'/, '$1 $2'));
       all.set(library.name, library);
     }
+    for (const { name, code } of all.values()) if (codes.includes(code)) this.askedHere.set(name, code);
     this.replaceAll(all, done);
+  }
+
+  /**
+   * Whether another node has already made this change. Each master of a Redis Cluster has its own libraries,
+   * so cluster clients send a change to all, and each must accept it once.
+   */
+  private isEcho(code: string | null, name?: string): boolean {
+    const stored = this.store.fact.value.find((one) => one.code === code && one.name === (name ?? one.name));
+    return stored !== undefined && !this.askedHere.has(stored.name);
+  }
+
+  private change(codes: ReadonlyMap<string, string | null>, done: Done): void {
+    for (const [name, code] of codes) this.askedHere.set(name, code);
+    this.store.change(codes, done);
   }
 
   private replaceAll(wanted: ReadonlyMap<string, Library>, done: Done): void {
@@ -91,7 +115,7 @@ export class FunctionLibraries {
     for (const name of this.store.codes.keys()) if (!wanted.has(name)) changes.set(name, null);
     for (const [name, { code }] of wanted) if (this.store.codes.get(name) !== code) changes.set(name, code);
     if (changes.size === 0) done(null);
-    else this.store.change(changes, done);
+    else this.change(changes, done);
   }
 
   /**

@@ -19,7 +19,8 @@ type Rule = readonly [isBroken: boolean, what: string];
 /** Returns an error message for each invalid combination of settings. */
 export function conflictsIn(values: SettingValues): string[] {
   const { replicas, readQuorum, writeQuorum, heartbeatInterval, heartbeatTimeout } = values;
-  const { seeds, clusterSecret, conflictPolicy, databases, rebuild, port, busPort } = values;
+  const { seeds, clusterSecret, conflictPolicy, databases, rebuild, port, busPort, clusterClientPort } =
+    values;
   const isAlone = seeds.length === 0;
   const beyond = conflictPolicy.find(({ db }) => db !== null && db >= databases);
   const rules: readonly Rule[] = [
@@ -58,6 +59,15 @@ export function conflictsIn(values: SettingValues): string[] {
     [
       !hasTcpPort(values) && values.sentinelPort >= 0,
       'sentinel-port is set, but this node has no TCP port for the Sentinel to send clients to: set port, or remove sentinel-port',
+    ],
+    [
+      clusterClientPort > 0 &&
+        [port, values.tlsPort, values.sentinelPort, busPort].includes(clusterClientPort),
+      `cluster-client-port is ${clusterClientPort}, which is already port, tls-port, sentinel-port or bus-port: give it a port of its own`,
+    ],
+    [
+      !hasTcpPort(values) && clusterClientPort >= 0,
+      'cluster-client-port is set, but this node has no ordinary TCP port: set port, or remove cluster-client-port',
     ],
     [
       rebuild && isAlone,

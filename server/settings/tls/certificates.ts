@@ -31,7 +31,6 @@ class Certificates {
   /** The TLS options of each listener. They are undefined for a listener without TLS. */
   readonly clients: ListenerTls | undefined;
   readonly tlsPort: ListenerTls | undefined;
-  readonly sentinel: ListenerTls | undefined;
   readonly nodes: ListenerTls | undefined;
   /**
    * Called whenever new files are put to use. The HTTP port needs this, because it does not look up the
@@ -65,7 +64,6 @@ class Certificates {
         : { identity: () => this.current.identity, optional: use === 'optional', asksForCertificate };
     this.clients = port(values.tls, () => values.tlsAuthClients);
     this.tlsPort = port(values.tlsPort === 0 ? 'no' : 'yes', () => values.tlsAuthClients);
-    this.sentinel = this.clients ?? (this.tlsPort && { ...this.tlsPort, optional: true });
     const bus = port(values.tlsCluster, () => true);
     this.nodes = bus && { ...bus, clientIdentity: () => this.current.client?.identity };
     settings.onSet([...TLS_FILE_SETTINGS, 'tls-auth-clients'], () => {

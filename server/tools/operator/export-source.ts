@@ -29,7 +29,10 @@ async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
  */
 export async function whatIsMissing(redis: Redis): Promise<readonly string[]> {
   const info = await replyOrRefusal(() => redis.info());
-  // On any RingKV node, SCAN covers the whole cluster.
+  const ordinary = /^ringkv_ordinary_port:(\d+)/m.exec(String(info))?.[1];
+  if (ordinary !== undefined)
+    return [`the port for cluster clients lists only the keys of one master: export from port ${ordinary}`];
+  // On the ordinary port of any RingKV node, SCAN covers the whole cluster.
   if (info instanceof Error || /^ringkv_version:/m.test(info)) return [];
   const missing: string[] = [];
   if (/^master_link_status:down/m.test(info))

@@ -1,7 +1,7 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { checkSearchInScript, denialOf, SEARCH_NEEDS_ROOM } from '../../../commands/index.js';
-import { globMatch, parseInt64 } from '../../../protocol/formats/index.js';
+import { parseInt64 } from '../../../protocol/formats/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { CommandError, Errors, joined, Refusal, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
@@ -68,7 +68,10 @@ function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Progra
   if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
   if (count < 0) return "ERR Number of keys can't be negative";
   const { flags } = program;
-  if (flags?.has('no-cluster') && server.topology()?.allowsCrossSlot === false)
+  if (
+    flags?.has('no-cluster') &&
+    (atomic.input.client.isOnClusterPort || server.topology()?.allowsCrossSlot === false)
+  )
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (row.spec.script === 'reads' && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
@@ -280,10 +283,7 @@ export class ScriptRun implements ScriptCalls {
   private publish(argv: readonly string[], row: CommandRow): string {
     this.atomic.deferPublish({ argv, row, db: this.db });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
-    let clients = 0;
-    for (const listeners of this.server.subscribers.cluster.everywhere())
-      clients += listeners.reached(kind, argv[1], globMatch);
-    return `:${clients}\r\n`;
+    return `:${this.server.subscribers.reach(kind, argv[1], this.atomic.input.client)}\r\n`;
   }
 
   private search(argv: readonly string[], row: CommandRow): string {

@@ -34,6 +34,11 @@ export const NODE = {
     '0',
     'Permissions of the Unix socket; 0 = use the umask.',
   ),
+  'cluster-client-port': row(
+    integer(-1, 65535),
+    '-1',
+    'Port that answers as a [master of a Redis Cluster](clients.md#the-port-for-cluster-clients); -1 = none, 0 = any free port.',
+  ),
   'sentinel-port': row(
     integer(-1, 65535),
     '-1',

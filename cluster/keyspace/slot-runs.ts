@@ -1,0 +1,41 @@
+import { HASHES } from '../../storage/records/index.js';
+import { SLOTS } from '../../storage/values/index.js';
+import { ENOUGH_BYTES } from '../healing/index.js';
+
+/** The most runs of adjacent slots that are scanned for one answer. */
+const MOST_RUNS = 256;
+
+export type Scanned = (failure: string | null, next: number, keys: readonly string[]) => void;
+/** Scans for about `count` keys from the cursor, and stops before the slot `end` at the latest. */
+type ScanRun = (cursor: number, end: number, count: number, done: Scanned) => void;
+
+/** Finds about `count` keys in the slots that are marked with 1. The next cursor is 0 after the last of them. */
+export function scanRuns(
+  slots: Uint8Array,
+  cursor: number,
+  count: number,
+  scan: ScanRun,
+  done: Scanned,
+): void {
+  const found: string[] = [];
+  let [bytes, runs] = [0, 0];
+  const goOn = (from: number): void => {
+    const first = slots.indexOf(1, Math.floor(from / HASHES));
+    if (first < 0) return done(null, 0, found);
+    const start = Math.max(from, first * HASHES);
+    if (found.length >= count || bytes >= ENOUGH_BYTES || runs++ === MOST_RUNS)
+      return done(null, start, found);
+    const gap = slots.indexOf(0, first);
+    scan(start, gap < 0 ? SLOTS : gap, count - found.length, (failure, next, keys) => {
+      if (failure !== null) return done(failure, 0, []);
+      for (const key of keys) {
+        found.push(key);
+        bytes += key.length;
+      }
+      // A scan that stops within a run has done enough work for one answer.
+      if (next === gap * HASHES) goOn(next);
+      else done(null, next, found);
+    });
+  };
+  goOn(cursor);
+}

@@ -1,0 +1,49 @@
+import { Failure } from '../../../cluster/rpc/index.js';
+import { joined } from '../../protocol/resp/index.js';
+import { type ScanItem, type ServerCall, walksOf } from '../../services/call/index.js';
+
+/** The number of keys that are deleted at the same time. */
+const KEYS_AT_ONCE = 1000;
+
+type Done = (error: string | null) => void;
+
+/**
+ * Deletes the keys of this master's slots, in one database or in all. A flush mark would void the keys of the
+ * other masters too, so they are deleted one by one.
+ */
+export function flushOwnSlots(call: ServerCall, only: number | undefined, done: Done): void {
+  const walks = walksOf(call);
+  const last = only ?? call.server.settings.values.databases - 1;
+  const fail = (error: string): void =>
+    done(`${error.replace(/;[^;]*$/, '')}; only some keys may have been deleted: repeat the command`);
+  const goOn = (db: number, cursor: number): void =>
+    walks.scan(db, cursor, KEYS_AT_ONCE, (unlisted, next, items) => {
+      if (unlisted !== null) return fail(unlisted);
+      unlinkAll(call, db, items, (error) => {
+        if (error !== null) fail(error);
+        else if (next !== 0) goOn(db, next);
+        else if (db < last) goOn(db + 1, 0);
+        else done(null);
+      });
+    });
+  goOn(only ?? 0, 0);
+}
+
+function unlinkAll(
+  { server, client, whole }: ServerCall,
+  db: number,
+  items: readonly ScanItem[],
+  done: Done,
+): void {
+  let left = items.length + 1;
+  let error: string | null = null;
+  // The client cannot select another database, and a call takes its database when it starts.
+  client.db = db;
+  for (const { key } of items)
+    server.execute(client, ['unlink', key], whole.writeLevel, (reply) => {
+      error ??= Failure.inReply(joined(reply))?.line ?? null;
+      if (--left === 0) done(error);
+    });
+  client.db = 0;
+  if (--left === 0) done(error);
+}

@@ -1,0 +1,33 @@
+// The fields of INFO and CONFIG GET that differ on `cluster-client-port`.
+
+import { SLOTS } from '../../../cluster/ring/index.js';
+import { endpoint, type ServerCall, type ServerContext } from '../../services/call/index.js';
+import type { InfoFields } from '../../services/info/index.js';
+
+export function sectionOfMaster(
+  { server, client }: ServerCall,
+  title: string,
+  fields: InfoFields,
+): InfoFields {
+  if (title === 'Cluster') return { cluster_enabled: 1 };
+  if (title === 'Keyspace') return ownKeyspace(server, String(fields['db0']));
+  if (title !== 'Server') return fields;
+  const { port } = endpoint(client.localAddress);
+  return { ...fields, redis_mode: 'cluster', tcp_port: port, ringkv_ordinary_port: fields['tcp_port'] };
+}
+
+/** `line` counts all keys on this node's disk. Expiries are not counted by slot, so they keep their share. */
+function ownKeyspace(server: ServerContext, line: string): InfoFields {
+  const { own } = server.masters;
+  let keys = 0;
+  for (let slot = 0; slot < SLOTS; slot++) if (own[slot] === 1) keys += server.keysHere(0, slot);
+  const [all, expires, ttl] = line.match(/\d+/g)?.map(Number) ?? [0];
+  if (keys === 0 || all === 0) return {};
+  return { db0: `keys=${keys},expires=${Math.round((expires * keys) / all)},avg_ttl=${ttl}` };
+}
+
+export const SETTINGS_OF_MASTER: ReadonlyMap<string, string> = new Map([
+  ['cluster-enabled', 'yes'],
+  ['cluster-require-full-coverage', 'no'],
+  ['databases', '1'],
+]);

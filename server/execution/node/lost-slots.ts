@@ -1,0 +1,53 @@
+import type { NodePart } from '../../../cluster/node-part.js';
+import { slotOf } from '../../../cluster/ring/index.js';
+import { NEWS_MS, type ServerContext } from '../../services/call/index.js';
+import { type ClientState, Kind } from '../../services/client/index.js';
+import { movedLine } from './redirects.js';
+
+/**
+ * Tells waiting cluster clients that their slot has another master, as Redis Cluster does: a blocked client
+ * gets MOVED, and a subscriber of a shard channel gets `sunsubscribe`.
+ *
+ * They are told once all nodes know the new master, because a library asks some node for the slots only once.
+ * Elements and messages still reach them until then.
+ */
+export class LostSlots implements NodePart {
+  /** The number of losses that the clients have been told. */
+  private told = 0;
+
+  constructor(private readonly server: ServerContext) {}
+
+  tick(_: number, elapsedMs: number): void {
+    const { masters, clients } = this.server;
+    masters.refresh();
+    if (this.told === masters.losses) return;
+    const known = masters.losses - masters.lossesSince(elapsedMs - NEWS_MS);
+    if (this.told === known) return;
+    this.told = known;
+    for (const client of clients.values()) this.tell(client);
+  }
+
+  private tell(client: ClientState): void {
+    const { server } = this;
+    const { masters, subscribers } = server;
+    const { blocked, subscriptions } = client;
+    if (client.isOnClusterPort && blocked?.firstSlot !== undefined && !masters.serves(blocked.firstSlot))
+      blocked.end({ error: movedLine(server, blocked.firstSlot, client) });
+    if (subscriptions === null || !this.followsSlots(client)) return;
+    for (const channel of subscriptions.of(Kind.ShardChannel)) {
+      const slot = slotOf(channel);
+      const isAtReplica = client.readonlyMode && server.topology()!.isSource(slot);
+      if (!masters.serves(slot) && !isAtReplica) subscribers.endShardChannel(client, channel);
+    }
+  }
+
+  /**
+   * Whether the client subscribes again at the new master. A plain client would not, so it keeps its channels.
+   * A subscriber has too few keys to show its routing, but ioredis names its connections.
+   */
+  private followsSlots({ isOnClusterPort, routing, name }: ClientState): boolean {
+    const { clusterRedirects } = this.server.settings.values;
+    if (isOnClusterPort || clusterRedirects === 'yes') return true;
+    return clusterRedirects === 'auto' && (routing.bySlot || name.startsWith('ioredis-cluster(ssubscriber)'));
+  }
+}

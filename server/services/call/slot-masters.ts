@@ -1,0 +1,136 @@
+import type { MemberView } from '../../../cluster/membership/index.js';
+import { mastersOf, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import type { Settings } from '../../settings/config/index.js';
+import { type ClusterNode, clusterNode } from './cluster-node.js';
+
+/** The time allowed for all nodes to learn that a slot has another master, in ms. */
+export const NEWS_MS = 1000;
+/** The most losses of slots that are remembered. A scan that has outlasted more covers all slots. */
+const KEPT_LOSSES = 63;
+
+interface SlotMastersHost {
+  readonly settings: Settings;
+  topology(): Topology | null;
+  memberViews(): readonly MemberView[];
+  preciseNow(): number;
+}
+
+/** A change by which this node ceased to be the master of some slots. */
+interface Loss {
+  readonly atMs: number;
+  /** The value of `own` before the change. */
+  readonly before: Uint8Array;
+}
+
+/** Knows which node and port cluster clients are told for each slot, and which slots this node had lately. */
+export class SlotMasters {
+  /** The number of changes by which this node has lost slots. */
+  losses = 0;
+  /** The number of changes by which this node has lost or gained slots. */
+  changes = 0;
+  /** When this node first had a ring. */
+  formedMs = 0;
+  private readonly recent: Loss[] = [];
+  private topology: Topology | null = null;
+  private version = 0;
+  private hasPorts = false;
+  private masters: Uint16Array = new Uint16Array(0);
+  private ownSlots = new Uint8Array(SLOTS);
+
+  constructor(private readonly host: SlotMastersHost) {}
+
+  /** Whether all members have a `cluster-client-port`, so that cluster clients are sent there. */
+  get namesPorts(): boolean {
+    this.follow();
+    return this.hasPorts;
+  }
+
+  /** The member number of each slot's master. It is empty while the cluster is forming. */
+  get bySlot(): Uint16Array {
+    this.follow();
+    return this.masters;
+  }
+
+  /** By slot, 1 if this node is its master. The array is replaced when that changes. */
+  get own(): Uint8Array {
+    this.follow();
+    return this.ownSlots;
+  }
+
+  /**
+   * Whether this node is the slot's master, or was a moment ago. The new master may not know yet, and two
+   * nodes that redirect to each other use up a client's tries within milliseconds.
+   */
+  serves(slot: number): boolean {
+    if (this.own[slot] === 1) return true;
+    const since = this.host.preciseNow() - NEWS_MS;
+    return this.recent.some(({ atMs, before }) => atMs > since && before[slot] === 1);
+  }
+
+  /** Returns the number of losses after this time, as far as they are remembered. */
+  lossesSince(ms: number): number {
+    this.follow();
+    return this.recent.length - 1 - this.recent.findLastIndex(({ atMs }) => atMs <= ms);
+  }
+
+  /** Returns `own` with the slots of the last `count` losses, or undefined if they are not remembered. */
+  withLost(count: number): Uint8Array | undefined {
+    if (count === 0) return this.own;
+    if (count > this.recent.length) return undefined;
+    const slots = this.own.slice();
+    for (const { before } of this.recent.slice(-count))
+      for (let slot = 0; slot < SLOTS; slot++) slots[slot] |= before[slot];
+    return slots;
+  }
+
+  /** Describes a member with the port that cluster clients are to use. */
+  nodeOf(member: number, view: MemberView | undefined, via: string): ClusterNode {
+    const node = clusterNode(this.host.topology()!.members[member], view, via);
+    return this.namesPorts ? { ...node, port: view?.facts?.clusterClientPort ?? node.port } : node;
+  }
+
+  /** Takes in the members' ports, which arrive by gossip and change no topology. */
+  refresh(): void {
+    this.follow();
+    if (this.topology !== null && this.hasPorts !== this.haveAllPorts(this.topology))
+      this.take(this.topology);
+  }
+
+  private follow(): void {
+    const topology = this.host.topology();
+    if (topology === null || (topology === this.topology && topology.membershipVersion === this.version))
+      return;
+    if (this.topology === null) this.formedMs = this.host.preciseNow();
+    this.take(topology);
+  }
+
+  private take(topology: Topology): void {
+    [this.topology, this.version] = [topology, topology.membershipVersion];
+    this.hasPorts = this.haveAllPorts(topology);
+    const masters = mastersOf(topology, this.hasPorts);
+    this.masters = masters;
+    const [before, own] = [this.ownSlots, new Uint8Array(SLOTS)];
+    let [hasLost, hasGained] = [false, false];
+    for (let slot = 0; slot < SLOTS; slot++) {
+      if (masters[slot] === topology.self) own[slot] = 1;
+      hasLost ||= own[slot] < before[slot];
+      hasGained ||= own[slot] > before[slot];
+    }
+    if (!hasLost && !hasGained) return;
+    this.ownSlots = own;
+    this.changes++;
+    if (!hasLost) return;
+    this.losses++;
+    if (this.recent.push({ atMs: this.host.preciseNow(), before }) > KEPT_LOSSES) this.recent.shift();
+  }
+
+  private haveAllPorts({ peers }: Topology): boolean {
+    if (this.host.settings.values.clusterClientPort < 0) return false;
+    const views = this.host.memberViews();
+    // A member of which nothing is known is down or has just come. It must not move all clients to other ports.
+    return peers.every((peer) => {
+      const facts = views[peer]?.facts;
+      return facts === undefined || facts.clusterClientPort !== undefined;
+    });
+  }
+}

@@ -1,0 +1,84 @@
+import { fnv1a } from '../../../storage/values/index.js';
+
+/** A redirect is forgotten after this many ms. By then the client has resent its command, or given up. */
+const KEPT_MS = 60_000;
+/** The most commands that are remembered for one slot. A client resends the first ones first. */
+const MOST_COMMANDS = 16;
+/** A long argument is recognised by its length and by this many bytes from each end. */
+const HASHED_BYTES = 4096;
+
+/** The commands of one slot that a connection was told to send elsewhere. */
+export class Redirected {
+  /** The member that the last redirect named. */
+  target = 0;
+  /** When a redirect last named the slot's true master, by `preciseNow`. */
+  atMs = 0;
+  /** How often the last command was redirected in a row. */
+  private repeats = 0;
+  private isMixed = false;
+  private marks: number[] = [];
+
+  /** Whether an equal command was redirected, so that this one may be it, on its way back. */
+  has(argv: readonly string[]): boolean {
+    return this.marks.includes(markOf(argv));
+  }
+
+  /** Returns how often this command was redirected since any other was. */
+  repeatsOf(argv: readonly string[]): number {
+    return this.marks.at(-1) === markOf(argv) ? this.repeats : 0;
+  }
+
+  /** Whether all redirected commands were equal. */
+  get isUniform(): boolean {
+    return !this.isMixed;
+  }
+
+  add(argv: readonly string[]): void {
+    const mark = markOf(argv);
+    this.repeats = this.marks.at(-1) === mark ? this.repeats + 1 : 1;
+    this.isMixed ||= this.repeats === 1 && this.marks.length > 0;
+    // A command that has come back and leaves again is the first of a new queue. Those that come back behind
+    // it must follow it once more, so they must count as unknown.
+    if (this.marks.includes(mark)) this.marks = [];
+    this.marks[Math.min(this.marks.length, MOST_COMMANDS - 1)] = mark;
+  }
+
+  forgetCommands(): void {
+    this.marks = [];
+    this.isMixed = false;
+  }
+}
+
+/** Remembers a connection's recent redirects, so that no later command of a slot overtakes a resent one. */
+export class RedirectedSlots {
+  private readonly slots = new Map<number, Redirected>();
+  private lastMs = 0;
+
+  find(slot: number, nowMs: number): Redirected | undefined {
+    if (this.slots.size > 0 && nowMs - this.lastMs > KEPT_MS) this.slots.clear();
+    const found = this.slots.get(slot);
+    return found !== undefined && nowMs - found.atMs <= KEPT_MS ? found : undefined;
+  }
+
+  /** Records that commands of the slot are sent to its master `target`. */
+  open(slot: number, target: number, nowMs: number): Redirected {
+    const redirected = this.find(slot, nowMs) ?? new Redirected();
+    this.slots.set(slot, redirected);
+    [redirected.target, redirected.atMs, this.lastMs] = [target, nowMs, nowMs];
+    return redirected;
+  }
+
+  close(slot: number): void {
+    this.slots.delete(slot);
+  }
+}
+
+function markOf(argv: readonly string[]): number {
+  let mark = 0;
+  for (const word of argv) {
+    const ends =
+      word.length > 2 * HASHED_BYTES ? word.slice(0, HASHED_BYTES) + word.slice(-HASHED_BYTES) : word;
+    mark = (Math.imul(mark, 31) + fnv1a(ends) + word.length) | 0;
+  }
+  return mark;
+}
