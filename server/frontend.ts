@@ -105,12 +105,13 @@ export class Frontend {
     cluster.snapshots.databases = () => this.keyspace.physical;
     this.tracking = this.makeTracking();
     this.subscribers = Subscribers.of(node, host, turn, clock);
-    this.masters = new SlotMasters({
+    const mastersHost = {
       settings,
       topology: () => (node.ready ? node.topology : null),
       memberViews: () => cluster.gossip.views(),
       preciseNow: clock.elapsed,
-    });
+    };
+    this.masters = new SlotMasters(mastersHost, node.membership.greeting().life);
     this.keyEvents = KeyEvents.of(this.subscribers, this.masters, settings, cluster, this.keyspace);
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();

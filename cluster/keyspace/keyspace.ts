@@ -445,8 +445,9 @@ export class ClusterKeyspace implements NodePart {
   /** Returns the first slot after `slot` that is not read from `server`, or `SLOTS` if there is none. */
   private endOfRun(slot: number, server: number): number {
     if (this.node.topology.samples.every((sample) => this.serverOf(sample.slot) === server)) return SLOTS;
-    let end = slot + 1;
-    while (end < SLOTS && this.serverOf(end) === server) end++;
+    const width = this.node.topology.rangeWidth;
+    let end = slot - (slot % width) + width;
+    while (end < SLOTS && this.serverOf(end) === server) end += width;
     return end;
   }
 }

@@ -68,6 +68,16 @@ export class RingNode {
     return `http://127.0.0.1:${port}`;
   }
 
+  /** Its `cluster-client-port`, which the system may have chosen. */
+  async asMaster(): Promise<Pick<RingNode, 'port' | 'connect' | 'command'>> {
+    const port = Number((await this.process.says(/"port":(\d+),"msg":"cluster clients are served/))[1]);
+    return {
+      port,
+      connect: () => RespConnection.open(port),
+      command: (...argv) => RespConnection.once(port, argv),
+    };
+  }
+
   /** Resolves when it serves keys: a member of a cluster first waits for the others. */
   async serves(): Promise<void> {
     const deadline = Date.now() + READY_PATIENCE_MS;

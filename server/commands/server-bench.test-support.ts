@@ -101,7 +101,7 @@ export class TestDesk {
       pause: (untilMs: number, writesOnly: boolean) => this.pauses.push([untilMs, writesOnly]),
       unpause: () => this.pauses.splice(0),
     } as unknown as ServerContext;
-    Object.assign(this.server, { masters: new SlotMasters(this.server) });
+    Object.assign(this.server, { masters: new SlotMasters(this.server, 1) });
   }
 
   connect(): ClientState {

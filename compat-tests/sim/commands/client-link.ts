@@ -39,10 +39,11 @@ export class ClientLink {
   constructor(
     readonly node: SimNode,
     private readonly level: LinkLevel = 'QUORUM',
+    private readonly isOnClusterPort = false,
   ) {
     this.instance = node.instance;
     const greeting = [
-      ['SELECT', String(COMMANDS_DB)],
+      ['SELECT', String(isOnClusterPort ? 0 : COMMANDS_DB)],
       ['KV.CONSISTENCY', 'READ', level === 'ALL' ? 'QUORUM' : level, 'WRITE', level],
     ];
     this.send(greeting, () => {});
@@ -121,7 +122,7 @@ export class ClientLink {
     const take = (reply: Reply): void => (this.awaited.shift() ?? this.onMessage)!(reply);
     const parser = new RedisParser({ returnReply: take, returnError: take });
     return server!
-      .connect((bytes) => parser.execute(bytes))
+      .connect((bytes) => parser.execute(bytes), this.isOnClusterPort)
       .on('close', () => {
         this.isClosed = true;
         for (const end of this.unanswered) end(LOST);

@@ -29,7 +29,7 @@ export class SimServer {
   readonly frontend: Frontend;
 
   /** `runId` is a hexadecimal id that is unique to the process. */
-  constructor(parts: Parts, runId: string, requestTimeoutMs: number) {
+  constructor(parts: Parts, runId: string, requestTimeoutMs: number, clusterClientPort = -1) {
     const clock = bound(parts.clock);
     const flags = {
       databases: String(SECOND_DB + 1),
@@ -38,6 +38,7 @@ export class SimServer {
       'memory-limit': '1gb',
       // Clients stay with their node, so that their commands are forwarded.
       'cluster-redirects': 'no',
+      'cluster-client-port': String(clusterClientPort),
       // A `SELECT` that got BUSY would leave the rest of its pipeline in the wrong database.
       'busy-reply-threshold': '3600000',
     };
@@ -81,10 +82,10 @@ export class SimServer {
   }
 
   /** Opens a client connection. `received` gets the bytes that the server writes. */
-  connect(received: (bytes: Buffer) => void): SimSocket {
+  connect(received: (bytes: Buffer) => void, isClusterPort = false): SimSocket {
     const socket = new SimSocket(received);
     const { listener } = this.frontend;
-    listener.accept(socket as unknown as Parameters<typeof listener.accept>[0]);
+    listener.accept(socket as unknown as Parameters<typeof listener.accept>[0], { isClusterPort });
     return socket;
   }
 

@@ -90,6 +90,7 @@ export interface SimSettings {
   readonly tearsAtPages?: boolean;
   /** If true, nodes also run the real server's sessions and commands. See `commands/`. */
   readonly servesCommands: boolean;
+  readonly clusterClientPort?: number;
   /** If true, handling a `heavyValue` costs simulated CPU time while the availability checks are on. */
   readonly hasHeavyValues?: boolean;
 }
@@ -227,6 +228,7 @@ export class SimInstance {
       nodeId: transport.nodeId,
       busAddress: transport.address,
       clientAddress: () => transport.address,
+      ports: () => ({ clusterClientPort: parts.settings.clusterClientPort }),
       // Give each process its own request numbers, so that it never accepts a late answer meant for an
       // earlier one. The real server relies on a random start.
       firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
@@ -250,7 +252,12 @@ export class SimInstance {
   private makeServer(turn: Turn): SimServer {
     const { parts, assembly: cluster, blocking } = this;
     const runId = parts.startNumber.toString(16).padStart(8, '0') + parts.transport.nodeId;
-    return new SimServer({ ...parts, cluster, blocking, turn }, runId, parts.settings.requestTimeoutMs);
+    return new SimServer(
+      { ...parts, cluster, blocking, turn },
+      runId,
+      parts.settings.requestTimeoutMs,
+      parts.settings.clusterClientPort,
+    );
   }
 
   /** Requests a ring change without waiting for it. The operator watches the ring for the result. */

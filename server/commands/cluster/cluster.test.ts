@@ -84,7 +84,8 @@ describe('CLUSTER', () => {
       expect(master).toBe(topology.firstLive[start]);
       expect(master).toBe(topology.firstLive[end]);
       const live = [...topology.replicas(start)].filter((replica) => replica !== 1 && replica !== master);
-      expect(replicas).toEqual(live.sort());
+      // Each master shares some slot with the dead node, so all its ranges list one replica.
+      expect(replicas).toEqual(live.sort().slice(0, 1));
       expect([master, replicas].join()).not.toBe(ranges[i + 1]?.nodes.join());
       next = end + 1;
     });

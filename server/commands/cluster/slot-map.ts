@@ -9,7 +9,7 @@ export interface SlotRange {
   end: number;
   /**
    * Member numbers. The first is shown as the master, and is normally the slots' coordinator. The rest are
-   * the other live replicas.
+   * other live replicas.
    */
   readonly nodes: readonly number[];
 }
@@ -80,7 +80,7 @@ export function slotMapOf(topology: Topology, namesPorts = false): SlotMap {
 function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
   const ranges: SlotRange[] = [];
   const masters = mastersOf(topology, namesPorts);
-  let last: SlotRange | undefined;
+  const lists: (readonly number[])[] = [];
   // Many slots have the same replicas, so cache the node lists by replica list and master.
   const byReplicas = new Map<Uint16Array, number[][]>();
   for (let slot = 0; slot < SLOTS; slot++) {
@@ -90,7 +90,11 @@ function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
     const byMaster = byReplicas.get(sources) ?? [];
     if (byMaster.length === 0) byReplicas.set(sources, byMaster);
     byMaster[master] ??= namesPorts ? [master] : nodesOf(topology, master, sources);
-    const nodes = byMaster[master];
+    lists.push(byMaster[master]);
+  }
+  equalise([...byReplicas.values()].flat());
+  let last: SlotRange | undefined;
+  for (const [slot, nodes] of lists.entries()) {
     if (last !== undefined && sameNodes(last.nodes, nodes)) {
       last.end = slot;
     } else {
@@ -98,7 +102,6 @@ function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
       ranges.push(last);
     }
   }
-  equalise([...byReplicas.values()].flat());
   return ranges;
 }
 

@@ -29,5 +29,4 @@ function ownKeyspace(server: ServerContext, line: string): InfoFields {
 export const SETTINGS_OF_MASTER: ReadonlyMap<string, string> = new Map([
   ['cluster-enabled', 'yes'],
   ['cluster-require-full-coverage', 'no'],
-  ['databases', '1'],
 ]);

@@ -9,7 +9,7 @@ import type { ClientState } from '../../services/client/index.js';
  * primary.
  */
 const FAILOVER_MS = 3000;
-const WITHOUT_EFFECT = /^-NOQUORUM .*(not applied|nothing was \w+)\r\n$/;
+const WITHOUT_EFFECT = /^-NOQUORUM .*(not applied|nothing was [\w ]+)\r\n$/;
 
 /**
  * Whether to disconnect the client because this node is cut off. A client that uses Sentinel asks for another

@@ -260,7 +260,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     // The first key of a run is added alone, because it decides the slot.
     const isFirst = this.keys.count === 0;
     const lacking = isFirst ? refs.slice(0, 1) : refs.filter((_, i) => places[i] === -1);
-    if (lacking.some((ref) => this.isInOtherSlot(ref) || this.hasOtherMaster(ref))) return null;
+    if (lacking.some((ref) => this.isInOtherSlot(ref))) return null;
     this.reach(lacking);
     if (isFirst) return this.placesOf(refs);
     for (let i = 0; i < places.length; i++) if (places[i] === -1) places[i] = this.indexOf(refs[i]);
@@ -296,16 +296,6 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   private indexOf({ db, key }: KeyRef): number {
     return this.keys.indexOf(this.physical[db], key);
-  }
-
-  /** Whether a client on `cluster-client-port` must use another node for this undeclared key. */
-  private hasOtherMaster({ key }: KeyRef): boolean {
-    if (!this.input.client.isOnClusterPort) return false;
-    const { node, server } = this.executor;
-    // A script that has begun must be able to end, even if its master changes meanwhile.
-    if (this.keys.count > 0 && (node.topology.allowsCrossSlot || slotOf(key) === this.keys.slot))
-      return false;
-    return !server.masters.serves(slotOf(key));
   }
 
   /**

@@ -4,6 +4,8 @@ import { NEWS_MS, type ServerContext } from '../../services/call/index.js';
 import { type ClientState, Kind } from '../../services/client/index.js';
 import { movedLine } from './redirects.js';
 
+const IOREDIS_SUBSCRIBER = 'ioredis-cluster(ssubscriber)';
+
 /**
  * Tells waiting cluster clients that their slot has another master, as Redis Cluster does: a blocked client
  * gets MOVED, and a subscriber of a shard channel gets `sunsubscribe`.
@@ -34,11 +36,16 @@ export class LostSlots implements NodePart {
     if (client.isOnClusterPort && blocked?.firstSlot !== undefined && !masters.serves(blocked.firstSlot))
       blocked.end({ error: movedLine(server, blocked.firstSlot, client) });
     if (subscriptions === null || !this.followsSlots(client)) return;
+    const before = subscriptions.size;
     for (const channel of subscriptions.of(Kind.ShardChannel)) {
       const slot = slotOf(channel);
       const isAtReplica = client.readonlyMode && server.topology()!.isSource(slot);
       if (!masters.serves(slot) && !isAtReplica) subscribers.endShardChannel(client, channel);
     }
+    // Before version 6, ioredis ignores `sunsubscribe`, and asks for the slots only when the connection ends.
+    const isDeaf =
+      client.name.startsWith(IOREDIS_SUBSCRIBER) && !(Number.parseInt(client.libVersion, 10) >= 6);
+    if (isDeaf && subscriptions.size < before) client.closeAfterReply = true;
   }
 
   /**
@@ -48,6 +55,6 @@ export class LostSlots implements NodePart {
   private followsSlots({ isOnClusterPort, routing, name }: ClientState): boolean {
     const { clusterRedirects } = this.server.settings.values;
     if (isOnClusterPort || clusterRedirects === 'yes') return true;
-    return clusterRedirects === 'auto' && (routing.bySlot || name.startsWith('ioredis-cluster(ssubscriber)'));
+    return clusterRedirects === 'auto' && (routing.bySlot || name.startsWith(IOREDIS_SUBSCRIBER));
   }
 }

@@ -51,10 +51,12 @@ describe("the node that should run a client's command", () => {
     it('is named by a slow node too, once the others know that it is slow', () => {
       const before = moved();
       topology.setSlow(new Set([0]));
+      client = desk.connect();
       expect(moved()).toBe(0);
       desk.now += 1000;
       expect(moved()).toBeGreaterThan(before);
       topology.setSlow(new Set());
+      client = desk.connect();
       expect(moved()).toBe(0);
       desk.now += 1000;
       expect(moved()).toBe(before);

@@ -1,10 +1,11 @@
 import { LAST_CURSOR } from '../../../storage/records/index.js';
 import type { Walks } from './keyspace.js';
 import type { ServerCall } from './server-call.js';
-import { NEWS_MS } from './slot-masters.js';
 
 /** The bits of a safe integer above a position in the keyspace hold one of this many tags, or 0. */
 const TAGS = 127;
+/** Each start of a node begins this many tags further, so that it does not know the cursors of the last. */
+const TAGS_PER_START = 55;
 /** A new scan covers no slot that its node lost longer ago than this, in ms. */
 const STALE_LIST_MS = 300_000;
 
@@ -40,11 +41,10 @@ function scopeOf(
   const { masters } = server;
   const now = server.preciseNow();
   // A program scans the masters of its list one after the other, and that list may be older than this scan.
-  // A starting node has slots only until it has met the others, so no list names those.
-  const listedAt = Math.max(client.knewSlotsAt, now - STALE_LIST_MS, masters.formedMs + NEWS_MS);
+  const listedAt = Math.max(client.knewSlotsAt, now - STALE_LIST_MS, masters.settledMs);
   const unnoticed = masters.lossesSince(listedAt);
   client.knewSlotsAt = now;
-  const newest = Number.parseInt(server.runId.slice(0, 4), 16) + masters.losses + TAGS;
+  const newest = masters.startNumber * TAGS_PER_START + masters.losses + TAGS;
   const tag = cursor === 0 ? 1 + ((newest - unnoticed) % TAGS) : Math.floor(cursor / LAST_CURSOR);
   const covered = tag === 0 ? undefined : masters.withLost((newest - (tag - 1)) % TAGS);
   return { tag: covered === undefined ? 0 : tag, covered };

@@ -28,8 +28,8 @@ export class SlotMasters {
   losses = 0;
   /** The number of changes by which this node has lost or gained slots. */
   changes = 0;
-  /** When this node first had a ring. */
-  formedMs = 0;
+  /** A starting node takes slots for its own until it has met the others, about then. No client is told so. */
+  settledMs = 0;
   private readonly recent: Loss[] = [];
   private topology: Topology | null = null;
   private version = 0;
@@ -37,7 +37,11 @@ export class SlotMasters {
   private masters: Uint16Array = new Uint16Array(0);
   private ownSlots = new Uint8Array(SLOTS);
 
-  constructor(private readonly host: SlotMastersHost) {}
+  constructor(
+    private readonly host: SlotMastersHost,
+    /** Counts the starts of this node's data folder. */
+    readonly startNumber: number,
+  ) {}
 
   /** Whether all members have a `cluster-client-port`, so that cluster clients are sent there. */
   get namesPorts(): boolean {
@@ -63,7 +67,7 @@ export class SlotMasters {
    */
   serves(slot: number): boolean {
     if (this.own[slot] === 1) return true;
-    const since = this.host.preciseNow() - NEWS_MS;
+    const since = Math.max(this.host.preciseNow() - NEWS_MS, this.settledMs);
     return this.recent.some(({ atMs, before }) => atMs > since && before[slot] === 1);
   }
 
@@ -100,7 +104,7 @@ export class SlotMasters {
     const topology = this.host.topology();
     if (topology === null || (topology === this.topology && topology.membershipVersion === this.version))
       return;
-    if (this.topology === null) this.formedMs = this.host.preciseNow();
+    if (this.topology === null) this.settledMs = this.host.preciseNow() + NEWS_MS;
     this.take(topology);
   }
 

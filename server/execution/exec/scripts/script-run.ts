@@ -1,4 +1,5 @@
 import { NotAtHand } from '../../../../cluster/replication/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { checkSearchInScript, denialOf, SEARCH_NEEDS_ROOM } from '../../../commands/index.js';
 import { parseInt64 } from '../../../protocol/formats/index.js';
@@ -270,10 +271,21 @@ export class ScriptRun implements ScriptCalls {
       const line = denialLine(denial, this.atomic.input.caller!.userName);
       return line.replace('NOPERM', 'ERR ACL failure in script:');
     }
+    if (this.atomic.input.client.isOnClusterPort && !this.isLocal(row, argv)) return NOT_LOCAL;
     if (!row.isWrite && !row.spec.publishes) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
     if (row.isWrite && this.atomic.input.caller?.lacksReplicas) return NO_REPLICAS;
     return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
+  }
+
+  /** Whether a master of a Redis Cluster would run the command: its keys share a slot of this node. */
+  private isLocal(row: CommandRow, argv: readonly string[]): boolean {
+    const [slot, other] = new Set(row.keysOf(argv, this.db).map(({ key }) => slotOf(key)));
+    if (slot === undefined || other !== undefined) return other === undefined;
+    const { keys } = this.atomic;
+    // A script that has begun must be able to end, even if its master changes meanwhile.
+    if (keys.count > 0 && (slot === keys.slot || this.server.topology()!.allowsCrossSlot)) return true;
+    return this.server.masters.serves(slot);
   }
 
   /**

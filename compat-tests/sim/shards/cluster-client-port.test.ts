@@ -1,0 +1,223 @@
+import { describe, expect, it } from 'vitest';
+import { slotOf } from '../../../cluster/ring/index.js';
+import { ClientLink, type Reply } from '../commands/client-link.js';
+import { grow } from '../growth/cut-scenes.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+import { topologyOf } from './scenes.js';
+
+const PORT = 6380;
+const KEYS = Array.from({ length: 120 }, (_, i) => `key:${i}`).sort();
+
+/** The scene that the running test has made. */
+let current: Scene;
+
+class Client extends ClientLink {
+  readonly heard: Reply[][] = [];
+  override onMessage = (message: Reply): void => void this.heard.push(message as Reply[]);
+
+  constructor(node: SimNode, isOnClusterPort = true) {
+    super(node, 'QUORUM', isOnClusterPort);
+  }
+
+  ask(...argv: string[]): Reply {
+    let reply: Reply | undefined;
+    this.send([argv], ([one]) => {
+      reply = one instanceof Error ? one.message : one;
+    });
+    current.world.runUntil(() => reply !== undefined);
+    return reply!;
+  }
+
+  page(cursor: string): [cursor: string, keys: string[]] {
+    return this.ask('SCAN', cursor, 'COUNT', '2') as [string, string[]];
+  }
+
+  scan(from = '0'): string[] {
+    const [next, keys] = this.page(from);
+    return next === '0' ? keys : [...keys, ...this.scan(next)];
+  }
+}
+
+class Scene extends ThreeNodes {
+  constructor(sharding: 'auto' | 'consensus' | 'yes' = 'consensus') {
+    super(1, { sharding, sloppy: 'default', clusterClientPort: PORT });
+    current = this;
+    this.fill();
+  }
+
+  fill(): void {
+    const replies = this.ask(this.first, 'SELECT 0', ...KEYS.map((key) => `SET ${key} v`));
+    expect(replies).toMatch(/^(OK ?)+$/);
+    this.world.runFor(100);
+  }
+
+  clients(): Client[] {
+    return this.world.nodes.filter(({ instance }) => instance).map((node) => new Client(node));
+  }
+
+  keysOf(node: SimNode): string[] {
+    const { masters, self } = topologyOf(node);
+    return KEYS.filter((key) => masters[slotOf(key)] === self);
+  }
+
+  after(change: () => void): void {
+    change();
+    this.world.runFor(2 * NOTICED_MS);
+  }
+}
+
+const movedTo = ({ address }: SimNode, key: string): string =>
+  `MOVED ${slotOf(key)} ${address.split(':')[0]}:${PORT}`;
+const distinct = (keys: string[]): string[] => [...new Set(keys)].sort();
+
+describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (sharding) => {
+  it('each master lists, counts and flushes its own keys, also while a node is dead', () => {
+    const scene = new Scene(sharding);
+    const check = (): void => {
+      for (const client of scene.clients()) {
+        const own = scene.keysOf(client.node);
+        expect(client.scan().sort()).toEqual(own);
+        expect([...(client.ask('KEYS', '*') as string[])].sort()).toEqual(own);
+        expect(client.ask('DBSIZE')).toBe(own.length);
+        expect(own.length > 0 ? own : [null]).toContain(client.ask('RANDOMKEY'));
+      }
+    };
+    check();
+    scene.after(() => scene.first.crash());
+    check();
+    let left = KEYS.length;
+    for (const client of scene.clients()) {
+      scene.after(() => expect(client.ask('FLUSHALL')).toBe('OK'));
+      left -= scene.keysOf(client.node).length;
+      expect(scene.ask(scene.second, 'SELECT 0', 'DBSIZE')).toBe(`OK ${left}`);
+    }
+    expect([left, scene.ask(scene.second, 'GET begun')]).toEqual([0, 'nil']);
+  });
+
+  it('an event comes once, from its master, wherever the write runs', () => {
+    const scene = new Scene(sharding);
+    scene.ask(scene.first, 'CONFIG SET notify-keyspace-events E$');
+    const [plain, masters] = [new Client(scene.third, false), scene.clients()];
+    for (const client of [plain, ...masters]) client.ask('SUBSCRIBE', '__keyevent@0__:set');
+    const heardBy = ({ heard }: Client): Reply[] =>
+      heard
+        .splice(0)
+        .map(([, , key]) => key)
+        .sort();
+    const check = (): void => {
+      scene.fill();
+      expect(heardBy(plain)).toEqual(KEYS);
+      for (const master of masters) expect(heardBy(master)).toEqual(scene.keysOf(master.node));
+    };
+    check();
+    if (sharding === 'auto') scene.after(() => scene.putFirst(scene.second));
+    else
+      for (const topology of scene.world.nodes.map(topologyOf))
+        topology.setPreferred(
+          topology.members.findIndex(({ busAddress }) => busAddress === scene.second.address),
+          true,
+        );
+    check();
+    scene.after(() => scene.ask(scene.first, 'PUBLISH __keyevent@0__:set faked'));
+    for (const master of masters) expect(heardBy(master)).toEqual(['faked']);
+  });
+});
+
+describe('scans of all masters miss no key', () => {
+  const changes: [string, (scene: Scene) => () => void][] = [
+    [
+      'a node joins',
+      ({ world }) =>
+        () =>
+          grow(world, 1),
+    ],
+    [
+      'a node returns',
+      (scene) => {
+        scene.after(() => scene.third.crash());
+        return () => scene.third.start();
+      },
+    ],
+  ];
+
+  it.each(changes)('if %s between their calls', (_, prepare) => {
+    const scene = new Scene();
+    const change = prepare(scene);
+    const begun = scene.clients().map((client) => ({ node: client.node, page: client.page('0') }));
+    scene.after(change);
+    const found = begun.flatMap(({ node, page }) => [...page[1], ...new Client(node).scan(page[0])]);
+    expect(distinct(found)).toEqual(KEYS);
+    expect(
+      scene
+        .clients()
+        .flatMap((client) => client.scan())
+        .sort(),
+    ).toEqual(KEYS);
+  });
+
+  it.each(changes)('if %s after the program has connected to its masters', (_, prepare) => {
+    const scene = new Scene();
+    const change = prepare(scene);
+    const clients = scene.clients();
+    for (const client of clients) client.ask('PING');
+    scene.after(change);
+    expect(distinct(clients.flatMap((client) => client.scan()))).toEqual(KEYS);
+    for (const client of clients) expect(client.scan().sort()).toEqual(scene.keysOf(client.node));
+  });
+
+  it('if the leader restarts between their calls, and leads nothing afterwards', () => {
+    const scene = new Scene('auto');
+    const [cursor, keys] = new Client(scene.first).page('0');
+    scene.after(() => scene.first.crash());
+    scene.after(() => scene.first.start());
+    expect(new Client(scene.first).scan()).toEqual([]);
+    expect([...keys, ...new Client(scene.first).scan(cursor)].sort()).toEqual(KEYS);
+  });
+});
+
+describe('when the lead moves', () => {
+  it('blocked clients and subscribers of shard channels are told, except on the ordinary port', () => {
+    const scene = new Scene('auto');
+    const [subscribers, popped] = [[true, false].map((is) => new Client(scene.first, is)), [] as Reply[]];
+    for (const subscriber of subscribers) subscriber.ask('SSUBSCRIBE', 'news');
+    for (const is of [true, false])
+      new Client(scene.first, is).send([['BLPOP', 'jobs', '0']], ([reply]) => popped.push(String(reply)));
+    scene.world.runFor(100);
+    scene.after(() => scene.putFirst(scene.second));
+    scene.after(() => scene.ask(scene.third, 'SPUBLISH news hello', 'RPUSH jobs one'));
+    expect(subscribers.map(({ heard }) => heard)).toEqual([
+      [['sunsubscribe', 'news', 0]],
+      [['smessage', 'news', 'hello']],
+    ]);
+    expect(popped).toEqual([`ReplyError: ${movedTo(scene.second, 'jobs')}`, 'jobs,one']);
+  });
+
+  it('the former master redirects only once all nodes can know', () => {
+    const scene = new Scene('auto');
+    scene.putFirst(scene.second);
+    scene.world.runFor(100);
+    expect(new Client(scene.first).ask('GET', KEYS[0])).toBe('v');
+    expect(new Client(scene.third).ask('GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
+    scene.world.runFor(1000);
+    expect(new Client(scene.first).ask('GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
+  });
+});
+
+it('a master that is cut off says that the cluster is down', () => {
+  const scene = new Scene();
+  scene.after(() => scene.isolate(scene.first));
+  const client = new Client(scene.first);
+  for (const argv of [['GET', 'k'], ['SET', 'k', 'v'], ['DBSIZE']])
+    expect(client.ask(...argv)).toMatch(/^CLUSTERDOWN /);
+  expect(client.ask('CLUSTER', 'INFO')).toContain('cluster_state:fail');
+});
+
+it('the state stays ok while only some shards have no majority', () => {
+  const scene = new Scene();
+  grow(scene.world, 2);
+  const dead = scene.world.replicasOf('k').slice(0, 2);
+  for (const node of dead) scene.after(() => node.crash());
+  for (const client of scene.clients())
+    expect(client.ask('CLUSTER', 'INFO')).toMatch(/cluster_state:ok.*cluster_slots_pfail:[1-9]/s);
+});
