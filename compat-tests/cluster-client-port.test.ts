@@ -283,9 +283,17 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
   });
 
   withSameSlots('random commands', async () => {
+    // Damaged arguments make other keys. Their masters' addresses differ between the two clusters.
+    const connect = async (master: Master): Promise<RespConnection> => {
+      const connection = await master.connect();
+      const pipeline = connection.pipeline.bind(connection);
+      connection.pipeline = async (commands) =>
+        (await pipeline(commands)).map((reply) => reply.replace(/(?<=^-MOVED \d+) \S+/, ''));
+      return connection;
+    };
     const servers = {
-      redis: () => theirs[0].connect(),
-      ringkv: ours[0].connect,
+      redis: () => connect(theirs[0]),
+      ringkv: () => connect(ours[0]),
       resp: 2,
       refusesCrossSlot: false,
     } as const;
