@@ -16,7 +16,20 @@ const STEPS = [
   { command: ['GET', 'key'], reply: '$5\r\nvalue\r\n' },
 ];
 
-describe.each(programs)('%s', (program) => {
+const DIRECT_SOCKETS = `
+import { connect, createServer } from 'node:net';
+import { DirectWriter, readDirectly } from './dist/cluster/transport/direct-socket.js';
+const server = createServer((socket) =>
+  readDirectly(socket, (chunk) => console.log(chunk.buffer.byteLength + ' ' + new DirectWriter(socket).write(chunk))),
+).listen(0, '127.0.0.1', () => connect(server.address().port, '127.0.0.1').on('data', () => process.exit()).write('ping'));`;
+
+describe.each([...new Set([...programs, process.execPath])])('%s', (program) => {
+  it('reads and writes sockets without their streams', async () => {
+    const run = new TestProcess(program, ['--input-type=module', '-e', DIRECT_SOCKETS]);
+    await run.ended();
+    expect(run.output).toContain('65536 4\n');
+  });
+
   it('runs a node that keeps its data', async () => {
     const folder = temporaryFolder();
     onTestFinished(folder.remove);

@@ -59,7 +59,11 @@ export class CountedBuild {
     for (const file of new Set(Object.values(COUNTED).map(([file]) => file)))
       this.patch(file, /^/, "import { counted } from '../../probe.js';\n");
     if (delayMs > 0)
-      this.patch('cluster/transport/link.js', /this\.receive\(chunk\)/, `setTimeout(() => $&, ${delayMs})`);
+      this.patch(
+        'cluster/transport/link.js',
+        /this\.receive\(chunk\)/,
+        `setTimeout((chunk) => $&, ${delayMs}, Buffer.from(chunk))`,
+      );
     if (existsSync(join(folder, 'dist/bundle')))
       execFileSync(process.execPath, ['-e', REBUNDLE], { cwd: folder });
   }

@@ -4,6 +4,7 @@ import { FrameWriter, slicesOf } from '../rpc/frame-writer.js';
 import type { GatheringLink, NodeIdHex, PeerId } from '../rpc/index.js';
 import { parseAddress } from './address.js';
 import type { Counters } from './counters.js';
+import { DirectWriter, readDirectly } from './direct-socket.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
 import { afterLookup } from './host-names.js';
 import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';
@@ -64,6 +65,7 @@ export class Link implements HandshakeHost {
   readonly out: FrameWriter;
   private phase: 'handshake' | 'up' | 'closed' = 'handshake';
   private readonly handshake: Handshake;
+  private readonly direct: DirectWriter;
   private readonly splitter: MessageSplitter;
   private cancelDeadline: () => void = () => {};
   /** The length of the frame that the socket is still writing, or 0. */
@@ -83,6 +85,7 @@ export class Link implements HandshakeHost {
   ) {
     const { limits } = owner;
     this.out = new FrameWriter(limits.maxFrameBytes);
+    this.direct = new DirectWriter(socket);
     this.splitter = new MessageSplitter(MOST_FRAME_BYTES, (buffer, start, end) =>
       this.deliver(buffer, start, end),
     );
@@ -103,7 +106,7 @@ export class Link implements HandshakeHost {
     // Heartbeats detect a dead peer sooner. TCP keepalive is for paused links, on which heartbeats are not
     // read.
     socket.setKeepAlive(true, 10_000);
-    socket.on('data', (chunk) => this.receive(chunk));
+    readDirectly(socket, (chunk) => this.receive(chunk));
     socket.on('error', (error) => this.close(error.message));
     socket.on('end', () => this.close(this.peerCloseReason()));
     socket.on('close', () => this.close('connection closed'));
@@ -156,8 +159,10 @@ export class Link implements HandshakeHost {
       if (this.phase === 'closed') this.writeRest();
       else this.flush();
     };
-    if (inserts.length === 0) this.socket.write(frame, written);
-    else this.writeSlices(slicesOf(frame, inserts), written);
+    if (inserts.length > 0) return this.writeSlices(slicesOf(frame, inserts), written);
+    const taken = this.direct.write(frame);
+    if (taken === frame.length) written();
+    else this.socket.write(frame.subarray(taken), written);
   }
 
   private writeSlices(slices: Iterator<Buffer | string>, written: () => void): void {
@@ -291,7 +296,7 @@ export class Link implements HandshakeHost {
     this.countSign();
     let rest = chunk;
     if (this.phase === 'handshake') {
-      rest = this.handshake.feed(chunk);
+      rest = this.handshake.feed(Buffer.from(chunk));
       if (!this.isUp) return;
     }
     this.owner.counters.bytesIn += rest.length;

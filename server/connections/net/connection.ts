@@ -76,7 +76,7 @@ export class Connection {
     session.long.outlet = this;
   }
 
-  /** Handles a chunk of bytes from the socket. */
+  /** Handles a chunk of bytes from the socket. Its memory is used again afterwards. */
   take(chunk: Buffer): void {
     if (this.isFinishing || this.ended) return;
     this.watcher?.heard();
@@ -85,6 +85,7 @@ export class Connection {
     this.server.stats.socketReads++;
     this.session.decoder.push(chunk);
     this.session.pump();
+    this.session.decoder.keep();
     this.answer();
     this.session.tidy();
     const { blocked, decoder } = this.session;

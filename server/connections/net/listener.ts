@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { readDirectly } from '../../../cluster/transport/index.js';
 import type { Turn } from '../../../cluster/turn.js';
 import { Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
@@ -286,7 +287,7 @@ export class Listener {
     server.census.add(client);
     if (values.tcpKeepalive > 0 && client.via !== 'process')
       socket.setKeepAlive(true, values.tcpKeepalive * 1000);
-    socket.on('data', (chunk) => {
+    readDirectly(socket, (chunk) => {
       connection.take(chunk);
       server.census.touch(client);
     });

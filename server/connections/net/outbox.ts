@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { DirectWriter } from '../../../cluster/transport/index.js';
 import { lengthOfParts } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 
@@ -15,16 +16,20 @@ export class Outbox {
   private readonly chunks: string[] = [];
   /** True while a write callback is pending, which will hand over the next piece. */
   private isExpecting = false;
+  private readonly direct: DirectWriter;
 
   constructor(
     private readonly socket: Socket,
     private readonly defer: (run: () => void) => void,
-  ) {}
+  ) {
+    this.direct = new DirectWriter(socket);
+  }
 
   /** Writes a reply, or queues it if it is long or follows a long one. Returns its length. */
   write(reply: ReplyBytes): number {
     if (typeof reply === 'string' && this.bytes === 0) {
-      this.socket.write(reply, 'latin1');
+      const taken = this.direct.write(reply);
+      if (taken < reply.length) this.socket.write(reply.slice(taken), 'latin1');
       return reply.length;
     }
     const added = lengthOfParts(reply);

@@ -125,12 +125,14 @@ export class RequestDecoder {
     }
   }
 
-  /** Copies the unparsed bytes. Call this to reuse a chunk's memory before `next` has returned null. */
+  /** Copies what is unparsed of the last chunk. Call this to reuse its memory before `next` has returned null. */
   keep(): void {
-    const rest = Buffer.concat([this.bytes.subarray(this.at, this.end), ...this.waiting]);
-    this.waiting.splice(0, this.waiting.length, rest);
-    this.waitingBytes = rest.length;
-    this.clear();
+    const { waiting } = this;
+    if (waiting.length > 0) waiting.push(Buffer.from(waiting.pop()!));
+    else if (this.at < this.end) {
+      const rest = Buffer.from(this.bytes.subarray(this.at, this.end));
+      [this.bytes, this.at, this.end] = [rest, 0, rest.length];
+    }
   }
 
   /**
