@@ -166,6 +166,25 @@ describe('scans of all masters miss no key', () => {
     for (const client of clients) expect(client.scan().sort()).toEqual(scene.keysOf(client.node));
   });
 
+  it.each([1, 2])('if the program skips %i masters that have vanished', (count) => {
+    const scene = new Scene();
+    const client = new Client(scene.first);
+    const found: string[] = [];
+    let cursor = '0';
+    for (const node of [scene.second, scene.third].slice(0, count)) {
+      for (let i = 0; i < 8; i++) {
+        const [next, keys] = client.page(cursor);
+        found.push(...keys);
+        cursor = next;
+      }
+      scene.after(() => node.crash());
+      scene.after(() => node.start());
+    }
+    expect(
+      distinct([...found, ...client.scan(cursor), ...(count === 1 ? scene.keysOf(scene.third) : [])]),
+    ).toEqual(KEYS);
+  });
+
   it('if the leader restarts between their calls, and leads nothing afterwards', () => {
     const scene = new Scene('auto');
     const [cursor, keys] = new Client(scene.first).page('0');

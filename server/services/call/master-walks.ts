@@ -2,10 +2,11 @@ import { LAST_CURSOR } from '../../../storage/records/index.js';
 import type { Walks } from './keyspace.js';
 import type { ServerCall } from './server-call.js';
 
-/** The bits of a safe integer above a position in the keyspace hold one of this many tags, or 0. */
-const TAGS = 127;
+/** The bits of a safe integer above a position in the keyspace hold 0 or one of 63 tags, and a flag. */
+const TAGS = 63;
+const BEGUN_AGAIN = 64;
 /** Each start of a node begins this many tags further, so that it does not know the cursors of the last. */
-const TAGS_PER_START = 55;
+const TAGS_PER_START = 27;
 /** A new scan covers no slot that its node lost longer ago than this, in ms. */
 const STALE_LIST_MS = 300_000;
 
@@ -16,10 +17,10 @@ export function masterWalks(call: ServerCall): Walks {
   return {
     scan(db, cursor, count, done, filter) {
       if (call.row.spec.name !== 'scan') return keyspace.scan(db, cursor, count, done, { ...filter, slots });
-      const { tag, covered } = scopeOf(call, cursor);
+      const { tag, covered, from } = scopeOf(call, cursor);
       const tagged: typeof done = (error, next, items) =>
         done(error, next && tag * LAST_CURSOR + next, items);
-      keyspace.scan(db, cursor % LAST_CURSOR, count, tagged, { ...filter, slots: covered });
+      keyspace.scan(db, from, count, tagged, { ...filter, slots: covered });
     },
     size: (db, done) => keyspace.size(db, done, slots),
     randomKey: (db, done) => keyspace.randomKey(db, done, slots),
@@ -29,15 +30,19 @@ export function masterWalks(call: ServerCall): Walks {
   };
 }
 
+interface Scope {
+  readonly tag: number;
+  /** Undefined stands for all slots. */
+  readonly covered: Uint8Array | undefined;
+  readonly from: number;
+}
+
 /**
  * A scan also covers the slots that this node loses meanwhile, because the new master's scan may be past them.
  * So the cursor's tag tells how many losses there were at the start. An unknown tag, as from before a restart,
  * covers all slots: a scan may repeat a key, and must miss none.
  */
-function scopeOf(
-  { server, client }: ServerCall,
-  cursor: number,
-): { tag: number; covered: Uint8Array | undefined } {
+function scopeOf({ server, client }: ServerCall, cursor: number): Scope {
   const { masters } = server;
   const now = server.preciseNow();
   // A program scans the masters of its list one after the other, and that list may be older than this scan.
@@ -45,7 +50,16 @@ function scopeOf(
   const unnoticed = masters.lossesSince(listedAt);
   client.knewSlotsAt = now;
   const newest = masters.startNumber * TAGS_PER_START + masters.losses + TAGS;
-  const tag = cursor === 0 ? 1 + ((newest - unnoticed) % TAGS) : Math.floor(cursor / LAST_CURSOR);
-  const covered = tag === 0 ? undefined : masters.withLost((newest - (tag - 1)) % TAGS);
-  return { tag: covered === undefined ? 0 : tag, covered };
+  const told = cursor === 0 ? 1 + ((newest - unnoticed) % TAGS) : Math.floor(cursor / LAST_CURSOR);
+  const [tag, from] = [told % BEGUN_AGAIN, cursor % LAST_CURSOR];
+  const losses = (newest - (tag - 1)) % TAGS;
+  const covered = tag === 0 ? undefined : masters.withLost(losses);
+  if (covered === undefined) return { tag: 0, covered, from };
+  // node-redis skips a master that has vanished, because Redis would name a new one in its place. So the
+  // other scans begin again with its slots. If that happens twice, they begin a last time with all slots.
+  const vanished = masters.vanishedIn(losses);
+  if (vanished > 1) return { tag: 0, covered: undefined, from: 0 };
+  return vanished === 1 && told === tag
+    ? { tag: tag + BEGUN_AGAIN, covered, from: 0 }
+    : { tag: told, covered, from };
 }

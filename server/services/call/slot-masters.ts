@@ -6,7 +6,7 @@ import { type ClusterNode, clusterNode } from './cluster-node.js';
 /** The time allowed for all nodes to learn that a slot has another master, in ms. */
 export const NEWS_MS = 1000;
 /** The most losses of slots that are remembered. A scan that has outlasted more covers all slots. */
-const KEPT_LOSSES = 63;
+const KEPT_LOSSES = 31;
 
 interface SlotMastersHost {
   readonly settings: Settings;
@@ -15,16 +15,18 @@ interface SlotMastersHost {
   preciseNow(): number;
 }
 
-/** A change by which this node ceased to be the master of some slots. */
+/** A change by which this node ceased to be the master of some slots, or another master of all. */
 interface Loss {
   readonly atMs: number;
   /** The value of `own` before the change. */
   readonly before: Uint8Array;
+  /** By slot, 1 if its master has vanished from the map. It is undefined if none has. */
+  readonly orphans: Uint8Array | undefined;
 }
 
 /** Knows which node and port cluster clients are told for each slot, and which slots this node had lately. */
 export class SlotMasters {
-  /** The number of changes by which this node has lost slots. */
+  /** Counts every `Loss`. */
   losses = 0;
   /** The number of changes by which this node has lost or gained slots. */
   changes = 0;
@@ -82,9 +84,14 @@ export class SlotMasters {
     if (count === 0) return this.own;
     if (count > this.recent.length) return undefined;
     const slots = this.own.slice();
-    for (const { before } of this.recent.slice(-count))
-      for (let slot = 0; slot < SLOTS; slot++) slots[slot] |= before[slot];
+    for (const { before, orphans } of this.recent.slice(-count))
+      for (let slot = 0; slot < SLOTS; slot++) slots[slot] |= before[slot] | (orphans?.[slot] ?? 0);
     return slots;
+  }
+
+  /** Returns in how many of the last `count` losses a master has vanished. */
+  vanishedIn(count: number): number {
+    return count === 0 ? 0 : this.recent.slice(-count).filter(({ orphans }) => orphans !== undefined).length;
   }
 
   /** Describes a member with the port that cluster clients are to use. */
@@ -112,7 +119,8 @@ export class SlotMasters {
     [this.topology, this.version] = [topology, topology.membershipVersion];
     this.hasPorts = this.haveAllPorts(topology);
     const masters = mastersOf(topology, this.hasPorts);
-    this.masters = masters;
+    const orphans = this.hasPorts ? orphansOf(this.masters, masters, topology.self) : undefined;
+    this.masters = masters.slice();
     const [before, own] = [this.ownSlots, new Uint8Array(SLOTS)];
     let [hasLost, hasGained] = [false, false];
     for (let slot = 0; slot < SLOTS; slot++) {
@@ -120,12 +128,12 @@ export class SlotMasters {
       hasLost ||= own[slot] < before[slot];
       hasGained ||= own[slot] > before[slot];
     }
-    if (!hasLost && !hasGained) return;
     this.ownSlots = own;
-    this.changes++;
-    if (!hasLost) return;
+    if (hasLost || hasGained) this.changes++;
+    if (!hasLost && orphans === undefined) return;
     this.losses++;
-    if (this.recent.push({ atMs: this.host.preciseNow(), before }) > KEPT_LOSSES) this.recent.shift();
+    if (this.recent.push({ atMs: this.host.preciseNow(), before, orphans }) > KEPT_LOSSES)
+      this.recent.shift();
   }
 
   private haveAllPorts({ peers }: Topology): boolean {
@@ -137,4 +145,12 @@ export class SlotMasters {
       return facts === undefined || facts.clusterClientPort !== undefined;
     });
   }
+}
+
+/** Marks the slots whose master has none left. That concerns only the nodes that are masters before and after. */
+function orphansOf(before: Uint16Array, after: Uint16Array, self: number): Uint8Array | undefined {
+  const staying = new Set(after);
+  if (!staying.has(self) || !before.includes(self)) return undefined;
+  const orphans = Uint8Array.from(before, (master) => Number(!staying.has(master)));
+  return orphans.includes(1) ? orphans : undefined;
 }
