@@ -77,6 +77,7 @@ export async function measure(
     '-d',
     String(bytes),
     '--csv',
+    ...(system.login ?? []),
     ...(typeof test === 'string' ? ['-t', test] : test),
   );
   const before = cpuSeconds(system.pids);

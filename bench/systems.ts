@@ -15,6 +15,8 @@ export interface System {
   readonly pids: readonly number[];
   /** The command after which a write is on two disks, if its reply does not say so. */
   readonly confirmation?: string[];
+  /** The flags by which `redis-benchmark` logs in. */
+  readonly login?: readonly string[];
   stop(): Promise<void>;
 }
 

@@ -413,6 +413,7 @@ export class Frontend {
     return new Listener({
       server: this.server,
       executor: this.executor,
+      reads: cluster.reads,
       turn,
       firstClientId,
       holdUp: (isWrite) =>

@@ -18,3 +18,5 @@ export { VoteRecovery } from './recovery/vote-recovery.js';
 export { Registers } from './registers.js';
 export { replyLogLifeMs } from './reply-log.js';
 export { SerialNames } from './serial-names.js';
+export { CachedReads, type ReadKind } from './short-reads/cached-reads.js';
+export { type FoundRecord, ReadChecks } from './short-reads/read-checks.js';

@@ -4,10 +4,8 @@ import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
 import {
   LeaderReads,
-  LeasedReads,
   ReadBarrier,
   ReadJobs,
-  ReadLeases,
   Registers,
   SerialNames,
   VoteRecovery,
@@ -64,6 +62,7 @@ import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 import { answerQuery } from './queries.js';
+import { ReadParts } from './read-parts.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
 
@@ -101,7 +100,7 @@ export class Assembly {
   readonly regrouping: Regrouping;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
-  private readonly leasedReads: LeasedReads;
+  readonly reads: ReadParts;
   readonly followTraffic: FollowTraffic;
   readonly eviction: Eviction;
   readonly snapshots: Snapshots;
@@ -184,7 +183,7 @@ export class Assembly {
     this.migrationTasks = this.add(this.makeMigrationTasks());
     this.changes = this.add(this.makeChanges());
     this.keyspace = this.add(this.makeKeyspace());
-    this.leasedReads = this.add(this.makeLeasedReads());
+    this.reads = new ReadParts(inputs, this.context, this.node, this.registers);
     this.leaderReads = this.add(this.makeLeaderReads());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
@@ -340,7 +339,7 @@ export class Assembly {
       diskLags: () => this.slowMembers.diskLags(),
       scriptClaims: this.gossip.scriptClaims,
       currentHold: () => this.node.coordinator.holds.current,
-      isLeased: (request) => this.leasedReads.covers(request),
+      isLeased: (request) => this.reads.leased.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
       tenureVersion: (group) => this.node.absences.tenureVersion(group),
@@ -348,15 +347,6 @@ export class Assembly {
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
       doubt: (slot) => this.voteRecovery.doubt(slot),
     });
-  }
-
-  private makeLeasedReads(): LeasedReads {
-    const { nodeId, startNumber, settings } = this.inputs;
-    const { coordinator, traffic } = this.node;
-    const leases = this.add(new ReadLeases(this.context, this.registers, proposerName(nodeId, startNumber)));
-    const reads = new LeasedReads(this.context, leases, coordinator, settings, traffic);
-    coordinator.readLeased = (request) => reads.serve(request);
-    return reads;
   }
 
   private makeLeaderReads(): LeaderReads {

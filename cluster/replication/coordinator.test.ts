@@ -14,31 +14,14 @@ beforeEach(() => {
 });
 
 describe('a request of one key', () => {
-  /** A read at ONE that would take the short way. */
-  function read(): { readonly request: TestOperation; readonly atOnce: (string | undefined)[] } {
-    const atOnce: (string | undefined)[] = [];
-    const request = Object.assign(new TestOperation(bench, null), {
-      readLevel: 1,
-      readAtOnce: (record: KeyRecord | null) => void atOnce.push(record?.siblings[0].payload),
-    });
-    request.keys.add(0, bench.slot, 'k');
-    bench.coordinator.begin(request);
-    return { request, atOnce };
-  }
-
-  it('is read without an operation when its record is cached and in the log', () => {
-    bench.inCache('k', bench.record('a', 1));
-    bench.disk.settle();
-    const { request, atOnce } = read();
-    expect([atOnce, request.found]).toEqual([['a'], []]);
-  });
-
   it('waits for the log when its record is only on the way there', () => {
     const entry = bench.store.pin(0, bench.slot, 'k');
     bench.store.adoptAbsence(entry);
     bench.store.put(entry, bench.record('a', 1));
-    const { request, atOnce } = read();
-    expect([atOnce, request.ends]).toEqual([[], []]);
+    const request = Object.assign(new TestOperation(bench, null), { readLevel: 1 });
+    request.keys.add(0, bench.slot, 'k');
+    bench.coordinator.begin(request);
+    expect(request.ends).toEqual([]);
     bench.disk.settle();
     expect([request.found, request.ends]).toEqual([['a'], [null]]);
   });

@@ -12,7 +12,7 @@ import { Holds } from './holds/holds.js';
 import { PlainSource } from './holds/plain-source.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { ReplyRoom } from './large/reply-room.js';
-import { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
+import { SweepWaits } from './large/sweep-waits.js';
 import { answersAlone, mayWrite, reachLocal } from './local-copy.js';
 import { Operation, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
@@ -47,6 +47,7 @@ export class Coordinator extends Versioning {
     quorumReads: 0,
     localReads: 0,
     leasedReads: 0,
+    shortReads: 0,
     speculativeReads: 0,
     speculationsHeldBack: 0,
     repairs: 0,
@@ -151,7 +152,6 @@ export class Coordinator extends Versioning {
   private start(request: Request, path?: ColdPath): void {
     const topology = this.topology();
     this.begun += request.keys.count;
-    if (!request.isWrite && this.readsAtOnce(request, topology)) return;
     if (!request.isWrite && !request.serial && this.readLeased(request)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
     operation.isBegun = true;
@@ -202,24 +202,6 @@ export class Coordinator extends Versioning {
     }
     if (operation.shipment === null) operation.end(null);
     else operation.shipment.add(operation);
-  }
-
-  /**
-   * Fast path for a read of one key that needs only this node, and whose record is cached and logged. Returns
-   * false, having done nothing, for any other request.
-   */
-  private readsAtOnce(request: Request, topology: Topology): boolean {
-    const { keys } = request;
-    if (request.readAtOnce === undefined || keys.count !== 1 || request.serial) return false;
-    const { db, slot, key } = keys.at(0);
-    if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
-    if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
-    if (request.mayBuildLongReply?.(false)) return false;
-    const record = this.store.logged(db, key);
-    if (record === undefined || awaitsSweep(record, request.now)) return false;
-    this.counters.localReads++;
-    request.readAtOnce(record);
-    return true;
   }
 
   /** Updates the counts of unfinished operations when one ends. */

@@ -118,11 +118,8 @@ export interface Request extends Route {
   wholeAnswer?(): string | null;
   /** Ends the request. A failure overrides any reply that `run` has produced. */
   finish(failure: Failure | null): void;
-  /**
-   * Called instead of `run` and `finish` for a single-key read that this node can answer alone and from its
-   * cache. This saves allocating an `Operation`.
-   */
-  readAtOnce?(record: KeyRecord | null): void;
+  /** True for one command, whose run touches only its declared keys and never waits for more. */
+  readonly isCommand?: boolean;
 }
 
 /** Prepares `next` as a follow-up of `before`: it serves the same client and inherits the deadline. */

@@ -91,6 +91,8 @@ export const ClusterLevel = {
   SplitUses: 19,
   /** From this level, a keyspace event tells its receiver whether the key has another master. */
   ForeignEvents: 20,
+  /** From this level, a follower has its leader check the cached records of a turn's reads. */
+  ReadChecks: 20,
 } as const;
 
 /**

@@ -196,20 +196,6 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
-  /**
-   * Returns the key's record if it is cached, already in the log and not `unsettled`, and counts a lookup.
-   * Otherwise returns undefined.
-   */
-  logged(db: number, key: string): KeyRecord | null | undefined {
-    const entry = this.peek(db, key);
-    if (entry === undefined || entry.unsettled || entry.dirtySeq > this.committedSeq) return undefined;
-    const { record } = entry;
-    this.counters.lookups++;
-    entry.passing = false;
-    this.cache.trim();
-    return record;
-  }
-
   /** Returns the key's entry, creating it if needed. The entry cannot be evicted until `unpin`. */
   pin(db: number, slot: number, key: string): RecordEntry {
     this.counters.lookups++;

@@ -26,8 +26,8 @@ interface LeaseSettings {
 }
 
 /**
- * Answers reads from the leader's own records while it holds the read lease. A read that it does not serve
- * takes its usual way: as a quorum read, or as a step.
+ * Answers reads from the leader's own records while it holds the read lease. These are the reads that the short
+ * way has left, such as forwarded or uncached ones. Others become quorum reads or steps.
  */
 export class LeasedReads implements NodePart {
   /** The reads that wait for the disk, each with the time at which it began to. */
@@ -57,16 +57,12 @@ export class LeasedReads implements NodePart {
    */
   serve(request: Request): boolean {
     const lease = this.leaseFor(request);
-    if (request.readAtOnce === undefined || lease === undefined) return false;
+    if (request.isCommand !== true || lease === undefined) return false;
     const { keys, serial } = request;
     if (!serial && request !== this.resumed) this.traffic.countRead();
     if (!lease.isHeld()) return false;
-    if (keys.count > 1 || request.mayBuildLongReply?.(false)) return this.serveAsOperation(request);
-    const record = this.recordFor(request, keys.at(0));
-    if (record === undefined) return !serial && request !== this.resumed && this.loadFor(request);
-    this.count(request);
-    request.readAtOnce(record);
-    return true;
+    if (this.serveAsOperation(request)) return true;
+    return keys.count === 1 && !serial && request !== this.resumed && this.loadFor(request);
   }
 
   tick(_: number, elapsedMs: number): void {
@@ -81,9 +77,15 @@ export class LeasedReads implements NodePart {
   private leaseFor(request: Request): ReadLease | undefined {
     const topology = this.context.topology();
     const { keys, readLevel } = request;
-    if (!topology.hasSteps || request.isPlainRead !== true || !this.settings.readLease()) return undefined;
+    if (request.isPlainRead !== true) return undefined;
     if (!topology.allowsCrossSlot && (keys.count === 0 || !keys.inOneSlot)) return undefined;
-    const group = topology.groupOf(keys.slot);
+    return this.leaseAt(topology.groupOf(keys.slot), readLevel);
+  }
+
+  /** Returns the group's lease if it can cover reads at this level. */
+  leaseAt(group: number, readLevel: Level): ReadLease | undefined {
+    const topology = this.context.topology();
+    if (!topology.hasSteps || !this.settings.readLease()) return undefined;
     const level = readLevel === DEFAULT ? this.settings.readQuorum() : readLevel;
     if (level === ALL || topology.needed(group, level, level) !== topology.majorityOf(group))
       return undefined;
@@ -127,13 +129,13 @@ export class LeasedReads implements NodePart {
   }
 
   /** A strict quorum read shows a write from below a majority only once every later read will find it. */
-  private needsWriteBack(record: KeyRecord): boolean {
+  needsWriteBack(record: KeyRecord): boolean {
     const { topology, store } = this.context;
     return !topology().sloppy && !record.siblings.every(({ writer }) => isSerial(store.writers, writer));
   }
 
   /** Whether no proposal or long script is changing the key, and its record would survive a crash. */
-  private isFinal(entry: RecordEntry): boolean {
+  isFinal(entry: RecordEntry): boolean {
     if (entry.unsettled || stateOf(entry).held) return false;
     return entry.dirtySeq <= this.context.store.committedSeq || isChosen(entry);
   }

@@ -6,6 +6,7 @@ import { leaseMutants } from '../read-lease/mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
+import { shortReadMutants } from '../short-reads/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -65,6 +66,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     commandMutants,
     groupMutants,
     leaseMutants,
+    shortReadMutants,
     growthMutants,
     shardMutants,
     roundMutants,

@@ -8,6 +8,7 @@ import { leaseMutants } from '../read-lease/mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
+import { shortReadMutants } from '../short-reads/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -103,6 +104,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...commandMutants,
       ...groupMutants,
       ...leaseMutants,
+      ...shortReadMutants,
       ...growthMutants,
       ...shardMutants,
       ...roundMutants,

@@ -35,7 +35,7 @@ it('the lease covers every kind of quorum read, and no read that must be lineari
   };
   const leased = Object.keys(due).map((text) => [text, scene.leased(first, text.split('; '))]);
   expect(Object.fromEntries(leased)).toEqual(due);
-  expect(scene.leased(second, ['MGET k none'], first)).toBe(1);
+  expect(scene.leased(second, ['CONFIG SET short-reads no', 'MGET k none'], first)).toBe(1);
   expect(scene.leased(second, ['KV.AT SERIAL MGET k none'], first)).toBe(0);
 });
 

@@ -45,13 +45,10 @@ const TROUBLES = {
   'process frozen': (run, { leader }) => run.pause(leader, () => leader.freeze()),
   'machine suspended': (run, { leader }) => run.pause(leader, () => leader.clock!.sleep()),
   'frozen before a reply': (run, { leader }) => {
-    const { coordinator } = leader.instance!.node;
-    const { readLeased } = coordinator;
-    coordinator.readLeased = (request) => {
-      coordinator.readLeased = readLeased;
-      const isServed = readLeased(request);
+    const { cached } = leader.instance!.assembly.reads;
+    cached.count = () => {
+      Reflect.deleteProperty(cached, 'count');
       run.pause(leader, () => leader.freeze());
-      return isServed;
     };
     run.world.runUntil(() => leader.frozen);
   },

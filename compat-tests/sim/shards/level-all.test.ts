@@ -52,8 +52,10 @@ it('a script at level ALL waits for a replica that was added while it ran', () =
   let atReply: object | undefined;
   const script = ['EVAL', LONG_SCRIPT, '1', LAST, ...Array<string>(600).fill(`INCR ${LAST}`)];
   new ClientLink(before[0], 'ALL').send([script], (replies) => {
-    const record = added.instance!.store.logged(COMMANDS_DB, LAST);
-    atReply = { replied: replies.flat().at(-1), isOnAdded: record != null };
+    const { store } = added.instance!;
+    const entry = store.peek(COMMANDS_DB, LAST);
+    const isOnAdded = entry?.record != null && !entry.unsettled && entry.dirtySeq <= store.committedSeq;
+    atReply = { replied: replies.flat().at(-1), isOnAdded };
   });
   setReplicas(world, 3);
   expect(atReply).toBeUndefined();

@@ -1,7 +1,7 @@
 import type { Visit } from '../../../cluster/blocking/blocked-client.js';
 import type { AwaitedKey, WaitQueues } from '../../../cluster/blocking/wait-queues.js';
 import type { Coordinator } from '../../../cluster/replication/coordinator.js';
-import { type Request as KeyRequest, Operation } from '../../../cluster/replication/operation.js';
+import type { Request as KeyRequest, Operation } from '../../../cluster/replication/operation.js';
 import { RequestKeys } from '../../../cluster/replication/request-keys.js';
 import { type Level, SERIAL } from '../../../cluster/ring/levels.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
@@ -11,7 +11,6 @@ import { type Edit, edited } from '../../../cluster/versions/collection-edit.js'
 import { keptUntil } from '../../../cluster/versions/expiry-edit.js';
 import { covers } from '../../../cluster/versions/version.js';
 import {
-  type KeyRecord,
   STRING,
   TOMBSTONE,
   type Version,
@@ -128,6 +127,7 @@ const DAY_MS = 86_400_000;
 
 /** A request running on a node's coordinator. It is the simulator's counterpart of a server command. */
 export class SimCall implements SimOperation {
+  readonly isCommand = true;
   readonly keys = new RequestKeys();
   readonly isWrite: boolean;
   readonly serial: boolean;
@@ -174,17 +174,6 @@ export class SimCall implements SimOperation {
     if (this.request.visit !== undefined) this.take(this.request.visit);
     else if (this.request.step === undefined) this.runSimple();
     else this.runStep(this.request.step);
-  }
-
-  /**
-   * Completes a read with a record that the coordinator already has. The server's commands use this fast path
-   * too.
-   */
-  readAtOnce(record: KeyRecord | null): void {
-    const operation = new Operation(this, this.coordinatorOfRecords);
-    operation.places[0].found = record;
-    this.run(operation);
-    this.finish(null);
   }
 
   finish(failure: Failure | null): void {

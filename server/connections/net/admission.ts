@@ -163,7 +163,7 @@ export class Admission {
     this.ledger.commands.share = Math.min(this.limits.maxPendingWriteBytes, this.window.bytes);
   }
 
-  private get lags(): boolean {
+  get lags(): boolean {
     return this.lateTicks >= LATE_TICKS;
   }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Assembly } from '../../../cluster/node/index.js';
 import { readDirectly } from '../../../cluster/transport/index.js';
 import type { Turn } from '../../../cluster/turn.js';
 import { Transaction } from '../../execution/exec/index.js';
@@ -12,8 +13,10 @@ import { Connection, endSoon } from './connection.js';
 import { Draining, type DrainingClock, mayStillReply, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
+import { ShortWay } from './short-way.js';
 
-export interface ListenerHost extends Omit<SessionHost, 'admission' | 'wake'> {
+export interface ListenerHost extends Omit<SessionHost, 'admission' | 'shortWay' | 'wake'> {
+  readonly reads: Assembly['reads'];
   readonly turn: Turn;
   /** The ID of the first client. Later clients get consecutive IDs. */
   readonly firstClientId: number;
@@ -58,7 +61,10 @@ export class Listener {
     const { ledger } = node.coordinator;
     const requests = (): number => node.coordinator.underWay + node.forwardsUnderWay;
     const admission = new Admission(ledger, settings.values, requests, stats);
-    this.host = { ...host, admission, wake: (session) => this.wake(session) };
+    const isHeldUp = (): boolean =>
+      admission.lags || ledger.isBackedUp || host.holdUp(false) || host.paused(true) || host.holdsKeys();
+    const shortWay = new ShortWay({ executor: host.executor, reads: host.reads, isHeldUp });
+    this.host = { ...host, admission, shortWay, wake: (session) => this.wake(session) };
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.drainingClock = { preciseNow, setTimer, afterReading: setImmediate };

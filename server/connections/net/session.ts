@@ -1,6 +1,7 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import { type CommandCall, type CommandRun, type Executor, runsAlone } from '../../execution/exec/index.js';
 import {
+  type Decoded,
   Errors,
   ProtocolError,
   type ReplyBytes,
@@ -20,6 +21,7 @@ import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { type Pipeline, PipelineEntry } from './pipeline-entry.js';
 import { endStream, enqueue, redirect, reject } from './rejections.js';
+import type { Reader, ShortWay } from './short-way.js';
 import { countsForAdmission, isListing, isLongGet, usesKeys, Weight } from './weights.js';
 
 /** What a session needs of its server. */
@@ -27,6 +29,7 @@ export interface SessionHost {
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly admission: Admission;
+  readonly shortWay: Pick<ShortWay, 'take'>;
   /**
    * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
    * while storage lags. The session is woken when that ends.
@@ -55,7 +58,8 @@ const MOST_SHARING_BYTES = 32 * 1024;
  * notice: replies keep their order, and a command waits if it could overtake a conflicting earlier command on
  * its slot.
  */
-export class Session implements Pipeline, Applicant {
+export class Session implements Pipeline, Applicant, Reader {
+  shortReads: Reader['shortReads'] = 'open';
   admittedBytes = 0;
   admittedReads = 0;
   /** Set whenever a command starts. The connection resets it. */
@@ -114,7 +118,7 @@ export class Session implements Pipeline, Applicant {
 
   /** Whether all commands read so far have finished. Their replies may still have to be written. */
   get settled(): boolean {
-    return this.head === this.queue.length && this.waiting === null;
+    return this.head === this.queue.length && this.waiting === null && this.shortReads !== 'waiting';
   }
 
   /** Whether a command with keys is in progress and is not blocked waiting for an element. */
@@ -175,7 +179,8 @@ export class Session implements Pipeline, Applicant {
   }
 
   private get isBusy(): boolean {
-    if (this.out.full || this.isAheadOfClient || this.long.isFull) return true;
+    if (this.out.full || this.isAheadOfClient || this.long.isFull || this.shortReads === 'waiting')
+      return true;
     return this.underWay >= this.host.server.settings.values.maxPipeline;
   }
 
@@ -358,13 +363,28 @@ export class Session implements Pipeline, Applicant {
     }
     if (this.closed || this.isBusy || client.closeAfterReply) return false;
     if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
-    const argv = this.decoder.next();
+    const argv = this.nextCommand();
     if (argv === null) return false;
     if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none).call, argv.message);
     else if (argv instanceof SkippedCommand)
       this.accept([argv.name], weight.refuse(weight.sizeOfUnread(argv)));
     else this.accept(argv);
     return true;
+  }
+
+  /** Returns the next command that the short way does not answer. */
+  private nextCommand(): Decoded | null {
+    const next = this.decoder.next();
+    const isRefused = this.shortReads === 'refused';
+    this.shortReads = 'open';
+    if (isRefused || !Array.isArray(next) || !this.hasNothingUnderWay) return next;
+    const left = this.host.shortWay.take(this, next);
+    this.hasLaunched ||= left !== next;
+    return left;
+  }
+
+  private get hasNothingUnderWay(): boolean {
+    return this.underWay === 0 && !this.refusals?.isHolding;
   }
 
   /**

@@ -61,6 +61,7 @@ export function callOf(command: CommandRun): CommandCall {
  * and finishes. Calls are reused, and each use begins with `init`.
  */
 export class CommandCall extends Routable implements OwnCall {
+  readonly isCommand = true;
   readonly command: CommandRun;
   /** For a tracking client in a cluster: `tracked` on its own node, `traceMode` wherever the call runs. */
   tracked: TrackedRequest | undefined;
@@ -257,8 +258,9 @@ export class CommandCall extends Routable implements OwnCall {
     return namedElements(this.command.row.spec, this.command.argv);
   }
 
-  readAtOnce(record: KeyRecord | null): void {
-    this.command.found = record;
+  /** Runs and finishes a read whose records are known, one for each of its keys. */
+  readAtOnce(records: readonly (KeyRecord | null)[]): void {
+    this.command.found = records;
     this.run(null);
     this.finish(null);
   }

@@ -105,7 +105,7 @@ export class CommandRun extends KeyAccess implements ServerCall {
     return { reply: this.reply, done: this.call!.finishLater() };
   }
 
-  /** Runs the handler on the operation's records, or without an operation on the `found` record. */
+  /** Runs the handler on the operation's records, or without an operation on the `found` records. */
   execute(operation: Operation | null): HandlerEnd {
     this.operation = operation;
     const isTracked = this.whole.trace !== undefined || this.client.tracking !== null;

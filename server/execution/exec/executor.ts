@@ -162,7 +162,7 @@ export class Executor extends ExecHost {
     if (record === undefined) {
       const [stamp, sinceMs] = [hotReads.stampOf(place.slot), hotReads.nowMs];
       call.keepHot = (found) => hotReads.keep(place, found, stamp, sinceMs);
-    } else call.readAtOnce(record);
+    } else call.readAtOnce([record]);
     return record !== undefined;
   }
 }

@@ -95,8 +95,8 @@ export abstract class KeyAccess {
   physical: readonly number[] = [];
   /** The coordinator's operation, through which the running command reads and writes records. */
   operation: Operation | null = null;
-  /** The record of the command's only key, for a read that runs without an operation. */
-  found: KeyRecord | null = null;
+  /** The records of the command's keys, for a read that runs without an operation. */
+  found: readonly (KeyRecord | null)[] | null = null;
   /** The transaction or script that the command is part of, or null. */
   protected enclosing: Whole | null = null;
   /** The time that `enclosing` has given the command. A long script has several. */
@@ -191,7 +191,9 @@ export abstract class KeyAccess {
   }
 
   record(index: number): KeyRecord | null {
-    return this.operation === null ? this.found : this.operation.record(this.operationIndex(index));
+    return this.operation === null
+      ? (this.found?.[index] ?? null)
+      : this.operation.record(this.operationIndex(index));
   }
 
   read(key: string, db = this.db): Value | undefined {

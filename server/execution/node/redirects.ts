@@ -42,15 +42,9 @@ export class Redirects {
    * is true if the client sent no other command with this one, and awaits no other reply.
    */
   objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
-    const mode = client.isOnClusterPort ? 'yes' : this.server.settings.values.clusterRedirects;
-    if (mode === 'no' || client.isImporting) return null;
-    const isForAll = mode === 'yes';
-    if (!isForAll && client.routing.judged && !client.routing.bySlot) return null;
-    const topology = this.server.topology();
-    if (topology === null) return null;
-    // If this node has every slot, a client's routing cannot be observed, and no other node is closer to a
-    // key.
-    if (!isForAll && topology.allowsCrossSlot && client.redirected === null) return null;
+    if (!this.concerns(client)) return null;
+    const isForAll = this.modeOf(client) === 'yes';
+    const topology = this.server.topology()!;
     const slot = slotsOf(client, row, argv);
     if (slot === null) return null;
     if (slot === 'several')
@@ -83,6 +77,31 @@ export class Redirects {
     if (master === NOBODY) return movedLine(this.server, slot, client);
     client.redirected ??= new RedirectedSlots();
     return this.send(client.redirected.open(slot, master, now), slot, argv, client);
+  }
+
+  /** Whether any command of the client could get an `objection`. */
+  concerns(client: ClientState): boolean {
+    const mode = this.modeOf(client);
+    const topology = this.server.topology();
+    if (mode === 'no' || client.isImporting || topology === null) return false;
+    if (mode === 'yes') return true;
+    if (client.routing.judged && !client.routing.bySlot) return false;
+    // If this node has every slot, a client's routing cannot be observed, and no other node is closer to a
+    // key.
+    return !topology.allowsCrossSlot || client.redirected !== null;
+  }
+
+  /** Whether the command is certain to get no `objection`. Unlike that method, this one may be repeated. */
+  admits(client: ClientState, row: CommandRow, argv: readonly string[]): boolean {
+    const slot = slotsOf(client, row, argv);
+    if (slot === null) return true;
+    if (slot === 'several' || this.server.masters.own[slot] === 0) return false;
+    if (client.redirected?.find(slot, this.server.preciseNow()) !== undefined) return false;
+    return this.isHere(this.server.topology()!, slot, client, row);
+  }
+
+  private modeOf({ isOnClusterPort }: ClientState): 'yes' | 'no' | 'auto' {
+    return isOnClusterPort ? 'yes' : this.server.settings.values.clusterRedirects;
   }
 
   /** Whether a cluster client would send the command to this node. The client's detector sees the answer. */

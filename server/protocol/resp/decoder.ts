@@ -59,6 +59,12 @@ export class SkippedCommand {
   ) {}
 }
 
+export type Decoded = string[] | SkippedCommand | ProtocolError;
+
+function bytesOf(command: Decoded): number {
+  return Array.isArray(command) ? command.reduce((sum, { length }) => sum + length, 1) : 1;
+}
+
 /**
  * Parses commands from a client's byte stream exactly as Redis 7.0 does (`processInlineBuffer` and
  * `processMultibulkBuffer` of `src/networking.c`), including its oddities: a NUL hides the line end after it,
@@ -99,13 +105,16 @@ export class RequestDecoder {
    */
   private skipped: SkippedCommand | null = null;
   private bytesToSkip = 0;
+  /** The commands that `giveBack` has returned, with the next one last. */
+  private readonly returned: Decoded[] = [];
+  private returnedBytes = 0;
   private failure: ProtocolError | null = null;
 
   constructor(private readonly limits: DecoderLimits) {}
 
   /** The bytes held for the incomplete command, plus the received bytes that are not parsed yet. */
   get buffered(): number {
-    return this.argvBytes + this.partial.length + this.end - this.at + this.waitingBytes;
+    return this.argvBytes + this.partial.length + this.end - this.at + this.waitingBytes + this.returnedBytes;
   }
 
   /**
@@ -139,7 +148,11 @@ export class RequestDecoder {
    * Returns the next command's arguments, with one character per byte, or null if more bytes are needed.
    * After a ProtocolError, every call returns that error, and the connection must be closed.
    */
-  next(): string[] | SkippedCommand | ProtocolError | null {
+  next(): Decoded | null {
+    if (this.returned.length > 0) {
+      this.returnedBytes -= bytesOf(this.returned.at(-1)!);
+      return this.returned.pop()!;
+    }
     while (this.failure === null && (this.at < this.end || this.refill())) {
       if (this.argv === null) {
         if (this.bytes[this.at] !== STAR) {
@@ -154,6 +167,12 @@ export class RequestDecoder {
       if (argv !== null) return argv;
     }
     return this.failure;
+  }
+
+  /** Makes `next` return this command again, before all others. */
+  giveBack(command: Decoded): void {
+    this.returned.push(command);
+    this.returnedBytes += bytesOf(command);
   }
 
   /** Stops parsing and frees all buffered input. Call this when the client has disconnected. */

@@ -1,7 +1,7 @@
 // The Redis protocol: decoding requests, encoding replies, and the error lines that many commands share.
 
 export { CommandError, isRefusal, Refusal, reasonOf } from './command-error.js';
-export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
+export { type Decoded, ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
 export { freeArgumentUpTo, sliceOfArgument } from './pieced-argument.js';

@@ -66,6 +66,8 @@ export class CommandRow {
    * ones start.
    */
   readonly alone: boolean;
+  /** True if the command needs nothing but its keys' records, and so may take the short way. */
+  readonly isShort: boolean;
   /** True if the command is allowed before AUTH. */
   readonly noAuth: boolean;
   /** True if the command is refused between MULTI and EXEC. */
@@ -111,6 +113,8 @@ export class CommandRow {
     this.isFlush = this.isWrite && !this.hasKeys && spec.group !== 'search';
     this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
     this.readsParts = !this.isWrite && (spec.hasShortReply === true || GROUPS_WITH_LIMITS.has(spec.group));
+    const isPlainRead = this.isRead && !this.isWrite && (this.oneKey || spec.gathers !== undefined);
+    this.isShort = !this.alone && (isPlainRead || !this.hasKeys);
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
     this.joinsBy = spec.fanout ?? spec.gathers;

@@ -10,6 +10,12 @@ export const REPLICATION = {
     'The leader of an unsharded cluster, or of a shard, answers quorum reads alone, under a short lease that relies on its clocks. no = every such read asks a majority.',
     mutable,
   ),
+  'short-reads': row(
+    yesNo(),
+    'yes',
+    'Answer reads of small cached values by [the short way](clients.md#fast-reads). The replies are the same with no.',
+    mutable,
+  ),
   'write-quorum': row(
     level(),
     'quorum',

@@ -1,0 +1,130 @@
+// `npm run bench -- reads`: reads of cached keys on three nodes, by a user whose rights must be checked.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { leaderFirst } from '../../compat-tests/harness/cluster-sight.js';
+import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { filledKey } from '../fill.js';
+import { benchmark, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
+import {
+  CLIENTS,
+  type Figures,
+  inTurn,
+  KEYS,
+  mainThreadMicros,
+  measure,
+  median,
+  pairedRatio,
+  sizedByTime,
+  VALUE_BYTES,
+} from '../measure.js';
+import { Report, whole } from '../report.js';
+import { others, ringkv, type System } from '../systems.js';
+
+const command = new Command('npm run bench -- reads')
+  .argument('[folders...]', 'built checkouts of 0.14.0 or later')
+  .option('--rounds <n>', 'of each load', Number, 3)
+  .option('--seconds <n>', 'that a round takes at least', Number, 2)
+  .option('--only <pattern>', 'loads whose titles match', '')
+  .option('--save', 'write the table into RESULTS.md')
+  .parse();
+const options = command.opts<{ rounds: number; seconds: number; only: string; save?: true }>();
+
+const KEY = 'key:__rand_int__';
+const HASHES = 10_000;
+const KEYS_AT_ONCE = 500;
+const FIELDS = Array.from({ length: 10 }, (_, i) => [`field${i}`, `value of field ${i}`]).flat();
+const USER = ['app', 'on', '>secret', '~key:*', '~hash:*', '+@all', '-@dangerous', '+config|get'];
+
+const named = (wanted: string): Load => [...LOADS, ...SCRIPT_LOADS].find(({ title }) => title === wanted)!;
+
+const READ_LOADS: readonly Load[] = [
+  ...['GET', 'GET `-P 16`'].map(named),
+  benchmark('HGET', { test: ['HGET', `hash:${KEY}`, 'field5'], keys: HASHES, requests: 100_000 }),
+  benchmark('HGETALL of 10 fields', { test: ['HGETALL', `hash:${KEY}`], keys: HASHES, requests: 100_000 }),
+  benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
+  timed('GET on all nodes', 100_000, readEverywhere),
+  ...['SET', 'SET, 1 client', 'BullMQ jobs'].map(named),
+];
+
+async function readEverywhere(system: System, count: number): Promise<void> {
+  const { ports } = system;
+  const share = { requests: Math.ceil(count / ports.length), clients: Math.ceil(CLIENTS / ports.length) };
+  await Promise.all(ports.map((port) => measure({ ...system, ports: [port] }, { test: 'get', ...share })));
+}
+
+async function startBuild(checkout: string): Promise<System> {
+  // The lead stays, so that the rows at the leader are not measured through a follower.
+  const ring = await ringkv(3, { 'handover-min-writes': '0' }, checkout);
+  const nodes = await leaderFirst(ring.nodes);
+  const name: string = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
+  return { ...ring, name, ports: nodes.map(({ port }) => port) };
+}
+
+/** Kvrocks has no users, and so checks no rights. */
+async function prepared(system: System): Promise<System> {
+  const connection = await RespConnection.open(system.ports[0], system.host);
+  for (let first = 0; first < KEYS; first += KEYS_AT_ONCE) {
+    const keys = Array.from({ length: KEYS_AT_ONCE }, (_, i) => filledKey(first + i));
+    const hashes = first < HASHES ? keys.map((key) => ['HSET', `hash:${key}`, ...FIELDS]) : [];
+    const replies = await connection.pipeline([
+      ['MSET', ...keys.flatMap((key) => [key, 'x'.repeat(VALUE_BYTES)])],
+      ...hashes,
+    ]);
+    if (replies.some((reply) => reply.startsWith('-'))) throw new Error(replies.join(''));
+  }
+  const reply = await connection.command('ACL', 'SETUSER', ...USER);
+  connection.close();
+  if (system.name.startsWith('kvrocks')) return system;
+  if (reply !== '+OK\r\n') throw new Error(reply);
+  return { ...system, login: ['--user', 'app', '-a', 'secret'] };
+}
+
+async function play(load: Load, system: System, requests: number): Promise<Figures & { busiest: number }> {
+  const before = system.pids.map(mainThreadMicros);
+  const figures = await load.run(system, requests);
+  return {
+    ...figures,
+    busiest: Math.max(...system.pids.map((pid, i) => mainThreadMicros(pid) - before[i])) / requests,
+  };
+}
+
+const started: System[] = [];
+try {
+  for (const checkout of ['.', ...command.args]) started.push(await startBuild(checkout));
+  started.push(...(await others()));
+  const systems = await Promise.all(started.map(prepared));
+  const report = new Report();
+  report.head(
+    'load',
+    'requests/s',
+    ...systems.slice(1).map(({ name }) => `times ${name}`),
+    "busiest thread's µs",
+  );
+  for (const load of READ_LOADS.filter(({ title }) => new RegExp(options.only).test(title))) {
+    // A peer is one server that waits for no sync, so its writes are not comparable.
+    const able = load.title.includes('GET') ? systems : systems.slice(0, 1 + command.args.length);
+    const round = sizedByTime(Math.ceil(load.requests / 20), options.seconds, (system: System, requests) =>
+      play(load, system, requests),
+    );
+    // These two rounds compile the code, and find the size of a round.
+    await inTurn(able, 2, round);
+    const runs = await inTurn(able, options.rounds, round);
+    const micros = runs
+      .slice(0, 1 + command.args.length)
+      .map((all) => whole(median(all.map(({ busiest }) => busiest))));
+    report.row(
+      load.title,
+      whole(median(runs[0].map(({ throughput }) => throughput))),
+      ...systems
+        .slice(1)
+        .map((_, i) =>
+          i + 1 < runs.length ? pairedRatio(runs[0], runs[i + 1], 'throughput').toFixed(2) : '',
+        ),
+      micros.reduce((text, figure) => `${text} (${figure})`),
+    );
+  }
+  if (options.save) report.save('reads');
+} finally {
+  for (const system of started) await system.stop();
+}

@@ -1,0 +1,131 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import {
+  hasExpired,
+  haveFieldsExpired,
+  type KeyRecord,
+  SingleRecord,
+  type Version,
+} from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import { type Coordinator, hasLargeValue } from '../../replication/index.js';
+import { ClusterLevel, DEFAULT, type Level, NOBODY, QUORUM } from '../../ring/index.js';
+import { type PeerId, SELF } from '../../rpc/index.js';
+import type { LeasedReads } from '../read-lease/leased-reads.js';
+
+interface Traffic {
+  count(slot: number): void;
+  countRead(): void;
+}
+
+/**
+ * Gives the short way the records that a read may show straight from this node's cache.
+ *
+ * Promise: a record that `find` returns is right for every read that had arrived at `begin`, either at once or
+ * when its `checker` has confirmed it (`read-checks.ts`).
+ */
+export class CachedReads {
+  /** The node that must confirm the record that `find` has just returned. `SELF` means that none must. */
+  checker: PeerId = NOBODY;
+  /** The group for which `checker` holds, and whether one replica is enough there. */
+  private group = -1;
+  private isLocal = false;
+  private level: Level = DEFAULT;
+  private now = 0;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'topology'>,
+    private readonly leased: LeasedReads,
+    private readonly coordinator: Coordinator,
+    private readonly readQuorum: () => Level,
+    private readonly traffic: Traffic,
+  ) {}
+
+  /** Call this after reads have arrived, in the same task as `find`. A lease is checked once for them all. */
+  begin(level: Level, now: number): void {
+    this.group = -1;
+    this.level = level;
+    this.now = now;
+  }
+
+  /** Returns the key's entry with its record, or undefined if the read must take the usual way. */
+  find(db: number, slot: number, key: string): RecordEntry | undefined {
+    const group = this.context.topology().groupOf(slot);
+    if (group !== this.group) this.checker = this.checkerOf(group);
+    this.group = group;
+    if (this.checker === NOBODY) return undefined;
+    const { store } = this.context;
+    const entry = store.pin(db, slot, key);
+    store.unpin(entry);
+    if (!this.isAtHand(entry, this.now)) return undefined;
+    return !this.isLocal && entry.record !== null && this.leased.needsWriteBack(entry.record!)
+      ? undefined
+      : entry;
+  }
+
+  /** Whether the entry's record is final and small, and a reply from it rests on no merge and no expiry. */
+  isAtHand(entry: RecordEntry, now: number): boolean {
+    const { record } = entry;
+    if (record === undefined || !this.leased.isFinal(entry)) return false;
+    if (record === null) return true;
+    const version = onlyVersionOf(record);
+    // A step that began before an expiry may still extend the key's life, and only its leader knows.
+    return version !== undefined && !this.restsOnExpiry(version, now);
+  }
+
+  private restsOnExpiry(version: Version, now: number): boolean {
+    return hasExpired(version, now) || haveFieldsExpired(version, now);
+  }
+
+  /** Whether a follower may show a record of this group, if this node has the same one at hand. */
+  vouchesFor(group: number): boolean {
+    const topology = this.context.topology();
+    const lease = topology.isReplica[group] === 1 ? this.leased.leaseAt(group, QUORUM) : undefined;
+    if (lease === undefined) return false;
+    // Two of three replicas are a majority, so one of them knows of every chosen write. That needs no clock.
+    return topology.majorityOf(group) === 2 ? this.areAllWhole : lease.isHeld();
+  }
+
+  private get areAllWhole(): boolean {
+    const { voteless, anyFilling } = this.context.topology();
+    return voteless.size === 0 && !anyFilling;
+  }
+
+  /** The counter of `Coordinator` for the record that `find` has just returned. */
+  get kind(): ReadKind {
+    if (this.isLocal) return 'localReads';
+    return this.checker === SELF ? 'leasedReads' : 'quorumReads';
+  }
+
+  /** Counts an answered read. One that is not `isLone` counts as a step does, so the lead follows it alike. */
+  count(kind: ReadKind, slot: number, keys: number, isLone: boolean): void {
+    const { coordinator, traffic } = this;
+    coordinator.counters.shortReads++;
+    coordinator.counters[kind] += kind === 'leasedReads' ? 1 : keys;
+    coordinator.begun += keys;
+    if (kind === 'localReads') return;
+    if (isLone) traffic.countRead();
+    else traffic.count(this.context.topology().groupOf(slot));
+  }
+
+  private checkerOf(group: number): PeerId {
+    const topology = this.context.topology();
+    if (topology.isReplica[group] === 0 || topology.ring.phase !== 'stable') return NOBODY;
+    const isOneEnough = topology.needed(group, this.level, this.readQuorum()) === 1;
+    this.isLocal = isOneEnough && !(topology.hasSteps && topology.majorityOf(group) === 1);
+    if (this.isLocal)
+      return topology.answersAlone(group) && this.coordinator.holds.current === null ? SELF : NOBODY;
+    const lease = this.leased.leaseAt(group, this.level);
+    if (lease === undefined) return NOBODY;
+    const leader = topology.firstLive[group];
+    if (leader === SELF) return lease.isHeld() ? SELF : NOBODY;
+    return topology.clusterLevel >= ClusterLevel.ReadChecks && this.areAllWhole ? leader : NOBODY;
+  }
+}
+
+export type ReadKind = 'localReads' | 'leasedReads' | 'quorumReads';
+
+/** Returns undefined if the record has siblings, or a value whose pages may be on the disk. */
+export function onlyVersionOf(record: KeyRecord): Version | undefined {
+  if (record instanceof SingleRecord) return record;
+  return record.siblings.length === 1 && !hasLargeValue(record) ? record.siblings[0] : undefined;
+}

@@ -1,0 +1,28 @@
+import { CachedReads, LeasedReads, ReadChecks, ReadLeases, type Registers } from '../consensus/index.js';
+import type { NodeContext } from '../node-part.js';
+import { proposerName } from '../paxos/index.js';
+import type { Node } from './node.js';
+import type { NodeInputs } from './node-inputs.js';
+
+/** Creates and connects the parts by which a node answers reads from its own records. */
+export class ReadParts {
+  readonly leased: LeasedReads;
+  readonly cached: CachedReads;
+  readonly checks: ReadChecks;
+
+  constructor(
+    { nodeId, startNumber, settings, turn }: NodeInputs,
+    context: NodeContext,
+    node: Node,
+    registers: Registers,
+  ) {
+    const { coordinator, traffic, replica } = node;
+    const leases = new ReadLeases(context, registers, proposerName(nodeId, startNumber));
+    this.leased = new LeasedReads(context, leases, coordinator, settings, traffic);
+    coordinator.readLeased = (request) => this.leased.serve(request);
+    this.cached = new CachedReads(context, this.leased, coordinator, settings.readQuorum, traffic);
+    const plan = turn.addOnDemand('disk', () => this.checks.flush());
+    this.checks = new ReadChecks(context, this.cached, replica.counters, plan);
+    for (const part of [leases, this.leased, this.checks]) node.addPart(part);
+  }
+}

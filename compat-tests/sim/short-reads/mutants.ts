@@ -1,0 +1,131 @@
+import { CachedReads } from '../../../cluster/consensus/short-reads/cached-reads.js';
+import { ReadChecks } from '../../../cluster/consensus/short-reads/read-checks.js';
+import { QUORUM } from '../../../cluster/ring/index.js';
+import { Session } from '../../../server/connections/net/session.js';
+import { ShortWay } from '../../../server/connections/net/short-way.js';
+import type { CommandCall } from '../../../server/execution/exec/index.js';
+import { Redirects } from '../../../server/execution/node/redirects.js';
+import { ReadCounts } from '../../../server/services/hot-keys/read-counts.js';
+import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
+import { Takeovers } from '../read-lease/takeovers.js';
+import * as scenes from './scenes.js';
+
+const always = (prototype: object, name: string, result?: boolean) => (): Undo =>
+  replace(prototype, name, () => () => result);
+
+/** Changes each call that the short way has loaded. */
+const afterLoad = (change: (call: CommandCall) => void) => (): Undo =>
+  around(ShortWay.prototype, 'load', ({ call }: { call: CommandCall }, original, ...all: unknown[]) => {
+    original(...all);
+    change(call);
+  });
+
+const mutant = (name: string, mistake: string, scene: Mutant['scenario'], make: () => Undo): Mutant =>
+  inScene(`short way: ${name}`, mistake, scene, make);
+
+const anyClient = always(ShortWay.prototype, 'isPlain', true);
+const anyRecord = always(ReadChecks.prototype, 'isSame', true);
+const noExpiry = always(CachedReads.prototype, 'restsOnExpiry', false);
+
+export const shortReadMutants: readonly Mutant[] = [
+  mutant(
+    'no rights',
+    'a revoked right still reads',
+    scenes.rightsChange,
+    always(ShortWay.prototype, 'isAllowed', true),
+  ),
+  mutant('inside MULTI', 'a queued read runs at once', scenes.insideMulti, anyClient),
+  mutant('tracking', 'a tracked read is not remembered', scenes.trackedRead, anyClient),
+  mutant('CLIENT REPLY', 'a skipped reply is sent', scenes.skippedReply, anyClient),
+  mutant(
+    'CLIENT PAUSE',
+    'paused clients read',
+    scenes.pausedClients,
+    always(ShortWay.prototype, 'isOpen', true),
+  ),
+  mutant(
+    'RESP3',
+    'replies are always RESP2',
+    scenes.resp3,
+    afterLoad(({ command }) => Object.assign(command.reply, { resp: 2 })),
+  ),
+  mutant('MONITOR', 'short reads are not shown', scenes.monitored, () =>
+    around(ShortWay.prototype, 'answer', ({ call }: { call: CommandCall }, original, ...all: unknown[]) => {
+      call.server.stats.finished = () => {};
+      original(...all);
+      Reflect.deleteProperty(call.server.stats, 'finished');
+    }),
+  ),
+  mutant('levels', 'a read at ALL asks nobody', scenes.levelAll, () =>
+    around(CachedReads.prototype, 'begin', (_, original, ...all: unknown[]) => original(QUORUM, all[1])),
+  ),
+  mutant(
+    'redirects',
+    'a key of another master is served',
+    scenes.redirected,
+    always(Redirects.prototype, 'admits', true),
+  ),
+  mutant('out of order', 'a read passes a write of its connection', scenes.behindWrite, () =>
+    replaceGetter(Session.prototype, 'hasNothingUnderWay', () => true),
+  ),
+  mutant(
+    'old lease',
+    'the lease is checked for the first chunk only',
+    (seed) => new Takeovers(seed, 'leader cut off').violations,
+    () =>
+      around(
+        CachedReads.prototype,
+        'begin',
+        (self: { group: number; checker: number }, original, ...all: unknown[]) => {
+          const { group, checker } = self;
+          original(...all);
+          if (checker === 0) self.group = group;
+        },
+      ),
+  ),
+  mutant('missed round', 'a follower shows its old record', scenes.missedRound, anyRecord),
+  mutant('missed flush', 'a follower shows a flushed record', scenes.missedFlush, anyRecord),
+  mutant(
+    'expired key',
+    "a follower's clock ends a key",
+    scenes.expiryAtFollower('SET e alive PX 200', 'GET e'),
+    noExpiry,
+  ),
+  mutant(
+    'expired field',
+    "a follower's clock ends a field",
+    scenes.expiryAtFollower('HSET h f alive; HPEXPIRE h 200 FIELDS 1 f', 'HGET h f'),
+    noExpiry,
+  ),
+  mutant(
+    'silent leader',
+    'reads wait for a frozen leader',
+    scenes.frozenLeader,
+    always(ReadChecks.prototype, 'tick'),
+  ),
+  mutant(
+    'siblings',
+    'unmerged versions count as at hand',
+    scenes.siblings,
+    always(CachedReads.prototype, 'isAtHand', true),
+  ),
+  mutant('hot keys', 'reads are not sampled', scenes.hotKey, always(ReadCounts.prototype, 'read')),
+  mutant(
+    'eviction',
+    'a read is no use of its key',
+    scenes.usedKey,
+    afterLoad(({ command }) => Object.assign(command, { noTouch: true })),
+  ),
+  mutant(
+    'traffic',
+    'the lead does not follow short reads',
+    scenes.leadFollowsReaders,
+    always(CachedReads.prototype, 'count'),
+  ),
+  mutant(
+    'endless pipeline',
+    'all replies are built at once',
+    scenes.longPipeline,
+    always(ShortWay.prototype, 'hasRoom', true),
+  ),
+];

@@ -1,0 +1,226 @@
+import type { FoundRecord, ReadKind } from '../../../cluster/consensus/index.js';
+import type { Assembly } from '../../../cluster/node/index.js';
+import { DEFAULT, type Level, ONE } from '../../../cluster/ring/index.js';
+import { SELF } from '../../../cluster/rpc/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+import {
+  argumentBytes,
+  type CallOwner,
+  type CommandCall,
+  type Executor,
+} from '../../execution/exec/index.js';
+import type { Decoded, ReplyWriter, RequestDecoder } from '../../protocol/resp/index.js';
+import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow } from '../../services/table/index.js';
+import { LONG_RECORD_BYTES, unmeasuredKeys } from '../../settings/config/index.js';
+import { objectionTo } from './command-checks.js';
+
+/** A command with more bytes of arguments takes the usual way, which measures its memory. */
+const MOST_ARGUMENT_BYTES = 16 * 1024;
+/** The most reads of one connection that wait for their leader together. Later ones wait behind them. */
+const MOST_WAITING = 512;
+
+/** The part of a session that the short way uses. */
+export interface Reader {
+  readonly client: ClientState;
+  readonly decoder: RequestDecoder;
+  readonly out: ReplyWriter;
+  /** While its reads are `waiting`, it starts nothing. After `refused`, its next command takes the usual way. */
+  shortReads: 'open' | 'waiting' | 'refused';
+  wake(): void;
+}
+
+interface ShortWayHost {
+  readonly executor: Executor;
+  readonly reads: Assembly['reads'];
+  /** Whether reads must wait or take turns, as during a pause or an overload. */
+  isHeldUp(): boolean;
+}
+
+interface WaitingRead {
+  readonly argv: string[];
+  readonly row: CommandRow;
+  readonly records: readonly (KeyRecord | null)[];
+  readonly kind: ReadKind;
+}
+
+/**
+ * Answers reads of small cached values straight from a connection's input, while the connection has nothing
+ * else under way. The usual checks, handlers and counters apply. Routing, ordering and the ledger are skipped,
+ * because such a read waits for nothing and overtakes nothing.
+ */
+export class ShortWay implements CallOwner {
+  /** All reads run in this call, one after the other. */
+  private readonly call: CommandCall;
+  private records: (KeyRecord | null)[] = [];
+  /** The current connection's records that a leader must confirm, and its reads from the first such one on. */
+  private unconfirmed: FoundRecord[] = [];
+  private waiting: WaitingRead[] = [];
+  private waitingBytes = 0;
+
+  constructor(private readonly host: ShortWayHost) {
+    this.call = host.executor.newCall();
+  }
+
+  /** Takes `first` and the commands behind it. Returns the next command for the usual way, if there is one. */
+  take(reader: Reader, first: string[]): Decoded | null {
+    const { client, decoder, out } = reader;
+    const { server, redirects } = this.host.executor;
+    let row = this.rowOf(first);
+    if (row === undefined || !this.isPlain(client)) return first;
+    const startedAt = server.preciseNow();
+    if (!this.isOpen(startedAt)) return first;
+    const now = server.nowMs();
+    const mayBeRedirected = redirects.concerns(client);
+    const { cached } = this.host.reads;
+    cached.begin(levelOf(client), now);
+    for (let argv = first; ; ) {
+      this.load(argv, row, client, now);
+      if (!this.isAllowed(mayBeRedirected) || !this.findRecords()) return this.leave(reader, argv);
+      if (this.unconfirmed.length > 0)
+        this.waiting.push({ argv, row, records: this.records, kind: cached.kind });
+      else this.answer(reader, this.records, cached.kind, argv === first ? startedAt : server.preciseNow());
+      const next = this.hasRoom(out) ? decoder.next() : null;
+      if (next === null) return this.askLeaders(reader, now, startedAt);
+      row = Array.isArray(next) ? this.rowOf(next) : undefined;
+      if (row === undefined) return this.leave(reader, next);
+      argv = next as string[];
+    }
+  }
+
+  private hasRoom(out: ReplyWriter): boolean {
+    return !out.full && this.waiting.length < MOST_WAITING && this.waitingBytes < LONG_RECORD_BYTES;
+  }
+
+  private rowOf(argv: readonly string[]): CommandRow | undefined {
+    const { table } = this.host.executor.server;
+    const row = table.lookup(argv[0]);
+    if (row === undefined || !row.isShort || !row.arityFits(argv.length)) return undefined;
+    if (table.names.ownName(argv[0]) !== argv[0] || argumentBytes(argv) > MOST_ARGUMENT_BYTES)
+      return undefined;
+    return row.mayReplyAtLength(argv, false) ? undefined : row;
+  }
+
+  /** Whether the client's reads are simply run and answered. */
+  private isPlain(client: ClientState): boolean {
+    return (
+      !client.transaction.active &&
+      client.tracking === null &&
+      client.replyMode === 'on' &&
+      !client.subscribed
+    );
+  }
+
+  private isOpen(startedAt: number): boolean {
+    const { server, node } = this.host.executor;
+    return (
+      server.settings.values.shortReads &&
+      node.ready &&
+      !this.host.isHeldUp() &&
+      node.refusal(startedAt) === null
+    );
+  }
+
+  private load(argv: readonly string[], row: CommandRow, client: ClientState, now: number): void {
+    const { call } = this;
+    call.init(argv, row, client, this, now);
+    if (!row.hasKeys) return;
+    call.command.takeOwnKeys();
+    call.readLevel = levelOf(client);
+  }
+
+  /** A command that is refused or redirected gets its error on the usual way. */
+  private isAllowed(mayBeRedirected: boolean): boolean {
+    const { command, serial, keys, server } = this.call;
+    if (serial || objectionTo(command) !== null) return false;
+    if (keys.count > 1 && keys.count > unmeasuredKeys(server.settings.values)) return false;
+    return !mayBeRedirected || this.host.executor.redirects.admits(command.client, command.row, command.argv);
+  }
+
+  private findRecords(): boolean {
+    const { keys } = this.call;
+    const { cached, checks } = this.host.reads;
+    this.records = new Array(keys.count);
+    let allBytes = 0;
+    for (let i = 0; i < keys.count; i++) {
+      const { db, slot, key } = keys.at(i);
+      const entry = cached.find(db, slot, key);
+      if (entry === undefined) return false;
+      const { record = null, bytes } = entry;
+      const leader = cached.checker;
+      this.records[i] = record;
+      allBytes += bytes;
+      if (leader === SELF) continue;
+      if (!checks.mayAsk(leader)) return false;
+      this.unconfirmed.push({ db, key, record, bytes, leader, read: this.waiting.length });
+    }
+    if (this.unconfirmed.length > 0) this.waitingBytes += allBytes;
+    return allBytes <= LONG_RECORD_BYTES;
+  }
+
+  /** Runs the loaded command, and adds its reply to the reader's. */
+  private answer(
+    reader: Reader,
+    records: WaitingRead['records'],
+    kind: ReadKind,
+    startedAt: number,
+    isLast = true,
+  ): void {
+    const { call } = this;
+    const { command, keys, server } = call;
+    const { client, decoder, out } = reader;
+    client.lastCommand = command.row.spec.name;
+    client.lastCommandMs = call.now;
+    command.startedAt = startedAt;
+    for (let i = 0; i < keys.count; i++) server.hotKeys.counts.read(client.db, keys.at(i).key);
+    const isLone = isLast && keys.count === 1 && decoder.buffered === 0;
+    if (keys.count > 0) this.host.reads.cached.count(kind, keys.slot, keys.count, isLone);
+    call.readAtOnce(records);
+    const error = command.reply.errorLine;
+    out.raw(command.reply.take());
+    if (error !== undefined) server.stats.failed(error);
+    server.stats.finished(call, error !== undefined);
+  }
+
+  finished(): void {}
+
+  /**
+   * Sends the unconfirmed reads the usual way, together with the command behind them. There they share one
+   * round trip, and here that command would have to wait for theirs.
+   */
+  private leave({ decoder }: Reader, next: Decoded): Decoded | null {
+    if (this.unconfirmed.length === 0) return next;
+    decoder.giveBack(next);
+    for (const { argv } of this.takeWaiting().reverse()) decoder.giveBack(argv);
+    return decoder.next();
+  }
+
+  private takeWaiting(): WaitingRead[] {
+    const { waiting } = this;
+    [this.waiting, this.unconfirmed, this.waitingBytes] = [[], [], 0];
+    return waiting;
+  }
+
+  private askLeaders(reader: Reader, now: number, startedAt: number): null {
+    const { unconfirmed } = this;
+    if (unconfirmed.length === 0) return null;
+    const reads = this.takeWaiting();
+    reader.shortReads = 'waiting';
+    this.host.reads.checks.ask(unconfirmed, reads.length, (confirmed) => {
+      for (let i = 0; i < confirmed; i++) {
+        const { argv, row, records, kind } = reads[i];
+        this.load(argv, row, reader.client, now);
+        this.answer(reader, records, kind, startedAt, i === reads.length - 1);
+      }
+      for (let i = reads.length - 1; i >= confirmed; i--) reader.decoder.giveBack(reads[i].argv);
+      reader.shortReads = confirmed < reads.length ? 'refused' : 'open';
+      reader.wake();
+    });
+    return null;
+  }
+}
+
+/** After READONLY a replica answers from its own copy, unless the client has chosen a level. */
+function levelOf({ readonlyMode, readLevel }: ClientState): Level {
+  return readonlyMode && readLevel === DEFAULT ? ONE : readLevel;
+}
