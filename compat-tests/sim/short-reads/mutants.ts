@@ -35,7 +35,7 @@ export const shortReadMutants: readonly Mutant[] = [
     always(ShortWay.prototype, 'isAllowed', true),
   ),
   mutant('inside MULTI', 'a queued read runs at once', scenes.insideMulti, anyClient),
-  mutant('tracking', 'a tracked read is not remembered', scenes.trackedRead, anyClient),
+  mutant('tracking', 'CLIENT CACHING outlasts its command', scenes.trackedRead, anyClient),
   mutant('CLIENT REPLY', 'a skipped reply is sent', scenes.skippedReply, anyClient),
   mutant(
     'CLIENT PAUSE',

@@ -87,10 +87,10 @@ export const insideMulti = sceneOf((scene) =>
 export const trackedRead = sceneOf((scene) => {
   const { first, second, pushes, world } = scene;
   const [id] = scene.say(second, 'CLIENT ID; SUBSCRIBE __redis__:invalidate').split(' ');
-  scene.ask(second, `CLIENT TRACKING ON REDIRECT ${id}`, 'GET k');
-  scene.ask(first, 'SET k new');
+  scene.ask(second, `CLIENT TRACKING ON REDIRECT ${id} OPTIN`, 'CLIENT CACHING yes', 'GET k', 'GET begun');
+  scene.ask(first, 'SET begun 2', 'SET k new');
   world.runFor(500);
-  scene.expect('the invalidation', String(pushes[0]), 'message,__redis__:invalidate,k');
+  scene.expect('the invalidations', String(pushes), 'message,__redis__:invalidate,k');
 });
 
 export const skippedReply = sceneOf((scene) =>

@@ -82,6 +82,8 @@ export class RequestDecoder {
   /** Chunks that arrived before `bytes` was used up. */
   private readonly waiting: Buffer[] = [];
   private waitingBytes = 0;
+  /** The number of chunks since the last `keep`, whose memory is still the caller's. */
+  private borrowed = 0;
   /** Collects a line or an argument that continues in the next chunk. */
   private readonly partial = new PartialToken();
   /**
@@ -123,6 +125,7 @@ export class RequestDecoder {
    */
   push(chunk: Buffer): void {
     if (this.failure !== null) return;
+    this.borrowed++;
     if (this.at === this.end && this.partial.length === 0 && this.waiting.length === 0) {
       this.bytes = chunk;
       this.at = 0;
@@ -134,11 +137,13 @@ export class RequestDecoder {
     }
   }
 
-  /** Copies what is unparsed of the last chunk. Call this to reuse its memory before `next` has returned null. */
+  /** Copies the unparsed bytes. Call this to reuse a chunk's memory before `next` has returned null. */
   keep(): void {
     const { waiting } = this;
-    if (waiting.length > 0) waiting.push(Buffer.from(waiting.pop()!));
-    else if (this.at < this.end) {
+    const first = waiting.length - this.borrowed;
+    this.borrowed = 0;
+    for (let i = Math.max(0, first); i < waiting.length; i++) waiting[i] = Buffer.from(waiting[i]);
+    if (first < 0 && this.at < this.end) {
       const rest = Buffer.from(this.bytes.subarray(this.at, this.end));
       [this.bytes, this.at, this.end] = [rest, 0, rest.length];
     }
