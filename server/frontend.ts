@@ -132,7 +132,7 @@ export class Frontend {
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();
     node.addPart({ formed: resume });
-    node.addPart(new LostSlots(this.server));
+    node.addPart(new LostSlots(this.server, resume));
     this.adviseClusterPort();
     cluster.eviction.isSuspended = () => this.server.origin.isLoading && !settings.values.loadPartial;
     settings.onChange('maxmemory', () => cluster.eviction.enforce());
@@ -418,6 +418,7 @@ export class Frontend {
       firstClientId,
       holdUp: (isWrite) =>
         node.settling ||
+        this.masters.isStarting ||
         cluster.users.isAwaited ||
         sleep.holds(isWrite) ||
         (isWrite && (backPressure.holds() || eviction.holdsWrites())),

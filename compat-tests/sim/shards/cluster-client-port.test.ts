@@ -212,6 +212,16 @@ describe('when the lead moves', () => {
     expect(popped).toEqual([`ReplyError: ${movedTo(scene.second, 'jobs')}`, 'jobs,one']);
   });
 
+  it('a flush on an older connection still deletes the keys that have moved', () => {
+    const scene = new Scene('auto');
+    const client = new Client(scene.first);
+    client.ask('PING');
+    scene.after(() => scene.putFirst(scene.second));
+    const sizeAfterFlush = (by: Client) => [by.ask('FLUSHALL'), new Client(scene.second).ask('DBSIZE')];
+    expect(sizeAfterFlush(new Client(scene.first))).toEqual(['OK', KEYS.length]);
+    expect(sizeAfterFlush(client)).toEqual(['OK', 0]);
+  });
+
   it('the former master redirects only once all nodes can know', () => {
     const scene = new Scene('auto');
     scene.putFirst(scene.second);
@@ -221,6 +231,23 @@ describe('when the lead moves', () => {
     scene.world.runFor(1000);
     expect(new Client(scene.first).ask('GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
   });
+});
+
+it('a starting node names no ports before it knows those of the others', () => {
+  const scene = new Scene();
+  scene.after(() => scene.first.crash());
+  scene.first.start();
+  scene.world.runUntil(() => scene.first.instance?.node.ready === true);
+  expect(String(new Client(scene.first).ask('CLUSTER', 'NODES')).match(/:\d+@/g)).toEqual(
+    Array(3).fill(`:${PORT}@`),
+  );
+});
+
+it('a script that scans page by page gets the keys of its master', () => {
+  const scene = new Scene();
+  const script =
+    "local c, n = 0, 0 repeat local r = redis.call('scan', tostring(c), 'count', 3) c, n = tonumber(r[1]), n + #r[2] until c == 0 return n";
+  expect(new Client(scene.first).ask('EVAL', script, '0')).toBe(scene.keysOf(scene.first).length);
 });
 
 it('a master that is cut off says that the cluster is down', () => {

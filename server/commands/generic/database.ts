@@ -1,6 +1,6 @@
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { type ServerCall, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
+import { type ServerCall, type ServerCommandSpec, slotsToFlush, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 import { flushOwnSlots } from './flush-own-slots.js';
@@ -121,8 +121,7 @@ function flush(call: ServerCall, db: number | undefined) {
     else reply.ok();
     done();
   };
-  if (call.client.isOnClusterPort && call.server.masters.own.includes(0))
-    return flushOwnSlots(call, db, answer);
+  if (call.client.isOnClusterPort && slotsToFlush(call).includes(0)) return flushOwnSlots(call, db, answer);
   const topology = call.server.topology();
   // A sharded cluster has no indexes. During a switch, another node may have created one already.
   const isSharded = topology !== null && !topology.unsharded && !topology.ring.regrouping;

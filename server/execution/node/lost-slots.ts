@@ -16,12 +16,22 @@ const IOREDIS_SUBSCRIBER = 'ioredis-cluster(ssubscriber)';
 export class LostSlots implements NodePart {
   /** The number of losses that the clients have been told. */
   private told = 0;
+  private mayHoldClients: boolean;
 
-  constructor(private readonly server: ServerContext) {}
+  constructor(
+    private readonly server: ServerContext,
+    private readonly wakeClients: () => void,
+  ) {
+    this.mayHoldClients = server.settings.values.clusterClientPort >= 0;
+  }
 
   tick(_: number, elapsedMs: number): void {
     const { masters, clients } = this.server;
     masters.refresh();
+    if (this.mayHoldClients && !masters.isStarting) {
+      this.mayHoldClients = false;
+      this.wakeClients();
+    }
     if (this.told === masters.losses) return;
     const known = masters.losses - masters.lossesSince(elapsedMs - NEWS_MS);
     if (this.told === known) return;

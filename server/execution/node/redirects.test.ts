@@ -149,6 +149,7 @@ describe("the node that should run a client's command", () => {
       topology.setSlow(new Set([0]));
       isLone = false;
       expect(ask('DEL', `{${away}}1`, `{${away}}2`)).toMatch(SLOT);
+      expect(ask('DEL', away, 'other')).toMatch(SLOT);
       client.transaction.begin();
       expect(ask('SET', away, 'newest')).toMatch(SLOT);
     });
@@ -164,6 +165,8 @@ describe("the node that should run a client's command", () => {
       const [, another] = KEYS.filter((key) => replicaOf(key) !== 0);
       const sent = [away, away, away, another, away].map((key) => ask('GET', key) !== null);
       expect(sent).toEqual([true, false, true, true, false]);
+      client.transaction.begin();
+      expect(ask('SET', away, 'v')).toBeNull();
     });
 
     it('is this one again after RESET, and with `no`', () => {

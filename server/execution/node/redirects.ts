@@ -45,12 +45,14 @@ export class Redirects {
     if (!this.concerns(client)) return null;
     const isForAll = this.modeOf(client) === 'yes';
     const topology = this.server.topology()!;
-    const slot = slotsOf(client, row, argv);
-    if (slot === null) return null;
-    if (slot === 'several')
-      return client.isOnClusterPort || (isForAll && (topology.alone || !topology.unsharded))
-        ? Errors.crossSlot
-        : null;
+    const named = slotsOf(client, row, argv);
+    if (
+      named === 'several' &&
+      (client.isOnClusterPort || (isForAll && (topology.alone || !topology.unsharded)))
+    )
+      return Errors.crossSlot;
+    const slot = named === 'several' ? this.redirectedSlotOf(client, row, argv) : named;
+    if (slot === null || this.server.masters.isStarting) return null;
     const isHere = this.isHere(topology, slot, client, row);
     if (isHere && client.redirected === null) return null;
     const now = this.server.preciseNow();
@@ -67,7 +69,8 @@ export class Redirects {
       return this.send(earlier, slot, argv, client);
     if (master === topology.self) client.redirected?.close(slot);
     if (isHere || (master === NOBODY && !isForAll)) return null;
-    if (earlier === undefined) {
+    // A client that has come back cannot follow, so its pipelines and transactions are served here again.
+    if (earlier === undefined || (earlier.isEmpty && client.libName === '')) {
       if (!isForAll && !(isLone && canFollow(client) && !topology.allowsCrossSlot)) return null;
       if (!client.isOnClusterPort && this.isNews(topology)) return null;
     } else if (!isForAll && isLone && hasComeBack(earlier, client, row, argv)) {
@@ -98,6 +101,19 @@ export class Redirects {
     if (slot === 'several' || this.server.masters.own[slot] === 0) return false;
     if (client.redirected?.find(slot, this.server.preciseNow()) !== undefined) return false;
     return this.isHere(this.server.topology()!, slot, client, row);
+  }
+
+  /** A command of several slots must not overtake a redirected command of its first slot. */
+  private redirectedSlotOf(
+    { redirected, db }: ClientState,
+    row: CommandRow,
+    argv: readonly string[],
+  ): number | null {
+    if (redirected === null) return null;
+    const now = this.server.preciseNow();
+    // A client routes such a command by its first key. For another key it would come back for ever.
+    const slot = slotOf(row.keysOf(argv, db)[0]?.key ?? '');
+    return row.hasKeys && redirected.find(slot, now) !== undefined ? slot : null;
   }
 
   private modeOf({ isOnClusterPort }: ClientState): 'yes' | 'no' | 'auto' {

@@ -13,10 +13,12 @@ const STALE_LIST_MS = 300_000;
 /** Returns the walks of a client on `cluster-client-port`. They cover the slots of this master. */
 export function masterWalks(call: ServerCall): Walks {
   const { keyspace, masters } = call.server;
-  const slots = masters.own;
+  const slots = call.row.isFlush ? slotsToFlush(call) : masters.own;
   return {
     scan(db, cursor, count, done, filter) {
-      if (call.row.spec.name !== 'scan') return keyspace.scan(db, cursor, count, done, { ...filter, slots });
+      // Lua prints only 14 digits of a number, and a script's pages are cut at plain positions.
+      const isUntagged = call.row.spec.name !== 'scan' || (call.isInner && cursor < LAST_CURSOR);
+      if (isUntagged) return keyspace.scan(db, cursor, count, done, { ...filter, slots });
       const { tag, covered, from } = scopeOf(call, cursor);
       const tagged: typeof done = (error, next, items) =>
         done(error, next && tag * LAST_CURSOR + next, items);
@@ -28,6 +30,16 @@ export function masterWalks(call: ServerCall): Walks {
     slotKeys: (db, slot, count, done) =>
       slots[slot] === 1 ? keyspace.slotKeys(db, slot, count, done) : done(null, []),
   };
+}
+
+/**
+ * Returns the slots that this node has had since the client connected. No redirect tells the client that its list
+ * of masters is old, and it must not get OK from all of them while keys are left.
+ */
+export function slotsToFlush({ server, client }: ServerCall): Uint8Array {
+  const { masters } = server;
+  const connectedAt = server.preciseNow() - (server.nowMs() - client.createdMs);
+  return masters.withLost(masters.lossesSince(Math.max(connectedAt, masters.settledMs)), false)!;
 }
 
 interface Scope {

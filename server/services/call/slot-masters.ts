@@ -30,12 +30,13 @@ export class SlotMasters {
   losses = 0;
   /** The number of changes by which this node has lost or gained slots. */
   changes = 0;
-  /** A starting node takes slots for its own until it has met the others, about then. No client is told so. */
+  /** A starting node takes slots for its own until it has met the others, about then. */
   settledMs = 0;
   private readonly recent: Loss[] = [];
   private topology: Topology | null = null;
   private version = 0;
   private hasPorts = false;
+  private hasMetAll = false;
   private masters: Uint16Array = new Uint16Array(0);
   private ownSlots = new Uint8Array(SLOTS);
 
@@ -49,6 +50,18 @@ export class SlotMasters {
   get namesPorts(): boolean {
     this.follow();
     return this.hasPorts;
+  }
+
+  /** Whether clients must wait, because this node would tell them wrong masters or ports. */
+  get isStarting(): boolean {
+    if (this.hasMetAll || this.host.settings.values.clusterClientPort < 0) return false;
+    this.refresh();
+    const { topology, host } = this;
+    if (topology === null) return false;
+    const views = host.memberViews();
+    const isMet = (peer: number): boolean => topology.alive[peer] === 1 && views[peer]?.facts !== undefined;
+    this.hasMetAll = host.preciseNow() >= this.settledMs || topology.peers.every(isMet);
+    return !this.hasMetAll;
   }
 
   /** The member number of each slot's master. It is empty while the cluster is forming. */
@@ -80,12 +93,13 @@ export class SlotMasters {
   }
 
   /** Returns `own` with the slots of the last `count` losses, or undefined if they are not remembered. */
-  withLost(count: number): Uint8Array | undefined {
+  withLost(count: number, withOrphans = true): Uint8Array | undefined {
     if (count === 0) return this.own;
     if (count > this.recent.length) return undefined;
     const slots = this.own.slice();
     for (const { before, orphans } of this.recent.slice(-count))
-      for (let slot = 0; slot < SLOTS; slot++) slots[slot] |= before[slot] | (orphans?.[slot] ?? 0);
+      for (let slot = 0; slot < SLOTS; slot++)
+        slots[slot] |= before[slot] | (withOrphans ? (orphans?.[slot] ?? 0) : 0);
     return slots;
   }
 

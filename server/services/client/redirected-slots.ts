@@ -4,6 +4,8 @@ import { fnv1a } from '../../../storage/values/index.js';
 const KEPT_MS = 60_000;
 /** The most commands that are remembered for one slot. A client resends the first ones first. */
 const MOST_COMMANDS = 16;
+/** The most slots that are remembered for one connection. Beyond that the oldest is forgotten. */
+const MOST_SLOTS = 1024;
 /** A long argument is recognised by its length and by this many bytes from each end. */
 const HASHED_BYTES = 4096;
 
@@ -26,6 +28,11 @@ export class Redirected {
   /** Returns how often this command was redirected since any other was. */
   repeatsOf(argv: readonly string[]): number {
     return this.marks.at(-1) === markOf(argv) ? this.repeats : 0;
+  }
+
+  /** Whether nothing was redirected since `forgetCommands`. */
+  get isEmpty(): boolean {
+    return this.marks.length === 0;
   }
 
   /** Whether all redirected commands were equal. */
@@ -63,7 +70,9 @@ export class RedirectedSlots {
   /** Records that commands of the slot are sent to its master `target`. */
   open(slot: number, target: number, nowMs: number): Redirected {
     const redirected = this.find(slot, nowMs) ?? new Redirected();
-    this.slots.set(slot, redirected);
+    this.slots.delete(slot);
+    if (this.slots.set(slot, redirected).size > MOST_SLOTS)
+      this.slots.delete(this.slots.keys().next().value!);
     [redirected.target, redirected.atMs, this.lastMs] = [target, nowMs, nowMs];
     return redirected;
   }
