@@ -1,21 +1,22 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
-import { BOTH_MODES, startAs } from './harness/layouts.js';
+import { CLUSTERS, startAs } from './harness/layouts.js';
 import { RingCluster } from './harness/servers.js';
 import { settles } from './harness/waiting.js';
+import { itOn } from './suites/on-layouts.js';
 
 /**
  * What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two
  * hold nothing of a key.
  */
-function testsOn(count: number, isSharded: boolean): void {
+function testsOn(count: number, sharding: 'auto' | 'consensus' | 'yes'): void {
   let ring: RingCluster;
   let clients: RespConnection[];
   let asked = 0;
 
   beforeAll(async () => {
-    ring = await RingCluster.start(count, isSharded ? { sharding: 'yes' } : {});
+    ring = await RingCluster.start(count, { sharding });
     clients = await Promise.all(ring.nodes.map((node) => node.connect()));
   });
   afterAll(() => {
@@ -106,7 +107,7 @@ function testsOn(count: number, isSharded: boolean): void {
     expect(await client.command('MSET', 'a{t}', '1', 'b{t}', '2')).toBe('+OK\r\n');
     expect(await client.command('MGET', 'a{t}', 'b{t}')).toBe('*2\r\n$1\r\n1\r\n$1\r\n2\r\n');
     expect(await client.command('DEL', 'a{t}', 'b{t}')).toBe(':2\r\n');
-    const crossing = isSharded ? /^-CROSSSLOT/ : /^[+*:]/;
+    const crossing = sharding === 'auto' ? /^[+*:]/ : /^-CROSSSLOT/;
     for (const line of ['MSET a 1 b 2', 'MGET a b', 'DEL a b', 'EXISTS a b'])
       expect(await client.command(...line.split(' ')), line).toMatch(crossing);
     client.close();
@@ -170,10 +171,11 @@ function testsOn(count: number, isSharded: boolean): void {
   });
 }
 
-describe('on one node', () => testsOn(1, false));
-describe('on three nodes', () => testsOn(3, false));
-describe('on three sharded nodes', { tags: ['long'] }, () => testsOn(3, true));
-describe('on five sharded nodes', () => testsOn(5, true));
+describe('on one node', () => testsOn(1, 'auto'));
+describe('on three nodes', () => testsOn(3, 'auto'));
+describe('on five sharded nodes', () => testsOn(5, 'consensus'));
+describe('on three Dynamo nodes', { tags: ['long'] }, () => testsOn(3, 'yes'));
+describe('on five Dynamo nodes', () => testsOn(5, 'yes'));
 
 /**
  * Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what
@@ -205,7 +207,7 @@ async function expectRefusals(client: RespConnection): Promise<void> {
 }
 
 describe('while most home replicas of a key are away', () => {
-  it.each(BOTH_MODES)('%s do nothing linearizable, and say so; a plain read goes on', async (layout) => {
+  itOn(CLUSTERS, '%s do nothing linearizable, and say so; a plain read goes on', async (layout) => {
     const ring = await startAs(layout);
     try {
       const client = await ring.nodes[0].connect();

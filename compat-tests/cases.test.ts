@@ -6,15 +6,16 @@ import { libraryCases } from './cases/libraries.js';
 import { differences } from './cases/run.js';
 import { type Cases, untagged } from './cases/script.js';
 import { scriptCases } from './cases/scripts.js';
-import { LAYOUTS, startAs } from './harness/layouts.js';
+import { LAYOUTS, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
+import { describeOn } from './suites/on-layouts.js';
 
 const PROTOCOLS = [2, 3] as const;
 
-describe.each(LAYOUTS)('answers are those of redis-server: %s', (layout) => {
-  const sharded = layout === 'three sharded nodes';
-  // A sharded cluster gets the families whose commands it places differently.
-  const taken: Record<string, Cases> = sharded
+describeOn(LAYOUTS, 'answers are those of redis-server: %s', (layout) => {
+  const bySlot = refusesCrossSlot(layout);
+  // Shards and Dynamo mode get the families whose commands they place differently.
+  const taken: Record<string, Cases> = bySlot
     ? {
         blocking: families['blocking'],
         sort: families['sort'],
@@ -30,7 +31,7 @@ describe.each(LAYOUTS)('answers are those of redis-server: %s', (layout) => {
   beforeAll(async () => {
     redis = await RedisServer.start('--databases', '16');
     // Every replica has every write at once, so that commands about the whole database see it.
-    cluster = await startAs(layout, sharded ? { 'write-quorum': 'all' } : {});
+    cluster = await startAs(layout, layout === 'three Dynamo nodes' ? { 'write-quorum': 'all' } : {});
   });
   afterAll(async () => {
     await Promise.all([redis?.stop(), cluster?.stop()]);
@@ -46,11 +47,11 @@ describe.each(LAYOUTS)('answers are those of redis-server: %s', (layout) => {
       it.each(protocols)('RESP%i', async (resp) => {
         const { nodes } = cluster;
         const first = played++;
-        const found = await differences(sharded ? script : untagged(script), {
+        const found = await differences(bySlot ? script : untagged(script), {
           redis: () => redis.connect(),
           ringkv: (client) => nodes[(first + (client === 'B' ? 1 : 0)) % nodes.length].connect(),
           resp,
-          refusesCrossSlot: sharded,
+          refusesCrossSlot: bySlot,
         });
         expect(found.join('\n')).toBe('');
       });

@@ -6,7 +6,7 @@ import { compare, report, type Servers } from './differential/compare.js';
 import { sequenceOf } from './differential/generator.js';
 import { remembered } from './differential/remembered.js';
 import type { RespConnection } from './harness/connection.js';
-import { type Layout, startAs } from './harness/layouts.js';
+import { type Layout, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { IS_LONG } from './harness/long.js';
 import { DIST_MAIN, RedisServer, type RingCluster } from './harness/servers.js';
 
@@ -15,7 +15,7 @@ const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
 const TINY_PAGES = new URL('../dist/compat-tests/harness/tiny-pages.js', import.meta.url);
-const SHARDED = 'three sharded nodes';
+const DYNAMO = 'three Dynamo nodes';
 
 interface Setup {
   readonly title: string;
@@ -51,18 +51,19 @@ const SETUPS: readonly Setup[] = [
     settings: {},
     tinyPages: true,
   },
-  { title: 'three sharded nodes', layout: SHARDED, keyspace: false, share: 0.25, settings: {} },
+  { title: 'three sharded nodes', layout: 'three sharded nodes', keyspace: true, share: 0.25, settings: {} },
+  { title: DYNAMO, layout: DYNAMO, keyspace: false, share: 0.25, settings: {}, tags: ['long'] },
   {
-    title: 'three sharded nodes, writes on all',
-    layout: SHARDED,
+    title: 'three Dynamo nodes, writes on all',
+    layout: DYNAMO,
     keyspace: true,
     share: 0.15,
     settings: { 'write-quorum': 'all' },
     tags: ['long'],
   },
   {
-    title: 'three sharded nodes, all at SERIAL',
-    layout: SHARDED,
+    title: 'three Dynamo nodes, all at SERIAL',
+    layout: DYNAMO,
     keyspace: false,
     share: 0.1,
     settings: {},
@@ -72,7 +73,7 @@ const SETUPS: readonly Setup[] = [
 
 for (const { title, layout, keyspace, share, settings, serial, tinyPages, tags = [] } of SETUPS)
   describe(`random commands get what redis-server answers: ${title}`, { tags }, () => {
-    const sharded = layout === SHARDED;
+    const bySlot = refusesCrossSlot(layout);
     const sequences = SEQUENCES * share;
     let redis: RedisServer;
     let cluster: RingCluster;
@@ -97,7 +98,7 @@ for (const { title, layout, keyspace, share, settings, serial, tinyPages, tags =
       redis: () => redis.connect(),
       ringkv: () => connectTo(node),
       resp,
-      refusesCrossSlot: sharded,
+      refusesCrossSlot: bySlot,
     });
 
     it.each(Object.entries(remembered))('%s', async (_, script) => {
@@ -111,7 +112,7 @@ for (const { title, layout, keyspace, share, settings, serial, tinyPages, tags =
       let crossSlot = 0;
       for (let n = 0; n < sequences && different.length < DIFFERENCES_SHOWN; n++) {
         const seed = FIRST_SEED + n * 2 + (resp - 2);
-        const oneSlot = sharded && (serial === true || seed % 3 > 0);
+        const oneSlot = bySlot && (serial === true || seed % 3 > 0);
         const sequence = sequenceOf(seed, { oneSlot, layout, keyspace });
         const servers = serversFor(resp, seed % 7);
         const outcome = await compare(sequence.commands, servers);

@@ -1,8 +1,9 @@
 import { createClient } from 'redis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { LAYOUTS, startAs } from './harness/layouts.js';
 import type { RingCluster, RingNode } from './harness/servers.js';
 import { until } from './harness/waiting.js';
+import { describeOn } from './suites/on-layouts.js';
 
 const REFUSED = /max-command-memory.*nothing was applied/;
 /** About 1.2 MB, so that it is stored in chunks. */
@@ -18,7 +19,7 @@ function clientOf({ port }: RingNode, RESP: 2 | 3) {
   return createClient({ socket: { host: '127.0.0.1', port }, RESP }).connect();
 }
 
-describe.each(LAYOUTS)('JSON documents on %s', (layout) => {
+describeOn(LAYOUTS, 'JSON documents on %s', (layout) => {
   let cluster: RingCluster;
   let writer: Awaited<ReturnType<typeof clientOf>>;
   let reader: typeof writer;

@@ -1,11 +1,12 @@
 // @module-tag redis
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repliesOf } from './cases/run.js';
-import { LAYOUTS, startAs } from './harness/layouts.js';
+import { LAYOUTS, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 import { knownDifferences } from './known-differences.js';
+import { describeOn } from './suites/on-layouts.js';
 
-describe.each(LAYOUTS)('deliberate differences from Redis are exactly as documented: %s', (layout) => {
+describeOn(LAYOUTS, 'deliberate differences from Redis are exactly as documented: %s', (layout) => {
   let redis: RedisServer;
   let cluster: RingCluster;
 
@@ -17,6 +18,11 @@ describe.each(LAYOUTS)('deliberate differences from Redis are exactly as documen
     await Promise.all([redis?.stop(), cluster?.stop()]);
   });
 
+  const isAmong = {
+    clusters: layout !== 'one node',
+    'shards and Dynamo mode': refusesCrossSlot(layout),
+    'Dynamo mode': layout === 'three Dynamo nodes',
+  };
   const here = knownDifferences.filter(({ only }) => (only === undefined) === (layout === 'one node'));
   it.each(here.map((one) => [one.what, one] as const))(
     '%s',
@@ -26,8 +32,7 @@ describe.each(LAYOUTS)('deliberate differences from Redis are exactly as documen
         () => cluster.nodes[0].connect(),
       ]);
       expect(redisReplies.at(-1)).toMatch(theirs);
-      if (only === 'sharded clusters' && layout === 'three nodes')
-        return expect(ringReplies.at(-1)).toMatch(theirs);
+      if (only !== undefined && !isAmong[only]) return expect(ringReplies.at(-1)).toMatch(theirs);
       expect(ringReplies.at(-1)).toMatch(ringkv);
       expect(ringReplies.at(-1)).not.toBe(redisReplies.at(-1));
     },

@@ -9,7 +9,7 @@ export interface KnownDifference {
   readonly redis: RegExp;
   readonly ringkv: RegExp;
   /** A node alone answers as Redis does. */
-  readonly only?: 'clusters' | 'sharded clusters';
+  readonly only?: 'clusters' | 'shards and Dynamo mode' | 'Dynamo mode';
 }
 
 const UNKNOWN = /^-ERR unknown command/;
@@ -111,13 +111,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /^\$-1/,
   },
   {
-    what: 'the sequence number of IDs that a sharded cluster generates, and any cluster below a majority',
+    what: 'the sequence number of IDs that Dynamo mode generates, and any cluster below a majority',
     reason:
       'it names the node, so that two sides of a partition never make the same ID for different entries',
     script: 'XADD k * f v',
     redis: /^\$\d+\r\n\d+-0\r/,
     ringkv: /^\$\d+\r\n\d+-\d{2,}\r/,
-    only: 'sharded clusters',
+    only: 'Dynamo mode',
   },
   {
     what: 'PFCOUNT writes nothing',
@@ -365,7 +365,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'SET a 1\nRENAME a b',
     redis: /^\+OK/,
     ringkv: /^-CROSSSLOT/,
-    only: 'sharded clusters',
+    only: 'shards and Dynamo mode',
   },
   {
     what: 'a transaction across slots that watches a key',
@@ -374,7 +374,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'WATCH a\nMULTI\nSET a 1\nSET b 2\nEXEC',
     redis: /^\*2/,
     ringkv: /^-CROSSSLOT/,
-    only: 'sharded clusters',
+    only: 'shards and Dynamo mode',
   },
   {
     what: 'WATCH across slots',
@@ -382,7 +382,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'WATCH a b',
     redis: /^\+OK/,
     ringkv: /^-CROSSSLOT/,
-    only: 'sharded clusters',
+    only: 'shards and Dynamo mode',
   },
   {
     what: 'a flush and keys in one transaction',
@@ -412,7 +412,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: "EVAL \"redis.call('set', 'a', 1) return redis.call('get', 'b')\" 0",
     redis: /^(\$-1|_)/,
     ringkv: /^-ERR Script attempted to access a non local key in a cluster node/,
-    only: 'sharded clusters',
+    only: 'shards and Dynamo mode',
   },
   {
     what: 'SCRIPT DEBUG YES',

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTes
 import { contentsOf, type Readable } from './following/contents.js';
 import { applied, PROMPT_SOURCE } from './following/writers.js';
 import { encode } from './harness/connection.js';
+import { CLUSTERS, startAs } from './harness/layouts.js';
 import { Move } from './harness/move.js';
 import { freePorts } from './harness/ports.js';
 import { parseReply } from './harness/replies.js';
@@ -41,10 +42,7 @@ async function expectCopyOn(node: RingNode): Promise<void> {
   expect(await digests(node)).toEqual(await digests(redis));
 }
 
-describe.each([
-  ['three nodes', {}],
-  ['three sharded nodes', { sharding: 'yes' }],
-])('ringkv import --follow into %s', { timeout: 180_000 }, (_, settings) => {
+describe.each(CLUSTERS)('ringkv import --follow into %s', { timeout: 180_000 }, (layout) => {
   let cluster: RingCluster;
   let node: RingNode;
   let move: Move;
@@ -52,7 +50,7 @@ describe.each([
     Promise.all(cluster.nodes.map((one) => one.command('CONFIG', 'SET', 'max-command-memory', bytes)));
 
   beforeAll(async () => {
-    cluster = await RingCluster.start(3, settings);
+    cluster = await startAs(layout);
     [node] = cluster.nodes;
   });
   afterAll(() => cluster?.stop());

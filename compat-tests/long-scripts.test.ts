@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
-import { BOTH_MODES, type Layout, startAs } from './harness/layouts.js';
+import { CLUSTERS, type Layout, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
+import { describeOn } from './suites/on-layouts.js';
 
 const REPLY_POLLING = { timeout: 20_000, interval: 10 };
 const THRESHOLD_MS = '20';
@@ -85,7 +86,7 @@ async function killed(
 
 function testsOn(layout: Layout): void {
   const count = layout === 'one node' ? 1 : 3;
-  const sharded = layout === 'three sharded nodes';
+  const bySlot = refusesCrossSlot(layout);
   let redis: RedisServer;
   let ring: RingCluster;
   /** Two of the first node, and one of the last. */
@@ -161,7 +162,7 @@ function testsOn(layout: Layout): void {
     expect(await caller.command('EVAL_RO', reads, '0')).toBe('*2\r\n$1\r\n2\r\n$-1\r\n');
   });
 
-  it.skipIf(sharded).each(Object.entries(BULK))('many changes are those of Redis: %s', async (name, body) => {
+  it.skipIf(bySlot).each(Object.entries(BULK))('many changes are those of Redis: %s', async (name, body) => {
     const theirs = await redis.connect();
     await theirs.command('CONFIG', 'SET', 'busy-reply-threshold', '0');
     const keys = ['set', 'hash', 'list', 'zset', 'copy'].map((key) => `${name}:${key}`);
@@ -242,8 +243,8 @@ function testsOn(layout: Layout): void {
     const script = `redis.call('get', KEYS[1]) ${UNTIL_GO} return redis.call('pexpire', KEYS[1], 60000)`;
     const go = await paused(caller, ['SET', 'lock', 'mine', 'PX', '1000'], ['EVAL', script, '1', 'lock']);
     await wait(2500);
-    // A plain read of a sharded cluster asks the replicas, which know nothing of the script.
-    const read = sharded ? undefined : far.command('GET', 'lock');
+    // A plain read in Dynamo mode asks the replicas, which know nothing of the script.
+    const read = layout === 'three Dynamo nodes' ? undefined : far.command('GET', 'lock');
     await wait(50);
     expect(await go()).toEqual(['+OK\r\n', ':1\r\n']);
     expect(await (read ?? far.command('GET', 'lock'))).toContain('$4\r\nmine\r\n');
@@ -328,7 +329,7 @@ function testsOn(layout: Layout): void {
     expect(await other.command('MGET', '{x}a', '{x}b')).toBe('*2\r\n$1\r\n2\r\n$1\r\n2\r\n');
   });
 
-  it.skipIf(sharded)('may be part of a transaction of thousands of commands', async () => {
+  it.skipIf(bySlot)('may be part of a transaction of thousands of commands', async () => {
     const script = ['EVAL', `${LONG} return redis.call('incr', 'many:' .. 'computed')`, '0'];
     const counts = Array.from({ length: 1500 }, () => ['INCR', 'many:computed']);
     const replies = await caller.pipeline([
@@ -353,7 +354,7 @@ function testsOn(layout: Layout): void {
       expect(await caller.command('EVAL', script, '1', '{many}')).toBe(':2\r\n');
       expect((await writes()) - before).toBeLessThan(2000);
       const across = `${LONG} return redis.call('del', '{many}1', '{other}1')`;
-      expect(await caller.command('EVAL', across, '0')).toContain(sharded ? 'non local key' : ':0');
+      expect(await caller.command('EVAL', across, '0')).toContain(bySlot ? 'non local key' : ':0');
     },
   );
 
@@ -435,4 +436,4 @@ function testsOn(layout: Layout): void {
 }
 
 describe('long scripts on one node', { tags: ['long'] }, () => testsOn('one node'));
-describe.each(BOTH_MODES)('long scripts on %s', testsOn);
+describeOn(CLUSTERS, 'long scripts on %s', testsOn);

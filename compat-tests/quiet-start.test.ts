@@ -1,10 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { STARTING_MS } from '../cluster/rpc/transport.js';
 import { idOf, realClock, TestNode } from '../cluster/transport/nodes.test-support.js';
-import { BOTH_MODES, startAs } from './harness/layouts.js';
+import { ringFields } from './harness/cluster-sight.js';
+import { CLUSTERS, startAs } from './harness/layouts.js';
 import { freeClusterPorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
 import { MAIN, temporaryFolder } from './harness/servers.js';
+import { itOn } from './suites/on-layouts.js';
 
 it('a healthy ringkv cluster starts without warnings, and no node waits for itself', async () => {
   const [port, { path, remove }] = [await freeClusterPorts(3), temporaryFolder()];
@@ -23,13 +25,16 @@ it('a healthy ringkv cluster starts without warnings, and no node waits for itse
   }
 });
 
-it.each(BOTH_MODES)('a new cluster of %s logs no loss', async (layout) => {
+itOn(CLUSTERS, 'a new cluster of %s has its shards, and logs no loss', async (layout) => {
   const cluster = await startAs(layout);
   onTestFinished(() => cluster.stop());
   for (const { process } of cluster.nodes) {
     await process.says(/has founded a new cluster/);
     expect(process.output).not.toMatch(/missing keys|backup/);
   }
+  const shards = Number((await ringFields(cluster.nodes[0]))['ring_shards']);
+  if (layout === 'three sharded nodes') expect(shards).toBeGreaterThan(cluster.nodes.length);
+  else expect(shards).toBe(layout === 'three nodes' ? 1 : 0);
 });
 
 it('a node warns at once of a wrong secret, and of an absent peer only when the start is over', () => {

@@ -16,6 +16,7 @@ it.each([
   { layout: 'one node', share: 1, hashTag: '' },
   { layout: 'three nodes', share: 0.2, hashTag: '' },
   { layout: 'three sharded nodes', share: 0.05, hashTag: '{s}' },
+  { layout: 'three Dynamo nodes', share: 0.05, hashTag: '{s}' },
 ] as const)(
   'random scripts answer, and leave behind, what they do in redis-server: $layout',
   {

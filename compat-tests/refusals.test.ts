@@ -1,7 +1,7 @@
 // @module-tag long
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
-import { LAYOUTS, startAs } from './harness/layouts.js';
+import { LAYOUTS, refusesCrossSlot, startAs } from './harness/layouts.js';
 import type { RingCluster } from './harness/servers.js';
 
 /** With `max-command-memory 2mb` a script or transaction can write one of these, and not two. */
@@ -178,7 +178,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
         ]),
       ).toEqual([':0\r\n', ':1\r\n']);
     });
-  if (layout === 'three sharded nodes')
+  if (refusesCrossSlot(layout))
     it('of a key in another slot leaves nothing of a script, unless the script handles it', async () => {
       await expectNothingLeft(
         [script(`redis.call('set', 'elsewhere', 1)`)],

@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { LAYOUTS, type Layout, startAs } from './harness/layouts.js';
+import { CLUSTERS, LAYOUTS, type Layout, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { IS_LONG } from './harness/long.js';
 import { RedisServer, type RingCluster, temporaryFolder } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
@@ -24,14 +24,14 @@ const SOURCES = [
   { name: 'Valkey 9', program: process.env['VALKEY'], format: 'redis-7' },
 ];
 
-/** The sharded cluster takes only what a Redis Cluster takes, unless it is imported. */
+/** Shards and Dynamo mode take only what a Redis Cluster takes, unless it is imported. */
 const STRICT = { 'cluster-redirects': 'yes', 'multi-across-slots': 'no' };
 
 const folder = temporaryFolder();
 const clusters = new Map<Layout, RingCluster>();
 beforeAll(async () => {
   for (const layout of LAYOUTS) {
-    const settings = layout === 'three sharded nodes' ? STRICT : {};
+    const settings = refusesCrossSlot(layout) ? STRICT : {};
     clusters.set(layout, await startAs(layout, settings));
   }
 }, TIMEOUT_MS);
@@ -50,7 +50,8 @@ async function comesToHold(port: number, expected: Contents, omitted?: Omitted):
 for (const [i, { name, program, format }] of SOURCES.entries())
   describe.skipIf(program === undefined)(name, { timeout: TIMEOUT_MS }, () => {
     const dir = join(folder.path, `source-${i}`);
-    const layoutsFor = (turn: number): readonly Layout[] => (IS_LONG ? LAYOUTS : [LAYOUTS[(i + turn) % 3]]);
+    const layoutsFor = (turn: number): readonly Layout[] =>
+      LAYOUTS.filter((_, at) => IS_LONG || at % SOURCES.length === (i + turn) % SOURCES.length);
     let source: RedisServer;
 
     beforeAll(async () => {
@@ -88,7 +89,7 @@ for (const [i, { name, program, format }] of SOURCES.entries())
         const omitted = { fieldExpiries: format === 'redis-7' };
         expect(await contentsOf(back.port, omitted)).toEqual(await contentsOf(source.port, omitted));
 
-        const other = portOf(LAYOUTS[(LAYOUTS.indexOf(layout) + 2) % 3]);
+        const other = portOf(LAYOUTS[(LAYOUTS.indexOf(layout) + 2) % LAYOUTS.length]);
         await succeeded(`ringkv restore ${copy}/dump.rdb --replace --port ${other}`);
         await comesToHold(other, expected);
       },
@@ -103,7 +104,7 @@ for (const [i, { name, program, format }] of SOURCES.entries())
     });
   });
 
-it.each(['three nodes', 'three sharded nodes'] as const)(
+it.each(CLUSTERS)(
   'an import into %s goes on through another node when its own is killed',
   { timeout: TIMEOUT_MS },
   async (layout) => {

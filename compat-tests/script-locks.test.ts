@@ -3,11 +3,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient, defineScript } from 'redis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
 import { python } from './harness/redis-py.js';
 import type { RingCluster, RingNode } from './harness/servers.js';
+import { describeOn } from './suites/on-layouts.js';
 
 /** Two threads take turns at one lock. */
 const PYTHON_LOCKS = `
@@ -29,7 +30,7 @@ print(count)
 `;
 
 /** Libraries whose locks are scripts, as their users have them. */
-describe.each(LAYOUTS)('on %s', (layout) => {
+describeOn(LAYOUTS, 'on %s', (layout) => {
   const count = layout === 'one node' ? 1 : 3;
   let ring: RingCluster;
   /** The leader comes last. */

@@ -1,8 +1,9 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
-import { startAs } from './harness/layouts.js';
+import { CLUSTERS, refusesCrossSlot, startAs } from './harness/layouts.js';
 import { parseReply, type Reply } from './harness/replies.js';
 import type { RingCluster } from './harness/servers.js';
+import { describeOn } from './suites/on-layouts.js';
 
 const DENIED = (option: string): string =>
   `-ERR ${option} option of SORT denied in Cluster mode when keys formed by the pattern may be in different slots.`;
@@ -15,8 +16,8 @@ async function ask(...argv: readonly string[]): Promise<Reply> {
   return parseReply(await client.command(...argv));
 }
 
-describe.each(['three nodes', 'three sharded nodes'] as const)('SORT on %s', (layout) => {
-  const sharded = layout === 'three sharded nodes';
+describeOn(CLUSTERS, 'SORT on %s', (layout) => {
+  const bySlot = refusesCrossSlot(layout);
   beforeAll(async () => {
     ring = await startAs(layout);
     client = await ring.nodes[0].connect();
@@ -43,21 +44,21 @@ describe.each(['three nodes', 'three sharded nodes'] as const)('SORT on %s', (la
     await limit('auto');
   });
 
-  it.runIf(!sharded)('stores what it has sorted by any keys', async () => {
+  it.runIf(!bySlot)('stores what it has sorted by any keys', async () => {
     expect(await ask('SORT', 'k', 'BY', 'weight_*', 'GET', 'name_*', 'STORE', 'sorted')).toBe(
       ELEMENTS.length,
     );
     expect(await ask('LRANGE', 'sorted', '0', '1')).toEqual(['n299', 'n298']);
   });
 
-  it.runIf(sharded)('stores only where the keys of the patterns share the slot', async () => {
+  it.runIf(bySlot)('stores only where the keys of the patterns share the slot', async () => {
     expect(await ask('SORT', 'k', 'BY', 'weight_*', 'STORE', '{k}2')).toBe(DENIED('BY'));
     expect(await ask('SORT', 'k', 'GET', 'name_*', 'STORE', '{k}2')).toBe(DENIED('GET'));
     expect(await ask('EXISTS', '{k}2')).toBe(0);
     expect(await ask('SORT', 'k', 'BY', 'weight_{k}*', 'STORE', '{k}2')).toBe(ELEMENTS.length);
   });
 
-  it.runIf(sharded)('refuses what a Redis Cluster refuses to a connection that asks for one', async () => {
+  it.runIf(bySlot)('refuses what a Redis Cluster refuses to a connection that asks for one', async () => {
     expect(await ask('READONLY')).toBe('OK');
     expect(await ask('SORT', 'k', 'BY', 'weight_*')).toBe(DENIED('BY'));
     expect(await ask('SORT', 'k', 'GET', '#', 'GET', 'name_*')).toBe(DENIED('GET'));

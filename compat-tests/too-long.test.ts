@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { expect, it } from 'vitest';
 import { leaderOf } from './harness/cluster-sight.js';
 import { encode } from './harness/connection.js';
-import { BOTH_MODES, startAs } from './harness/layouts.js';
+import { CLUSTERS, startAs } from './harness/layouts.js';
 
 const GETS = 600;
 
@@ -23,7 +23,7 @@ function lastLine(port: number, commands: readonly string[][]): Promise<string> 
   });
 }
 
-it.each(BOTH_MODES)(
+it.each(CLUSTERS)(
   'on %s, a forwarded transaction whose reply exceeds the longest string gets an error',
   async (layout) => {
     const ring = await startAs(layout);

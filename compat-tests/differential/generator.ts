@@ -1,4 +1,4 @@
-import type { Layout } from '../harness/layouts.js';
+import { type Layout, refusesCrossSlot } from '../harness/layouts.js';
 import { junk, keyNames, spelled } from './arguments.js';
 import { comparedStrings } from './compared-strings.js';
 import * as families from './families.js';
@@ -124,7 +124,7 @@ class FamilyChoice {
   ) {
     this.all = options.newest ? NEWEST : FAMILIES;
     this.main = random.pick(this.all);
-    this.mayMix = options.oneSlot || options.layout !== 'three sharded nodes';
+    this.mayMix = options.oneSlot || !refusesCrossSlot(options.layout);
     this.transactional = this.mayMix && random.chance(40);
   }
 

@@ -1,10 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { leaderOf } from '../harness/cluster-sight.js';
-import { BOTH_MODES, LAYOUTS, startAs } from '../harness/layouts.js';
+import { CLUSTERS, LAYOUTS, startAs } from '../harness/layouts.js';
 import { WriteLoad } from '../harness/load.js';
 import { IS_LONG } from '../harness/long.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
+import { itOn } from '../suites/on-layouts.js';
 
 const CONNECTIONS = 4;
 /** Writes after which the load is in full swing. */
@@ -44,7 +45,7 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     }
   });
 
-  it.each(BOTH_MODES)('lets two of %s go on without the third', async (layout) => {
+  itOn(CLUSTERS, 'lets two of %s go on without the third', async (layout) => {
     cluster = await startAs(layout);
     const { nodes } = cluster;
     const loads: WriteLoad[] = [];
@@ -66,7 +67,7 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     }
   });
 
-  it.each(BOTH_MODES)('keeps every acknowledged write when all %s die at once', async (layout) => {
+  itOn(CLUSTERS, 'keeps every acknowledged write when all %s die at once', async (layout) => {
     cluster = await startAs(layout);
     const { nodes } = cluster;
     const load = new WriteLoad('all');
@@ -94,7 +95,8 @@ async function checkWhileWriting(nodes: readonly RingNode[]): Promise<void> {
 }
 
 describe('SIGTERM', () => {
-  it.each(LAYOUTS)(
+  itOn(
+    LAYOUTS,
     'answers what is under way, ends with 0, and the data is there again (%s)',
     async (layout) => {
       cluster = await startAs(layout);

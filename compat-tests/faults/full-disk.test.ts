@@ -8,7 +8,7 @@ import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { RocksEngine } from '../../storage/engine/engine-rocksdb.js';
 import { leaderOf } from '../harness/cluster-sight.js';
 import { RespConnection } from '../harness/connection.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { RingNode, temporaryFolder } from '../harness/servers.js';
@@ -240,7 +240,7 @@ describe.skipIf(!mounted)(`a full disk${note}`, () => {
   });
 });
 
-describe.skipIf(!mounted).each(BOTH_MODES)(`a disk of %s that stays full${note}`, (layout) => {
+describe.skipIf(!mounted).each(CLUSTERS)(`a disk of %s that stays full${note}`, (layout) => {
   /** A node tries its disk again several times in this period. */
   const FULL_MS = 10_000;
   const tags = layout === 'three nodes' ? [] : ['long'];

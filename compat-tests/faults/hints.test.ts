@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { asked, leaderFirst } from '../harness/cluster-sight.js';
-import { BOTH_MODES, type Layout, startAs } from '../harness/layouts.js';
+import { type Layout, startAs } from '../harness/layouts.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, settles } from '../harness/waiting.js';
 
@@ -13,6 +13,8 @@ const NO_REPAIR = { 'repair-interval': '0' };
 /** So slow that the delivery of KEYS outlasts three restarts, also on a busy machine. */
 const SLOW = { ...NO_REPAIR, 'hint-throttle': '5kb' };
 const KEYS = 600;
+/** Hints come from a leader in the first, and from each key's coordinator in the second. */
+const HINTING: readonly Layout[] = ['three nodes', 'three Dynamo nodes'];
 
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
@@ -75,7 +77,7 @@ async function expectComplete(node: RingNode, count = KEYS): Promise<void> {
 }
 
 describe('a node that was away', { timeout: 180_000 }, () => {
-  it.each(BOTH_MODES)('has every key by itself once the hints are drained (%s)', async (layout) => {
+  it.each(HINTING)('has every key by itself once the hints are drained (%s)', async (layout) => {
     cluster = await startAs(layout, NO_REPAIR);
     const [victim, ...others] = cluster.nodes;
     await victim.process.stop('SIGKILL');
@@ -131,7 +133,7 @@ describe('a node that was away', { timeout: 180_000 }, () => {
 });
 
 describe('kill -9', { timeout: 180_000 }, () => {
-  it.each(BOTH_MODES)('of the holder of hints before the delivery loses none (%s)', async (layout) => {
+  it.each(HINTING)('of the holder of hints before the delivery loses none (%s)', async (layout) => {
     cluster = await startAs(layout, NO_REPAIR);
     const [victim, ...others] = cluster.nodes;
     await victim.process.stop('SIGKILL');
@@ -144,7 +146,7 @@ describe('kill -9', { timeout: 180_000 }, () => {
     await expectComplete(victim);
   });
 
-  it.each(BOTH_MODES)(
+  it.each(HINTING)(
     'of the holder and the receiver of hints during the delivery loses none (%s)',
     async (layout) => {
       cluster = await startAs(layout, SLOW);

@@ -1,14 +1,15 @@
 import { rmSync } from 'node:fs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { leaderFirst } from '../harness/cluster-sight.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import type { RingCluster } from '../harness/servers.js';
+import { describeOn } from '../suites/on-layouts.js';
 
 const KEYS = Array.from({ length: 300 }, (_, i) => `key ${i}`);
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
 
-describe.each(BOTH_MODES)('one of %s whose disk was lost', (layout) => {
+describeOn(CLUSTERS, 'one of %s whose disk was lost', (layout) => {
   it('comes back empty under its address, and every acknowledged write is read through it', async () => {
     cluster = await startAs(layout);
     const [lost, other] = await leaderFirst(cluster.nodes);

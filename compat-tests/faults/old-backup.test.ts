@@ -2,7 +2,7 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { leaderFirst } from '../harness/cluster-sight.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import type { RingCluster } from '../harness/servers.js';
 import { until } from '../harness/waiting.js';
 
@@ -11,7 +11,7 @@ let cluster: RingCluster | undefined;
 afterEach(() => cluster?.stop());
 
 /** riak_kv#679: the node has forgotten writes of its own which others still have. */
-describe.each(BOTH_MODES)('one of %s whose data folder was set back to an old backup', (layout) => {
+describe.each(CLUSTERS)('one of %s whose data folder was set back to an old backup', (layout) => {
   const tags = layout === 'three nodes' ? [] : ['long'];
 
   it('continues under a new incarnation, and hides no acknowledged write', { tags }, async () => {

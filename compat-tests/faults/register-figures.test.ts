@@ -1,7 +1,7 @@
 // @module-tag long
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { RingCluster } from '../harness/servers.js';
 import { settles } from '../harness/waiting.js';
 
@@ -31,7 +31,7 @@ async function swap(node: ClusterNode, times: number): Promise<void> {
 describe('the metrics of registers', { timeout: 120_000 }, () => {
   it('count operations, questions and proposals, and show that nothing is left unsettled', async () => {
     // Only the leaders of slots ask for each key.
-    cluster = await RingCluster.start(3, { sharding: 'yes' });
+    cluster = await startAs('three Dynamo nodes');
     for (const node of cluster.nodes) await until(node, ({ memory_complete }) => memory_complete === 1);
     const before = await Promise.all(cluster.nodes.map(figures));
     await swap(cluster.nodes[0], 30);
@@ -45,22 +45,19 @@ describe('the metrics of registers', { timeout: 120_000 }, () => {
     for (const node of cluster.nodes) await until(node, ({ unsettled }) => unsettled === 0);
   });
 
-  it.each(BOTH_MODES)(
-    'show that one of %s has lost its votes, until it has recovered them',
-    async (layout) => {
-      cluster = await startAs(layout);
-      const [first, , lost] = cluster.nodes;
-      await until(lost, ({ memory_complete }) => memory_complete === 1);
-      await swap(first, 5);
-      await lost.process.stop('SIGKILL');
-      rmSync(lost.dir, { recursive: true });
-      await lost.start();
-      await lost.serves();
-      expect((await figures(lost)).memory_complete).toBe(0);
-      expect((await figures(first)).memory_complete).toBe(1);
-      await until(lost, ({ memory_complete }) => memory_complete === 1);
-    },
-  );
+  it.each(CLUSTERS)('show that one of %s has lost its votes, until it has recovered them', async (layout) => {
+    cluster = await startAs(layout);
+    const [first, , lost] = cluster.nodes;
+    await until(lost, ({ memory_complete }) => memory_complete === 1);
+    await swap(first, 5);
+    await lost.process.stop('SIGKILL');
+    rmSync(lost.dir, { recursive: true });
+    await lost.start();
+    await lost.serves();
+    expect((await figures(lost)).memory_complete).toBe(0);
+    expect((await figures(first)).memory_complete).toBe(1);
+    await until(lost, ({ memory_complete }) => memory_complete === 1);
+  });
 
   it('are there on a node alone as well', async () => {
     cluster = await RingCluster.start(1);

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { leaderFirst } from '../harness/cluster-sight.js';
 import type { RespConnection } from '../harness/connection.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { bulk } from '../harness/replies.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 
@@ -39,7 +39,7 @@ function figure(reply: string, name: string): number {
 }
 
 describe('KV.REPAIR', () => {
-  it.each(BOTH_MODES)('refills one of %s that lost its disk', async (layout) => {
+  it.each(CLUSTERS)('refills one of %s that lost its disk', async (layout) => {
     cluster = await startAs(layout, SETTINGS);
     const [first, , lost] = await leaderFirst(cluster.nodes);
     await set(first, KEYS, (key) => `value of ${key}`);
@@ -50,8 +50,8 @@ describe('KV.REPAIR', () => {
     const connection = await lost.connect();
     const reply = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '60000');
     expect(reply).toContain('$5\r\nstate\r\n$4\r\ndone\r\n');
-    // An unsharded cluster has two records of its own: the chain key, and the reply log of the first node.
-    const records = KEYS.length + (layout === 'three nodes' ? 2 : 0);
+    // Each shard has two records of its own: the chain key, and the reply log of the first node.
+    const records = KEYS.length + 2 * (await connection.figure('ring_shards', 'ring'));
     expect(figure(reply, 'keys-received')).toBe(records);
     expect(await own(connection, KEYS)).toEqual(KEYS.map((key) => bulk(`value of ${key}`)));
     const again = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '60000');

@@ -4,7 +4,7 @@ import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Balancer } from '../harness/balancer.js';
 import { RespConnection } from '../harness/connection.js';
-import { type Layout, startAs } from '../harness/layouts.js';
+import { CLUSTERS, type Layout, startAs } from '../harness/layouts.js';
 import type { RingCluster } from '../harness/servers.js';
 
 const HOST = '127.0.0.1';
@@ -152,8 +152,6 @@ async function restartUnderLoad(layout: Layout, rounds: number): Promise<void> {
 describe('a rolling restart costs applications no error, with or without a load balancer', {
   timeout: 240_000,
 }, () => {
-  for (const layout of ['three nodes', 'three sharded nodes'] as const) {
-    it(`on ${layout}`, () => restartUnderLoad(layout, 1));
-    it(`twice on ${layout}`, { tags: ['long'] }, () => restartUnderLoad(layout, 2));
-  }
+  it.each(['three nodes', 'three sharded nodes'] as const)('on %s', (layout) => restartUnderLoad(layout, 1));
+  it.each(CLUSTERS)('twice on %s', { tags: ['long'] }, (layout) => restartUnderLoad(layout, 2));
 });

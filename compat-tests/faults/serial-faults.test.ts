@@ -6,7 +6,7 @@ import { trial } from '../../bench/serial/trial.js';
 const SECONDS = 15;
 
 describe('random kill -9, SIGSTOP and cut wires under clients of everything that is linearizable', () => {
-  // Three nodes are unsharded, and five are sharded.
+  // Three nodes are unsharded, and five are in Dynamo mode.
   it.each([3, 5])(
     '%i nodes: some order of all operations explains every answer',
     { timeout: 180_000 },

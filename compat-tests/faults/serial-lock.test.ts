@@ -29,7 +29,7 @@ function actors(tally: Tally): Actor[] {
   });
 }
 
-// Three nodes are unsharded, and five are sharded.
+// Three nodes are unsharded, and five are in Dynamo mode.
 describe.each([3, 5])('20 clients of %i nodes fight for SET lock id NX PX 2000', (count) => {
   const tags = count === 3 ? [] : ['long'];
 

@@ -1,17 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
-import { BOTH_MODES, settingsFor } from '../harness/layouts.js';
+import { CLUSTERS, settingsFor } from '../harness/layouts.js';
 import { bulk } from '../harness/replies.js';
 import { becomes } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 import { History } from '../sim/linearizability/history.js';
 import { linearize } from '../sim/linearizability/linearize.js';
+import { describeOn } from '../suites/on-layouts.js';
 
 const KEYS = 50;
 const NOT_APPLIED = /^-NOQUORUM .*(not applied|nothing was read( or written)?)\r\n$/;
 
-describe.each(BOTH_MODES)('%s', (layout) => {
+describeOn(CLUSTERS, '%s', (layout) => {
   let cluster: WiredCluster;
   let to: RespConnection[];
   beforeAll(async () => {

@@ -3,10 +3,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { leaderFirst } from '../harness/cluster-sight.js';
 import { RespConnection } from '../harness/connection.js';
-import { BOTH_MODES, startAs } from '../harness/layouts.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { RingCluster, temporaryFolder } from '../harness/servers.js';
+import { itOn } from '../suites/on-layouts.js';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key ${i}`);
 /** A write waits for so long while the node stops, ms: more than two syncs apart. */
@@ -53,28 +54,25 @@ it('the nodes of ringkv cluster stop when its terminal closes', async () => {
 });
 
 describe('a node that stops', { timeout: 60_000 }, () => {
-  it.each(BOTH_MODES)(
-    'shows its remaining clients the writes made through other nodes (%s)',
-    async (layout) => {
-      cluster = await startAs(layout);
-      const [stopping, other] = await leaderFirst(cluster.nodes);
-      const here = await stopping.connect();
-      await here.command('HELLO', '3');
-      expect(await here.command(...MOVES)).toBe('+OK\r\n');
-      await here.pipeline(KEYS.map((key) => ['SET', key, 'of before']));
-      stopping.process.signal('SIGTERM');
-      expect(await here.next()).toContain('MOVING');
-      const there = await other.connect();
-      await there.pipeline(KEYS.map((key) => ['SET', key, 'new']));
-      const lengths = await here.pipeline(KEYS.map((key) => ['APPEND', key, '!']));
-      expect(new Set(lengths)).toEqual(new Set([':4\r\n']));
-      expect(new Set(await there.pipeline(KEYS.map((key) => ['GET', key])))).toEqual(
-        new Set(['$4\r\nnew!\r\n']),
-      );
-      here.close();
-      expect(await stopping.process.ended()).toBe(0);
-    },
-  );
+  itOn(CLUSTERS, 'shows its remaining clients the writes made through other nodes (%s)', async (layout) => {
+    cluster = await startAs(layout);
+    const [stopping, other] = await leaderFirst(cluster.nodes);
+    const here = await stopping.connect();
+    await here.command('HELLO', '3');
+    expect(await here.command(...MOVES)).toBe('+OK\r\n');
+    await here.pipeline(KEYS.map((key) => ['SET', key, 'of before']));
+    stopping.process.signal('SIGTERM');
+    expect(await here.next()).toContain('MOVING');
+    const there = await other.connect();
+    await there.pipeline(KEYS.map((key) => ['SET', key, 'new']));
+    const lengths = await here.pipeline(KEYS.map((key) => ['APPEND', key, '!']));
+    expect(new Set(lengths)).toEqual(new Set([':4\r\n']));
+    expect(new Set(await there.pipeline(KEYS.map((key) => ['GET', key])))).toEqual(
+      new Set(['$4\r\nnew!\r\n']),
+    );
+    here.close();
+    expect(await stopping.process.ended()).toBe(0);
+  });
 
   it('on other signals keeps running after a SIGHUP', async () => {
     cluster = await RingCluster.start(1);

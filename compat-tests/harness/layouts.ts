@@ -1,15 +1,28 @@
 import { RingCluster } from './servers.js';
 
-/** The servers on which a test runs. Three nodes are unsharded by default. */
-export type Layout = 'one node' | 'three nodes' | 'three sharded nodes';
+const SETTINGS = {
+  'one node': {},
+  // Unsharded, by default.
+  'three nodes': {},
+  'three sharded nodes': { sharding: 'consensus' },
+  'three Dynamo nodes': { sharding: 'yes' },
+} as const;
 
-/** The two modes write and recover in different ways, so promises under faults are tested in both. */
-export const BOTH_MODES: readonly Layout[] = ['three nodes', 'three sharded nodes'];
+/** The servers on which a test runs. */
+export type Layout = keyof typeof SETTINGS;
 
-export const LAYOUTS: readonly Layout[] = ['one node', ...BOTH_MODES];
+/** These write and recover in different ways, so promises under faults are tested on each. */
+export const CLUSTERS: readonly Layout[] = ['three nodes', 'three sharded nodes', 'three Dynamo nodes'];
+
+export const LAYOUTS: readonly Layout[] = ['one node', ...CLUSTERS];
+
+/** Whether the keys of a step must share a slot. */
+export function refusesCrossSlot(layout: Layout): boolean {
+  return layout === 'three sharded nodes' || layout === 'three Dynamo nodes';
+}
 
 export function settingsFor(layout: Layout): Record<string, string> {
-  return layout === 'three sharded nodes' ? { sharding: 'yes' } : {};
+  return SETTINGS[layout];
 }
 
 export function startAs(

@@ -24,7 +24,9 @@ const filesWith = (sign: RegExp): string[] =>
 export const LONG_FILES: readonly string[] = filesWith(/@module-tag long\b/);
 
 /** The files in which at least one test is long. */
-export const WITH_LONG_TESTS: readonly string[] = filesWith(/@module-tag long\b|\btags\b.*'long'/);
+export const WITH_LONG_TESTS: readonly string[] = filesWith(
+  /@module-tag long\b|\btags\b.*'long'|\/on-layouts\.js'/,
+);
 
 export const SHARES = 16;
 

@@ -5,9 +5,9 @@ import { longOf, WITH_LONG_TESTS } from './projects.js';
 /** The tests that CI may skip, by reason. A pattern matches `file > suite > test`. */
 const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
   'the test is about another layout of its suite': [
-    /\/blocking\.test.*(one node|sharded).* > find the job that a transaction through another node/,
+    /\/blocking\.test.*(one node|sharded|Dynamo).* > find the job that a transaction through another node/,
     /\/large-requests\.test.* > (refuse an MGET that the leader|count only the new|let a long script keep)/,
-    /\/long-scripts\.test.*sharded nodes > (many changes are those|may be part of a transaction)/,
+    /\/long-scripts\.test.*(sharded|Dynamo) nodes > (many changes are those|may be part of a transaction)/,
     /\/long-scripts\.test.*one node > the keys of one command are read together/,
     /\/sort\.test.* > (stores what it has sorted by any|stores only where|refuses what a Redis Cluster)/,
     /\/cold-pages\.test.* > reads the pages of \w+ together/,
