@@ -13,6 +13,7 @@ import {
   MOST_SOCKET_BYTES,
   memoryLimitOf,
 } from '../settings/config/index.js';
+import { chosenClusterClientPort } from './cluster-client-ports.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { lackingMallocVariables } from './memory-cap.js';
 
@@ -24,6 +25,8 @@ export interface ClusterOptions {
 }
 
 const MAX_NODES = 50;
+/** Settings that name the first node's port; the other nodes take the next ones. */
+const COUNTED_PORTS: readonly string[] = ['http-port', 'sentinel-port', 'tls-port', 'cluster-client-port'];
 
 /**
  * `ringkv cluster`: runs nodes as separate processes, passes their output on, and ends them all with itself.
@@ -38,15 +41,17 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
     process.exitCode = EXIT_SETTINGS;
     return;
   }
+  const hosts = flags['host'] ?? '127.0.0.1';
   let secret: string;
+  let chosen: Record<string, string>;
   try {
     secret = await clusterSecret(dir);
+    chosen = await chosenSettings(options, { ...flags, host: hosts });
   } catch (error) {
     process.stderr.write(`ringkv: the folder ${dir} cannot be used: ${(error as Error).message}\n`);
     process.exitCode = EXIT_FAILED;
     return;
   }
-  const hosts = flags['host'] ?? '127.0.0.1';
   const host = listenAddresses(hosts)[0]?.host ?? '';
   const ports = Array.from({ length: nodes }, (_, i) => port + i);
   const shared: Record<string, string> = {
@@ -55,6 +60,7 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
     // All of them know of the files, so none serves before one has loaded them.
     'load-from': process.env['RINGKV_LOAD_FROM'] ?? dir,
     ...(process.stdout.isTTY ? { 'log-format': 'pretty' } : {}),
+    ...chosen,
     ...flags,
     ...(nodes > 1 ? { seeds: ports.map((one) => `${host}:${one + BUS_PORT_OFFSET}`).join(',') } : {}),
   };
@@ -71,6 +77,8 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   if (Number(httpPort) > 0) say(`in a browser: http://${shared['http-host'] ?? '127.0.0.1'}:${httpPort}`);
   const sentinels = settings.map((one) => `${host}:${one['sentinel-port']}`);
   if (Number(settings[0]['sentinel-port']) > 0) say(`Sentinels: ${sentinels.join(', ')}`);
+  const masters = settings.map((one) => `${host}:${one['cluster-client-port']}`);
+  if (Number(settings[0]['cluster-client-port']) > 0) say(`for cluster clients: ${masters.join(', ')}`);
   const stop = (): void => {
     for (const child of children) child.kill('SIGTERM');
   };
@@ -83,19 +91,40 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   process.exitCode = codes.some((code) => code !== 0) ? 1 : 0;
 }
 
+/** The settings that the launcher adds for the cluster in this folder. */
+export async function chosenSettings(
+  options: ClusterOptions,
+  flags: Readonly<Record<string, string>>,
+): Promise<Record<string, string>> {
+  const nodes = settingsOfNodes(options, flags);
+  const otherPorts = nodes.flatMap((one) => [
+    Number(one['port']) + BUS_PORT_OFFSET,
+    ...['port', ...COUNTED_PORTS].map((name) => Number(one[name])),
+  ]);
+  const isNew = !nodes.some((one) => existsSync(one['dir']));
+  const given = givenSettings(flags);
+  const hosts = listenAddresses(given('host') ?? '').map(({ host }) => host);
+  const port = await chosenClusterClientPort({ ...options, hosts, isNew, otherPorts, given });
+  return port === undefined ? {} : { 'cluster-client-port': String(port) };
+}
+
+/** Looks settings up as a node does: in the flags, then the environment, then the config file. */
+function givenSettings(shared: Readonly<Record<string, string>>): (name: string) => string | undefined {
+  const passed = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
+  // The nodes report what is wrong with the file.
+  const lines = passed('config') ? new ConfigReader().read(passed('config')!) : [];
+  return (name) => passed(name) ?? lines.findLast((line) => line.name === name)?.words[0];
+}
+
 /** What each node is started with: it has a folder, ports and a share of the memory of its own. */
 export function settingsOfNodes(
   { nodes, port, dir }: ClusterOptions,
   shared: Readonly<Record<string, string>>,
   machineBytes = memoryLimitOf({ memoryLimit: 'auto' }),
 ): Record<string, string>[] {
-  const passed = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
-  // The nodes report what is wrong with the file.
-  const lines = passed('config') ? new ConfigReader().read(passed('config')!) : [];
-  const given = (name: string): string | undefined =>
-    passed(name) ?? lines.findLast((line) => line.name === name)?.words[0];
+  const given = givenSettings(shared);
   // 0 and -1 mean the same for all.
-  const ports = ['http-port', 'sentinel-port', 'tls-port'].filter((name) => Number(given(name)) > 0);
+  const ports = COUNTED_PORTS.filter((name) => Number(given(name)) > 0);
   const socket = given('unixsocket');
   const limit = given('memory-limit') ?? 'auto';
   return Array.from({ length: nodes }, (_, i) => ({
