@@ -15,8 +15,24 @@ const lines = (text: string) => text.split('\n').filter(Boolean);
 const servicesIn = (text: string) => text.match(/(?<=kind: Service\nmetadata: \{ name: )\S+/g);
 const labelsIn = (text: string) => [...new Set(text.match(/(?<=\{ app: )\S+/g))];
 
+/** The port for cluster clients is in both Services, the settings and the container's ports, or nowhere. */
+function expectClusterClientPort(text: string, port: string | undefined): void {
+  const places = /(?<=cluster-client, port: |CLUSTER_CLIENT_PORT, value: "|8080 }, { containerPort: )\d+/g;
+  expect(text.match(places)).toEqual(port ? [port, port, port, port] : null);
+}
+
 /** Renders a release against an API server that holds its StatefulSet, with the label of chart 1.0.0. */
-async function upgraded(release: string, ...flags: string[]): Promise<string> {
+function upgraded(release: string, ...flags: string[]): Promise<string> {
+  return upgradedFrom({}, release, ...flags);
+}
+
+/** The same, where the installed pods have these environment variables. */
+async function upgradedFrom(
+  variables: Record<string, string>,
+  release: string,
+  ...flags: string[]
+): Promise<string> {
+  const containers = [{ env: Object.entries(variables).map(([name, value]) => ({ name, value })) }];
   const answers: Record<string, object> = {
     '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
     '/api': { versions: ['v1'] },
@@ -28,7 +44,7 @@ async function upgraded(release: string, ...flags: string[]): Promise<string> {
     },
     [`/apis/apps/v1/namespaces/shop/statefulsets/${release}`]: {
       ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: release } },
-      spec: { selector: { matchLabels: { app: 'ringkv' } } },
+      spec: { selector: { matchLabels: { app: 'ringkv' } }, template: { spec: { containers } } },
     },
   };
   for (const [path, kind] of [
@@ -88,6 +104,36 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(await upgraded('jobs', '--set', 'nodes=4,image=ringkv:0.26.0')).not.toContain('SHARDING');
   });
 
+  it.each([
+    ['nodes=4,image=ringkv:0.30.0', '7379'],
+    ['nodes=3,image=ringkv:1.0.0,settings.sharding=consensus', '7379'],
+    ['nodes=4,image=ringkv:0.30.0,settings.cluster-client-port=7000', '7000'],
+    ['nodes=3,image=ringkv:latest,clusterClients=true', '7379'],
+    ['nodes=3,image=ringkv:0.30.0', undefined],
+    ['nodes=4,image=ringkv:0.30.0,settings.sharding=yes', undefined],
+    ['nodes=4,image=ringkv:0.30.0,clusterClients=false', undefined],
+    ['nodes=4,image=ringkv:0.30.0,settings.cluster-client-port=-1', undefined],
+    ['nodes=4,image=ringkv:0.29.0', undefined],
+    ['nodes=4,image=ringkv:latest,settings.sharding=consensus', undefined],
+  ])('founds a cluster of %s with the port for cluster clients %s', (values, port) => {
+    expectClusterClientPort(helm(['template', 'rk', CHART, '--set', values]), port);
+  });
+
+  it.each([
+    [undefined, 'image=ringkv:0.30.0', undefined],
+    [undefined, 'image=ringkv:0.30.0,clusterClients=true', '7379'],
+    ['-1', 'image=ringkv:0.30.0', undefined],
+    ['7000', 'image=ringkv:0.31.0', '7000'],
+    ['7379', 'image=ringkv:latest', '7379'],
+    // As with --reuse-values from a chart that lacks the value.
+    ['7379', 'image=ringkv:0.30.0,clusterClients=null', '7379'],
+    ['7379', 'image=ringkv:0.30.0,clusterClients=false', undefined],
+    ['7379', 'image=ringkv:0.29.0', undefined],
+  ])('upgrades the port for cluster clients %s with %s to %s', async (before, values, after) => {
+    const variables = { RINGKV_SHARDING: 'consensus', ...(before && { RINGKV_CLUSTER_CLIENT_PORT: before }) };
+    expectClusterClientPort(await upgradedFrom(variables, 'jobs', '--set', `nodes=4,${values}`), after);
+  });
+
   it('keeps the selector and the Services of an installed release', async () => {
     for (const [text, services] of [
       [await upgraded('jobs'), ['ringkv', 'jobs']],
@@ -110,7 +156,7 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
 
   it('gives nodes settings that they take', () => {
     const values = `{ nodes: 5, qualifiedNames: true, tls: { secret: certs }, sentinel: { name: "a, b" },
-      storage: { className: fast }, settings: { sloppy: no, maxclients: 1000000, cache-size: 64mb } }`;
+      image: "ringkv:0.30.0", storage: { className: fast }, settings: { sloppy: no, maxclients: 1000000, cache-size: 64mb } }`;
     const text = helm(['template', 'kv', CHART, '--namespace', 'shop', '--values', '-'], values);
     const given = [...text.matchAll(/name: (RINGKV_\w+), value: ['"]?(.*?)['"]? }/g)].map((one) =>
       one.slice(1),
@@ -120,6 +166,7 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
       ...{ sloppy: false, maxclients: 1_000_000, cacheSize: 64 << 20, tls: 'yes', tlsAuthClients: false },
       ...{ sentinelPort: 26379, sentinelName: 'a, b', announceHost: '$(POD).kv.shop.svc' },
       singleMaster: true,
+      clusterClientPort: 7379,
       seeds: [0, 1, 2].map((pod) => `kv-${pod}.kv.shop.svc:16379`),
     });
     for (const part of ['replicas: 5', 'secretName: certs', 'storageClassName: fast'])

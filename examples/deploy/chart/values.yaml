@@ -32,6 +32,10 @@ sentinel:
   # `auto` is true for a new release, and keeps what an installed one has.
   singleMaster: auto
 
+# Whether nodes have the port for cluster clients: see docs/clients.md. It is 7379, or `cluster-client-port` in `settings`.
+# `auto` is true for a new release with shards, if the image's tag is 0.30 or later, and keeps what an installed one has.
+clusterClients: auto
+
 tls:
   # An existing Secret with tls.crt, tls.key and ca.crt, as cert-manager makes it. Empty: no TLS.
   secret: ''

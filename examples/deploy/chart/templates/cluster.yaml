@@ -23,6 +23,18 @@
 {{- if and $shards (semverCompare ">=0.26" $version) (not (hasKey $settings "SHARDING")) }}
 {{- $_ := set $settings "SHARDING" "consensus" }}
 {{- end }}
+{{- /* A new cluster with shards gets the port for cluster clients. Images before 0.30.0 refuse that setting. */}}
+{{- $knowsPort := semverCompare ">=0.30" $version }}
+{{- $installedPort := toJson $set | regexFind `"RINGKV_CLUSTER_CLIENT_PORT","value":"[0-9]+` | regexFind "[0-9]+" }}
+{{- $hasPort := and $knowsPort (get $settings "SHARDING" | lower | eq "consensus") }}
+{{- /* A tag that names no version is no reason to take the port from clients that use it. */}}
+{{- if or $installed .Release.IsUpgrade }}{{ $hasPort = and $installedPort (or $knowsPort (eq $version "0.0")) }}{{ end }}
+{{- if kindIs "bool" .Values.clusterClients }}{{ $hasPort = .Values.clusterClients }}{{ end }}
+{{- if and $hasPort (not (hasKey $settings "CLUSTER_CLIENT_PORT")) }}
+{{- $_ := set $settings "CLUSTER_CLIENT_PORT" ($installedPort | default "7379") }}
+{{- end }}
+{{- $clusterPort := get $settings "CLUSTER_CLIENT_PORT" | int }}
+{{- $cluster := ternary (printf ", { name: cluster-client, port: %d }" $clusterPort) "" (gt $clusterPort 0) }}
 {{- $httpPort := get $settings "HTTP_PORT" | default "8080" }}
 {{- $probe := printf "port: %s%s" $httpPort (ternary ", scheme: HTTPS" "" (get $settings "HTTP_TLS" | lower | eq "yes")) }}
 {{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}
@@ -37,7 +49,7 @@ kind: Service
 metadata: { name: {{ $service }} }
 spec:
   selector: { app: {{ $app }} }
-  ports: [{ name: redis, port: 6379 }{{ $sentinel }}]
+  ports: [{ name: redis, port: 6379 }{{ $sentinel }}{{ $cluster }}]
 ---
 # Stable names for the nodes, which must find each other before they are ready.
 apiVersion: v1
@@ -47,7 +59,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: {{ $app }} }
-  ports: [{ name: redis, port: 6379 }, { name: bus, port: 16379 }{{ $sentinel }}]
+  ports: [{ name: redis, port: 6379 }, { name: bus, port: 16379 }{{ $sentinel }}{{ $cluster }}]
 ---
 # Refuses to evict a pod, for an upgrade or a drain, while another pod is not ready.
 apiVersion: policy/v1
@@ -110,7 +122,7 @@ spec:
             - { name: RINGKV_{{ $setting }}, value: {{ quote $value }} }
             {{- end }}
           envFrom: [{ secretRef: { name: {{ .Values.secret }} } }]
-          ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: {{ $httpPort }} }]
+          ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: {{ $httpPort }} }{{ if $cluster }}, { containerPort: {{ $clusterPort }} }{{ end }}]
           readinessProbe: { httpGet: { path: /ready, {{ $probe }} }, timeoutSeconds: 5 }
           livenessProbe: { httpGet: { path: /health, {{ $probe }} }, timeoutSeconds: 5, failureThreshold: 6 }
           # Keep serving until the Service has stopped sending new connections to this pod.
