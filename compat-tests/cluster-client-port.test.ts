@@ -206,7 +206,9 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
     );
   }
 
-  /** On a busy machine a slow node hands its slots on. A comparison says nothing if that happened during it. */
+  /**
+   * On a busy machine a slow node hands its slots on. A comparison says nothing if that happened during it.
+   */
   function withSameSlots(title: string, test: () => Promise<unknown>): void {
     it(title, async () => {
       for (;;) {

@@ -33,7 +33,10 @@ const READS = ['s', 'h', 'm', 'z', 'l', 'none'].flatMap((key) =>
   ].map((line) => line.replaceAll(' K', ` {k}${key}`).split(' ')),
 );
 
-/** Returns the writes and the repeatable reads of random sequences. Each has its own keys, which do not expire. */
+/**
+ * Returns the writes and the repeatable reads of random sequences. Each has its own keys, which do not
+ * expire.
+ */
 function randomCommands(): { writes: Commands; reads: Commands } {
   const [writes, reads]: (readonly string[])[][] = [DATA.map((line) => line.split(' ')), [...READS]];
   for (let seed = 1; seed <= SEQUENCES; seed++) {

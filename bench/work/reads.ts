@@ -26,9 +26,8 @@ const command = new Command('npm run bench -- reads')
   .option('--rounds <n>', 'of each load', Number, 3)
   .option('--seconds <n>', 'that a round takes at least', Number, 2)
   .option('--only <pattern>', 'loads whose titles match', '')
-  .option('--save', 'write the table into RESULTS.md')
   .parse();
-const options = command.opts<{ rounds: number; seconds: number; only: string; save?: true }>();
+const options = command.opts<{ rounds: number; seconds: number; only: string }>();
 
 const KEY = 'key:__rand_int__';
 const HASHES = 10_000;
@@ -124,7 +123,6 @@ try {
       micros.reduce((text, figure) => `${text} (${figure})`),
     );
   }
-  if (options.save) report.save('reads');
 } finally {
   for (const system of started) await system.stop();
 }

@@ -9,7 +9,9 @@ export type Scanned = (failure: string | null, next: number, keys: readonly stri
 /** Scans for about `count` keys from the cursor, and stops before the slot `end` at the latest. */
 type ScanRun = (cursor: number, end: number, count: number, done: Scanned) => void;
 
-/** Finds about `count` keys in the slots that are marked with 1. The next cursor is 0 after the last of them. */
+/**
+ * Finds about `count` keys in the slots that are marked with 1. The next cursor is 0 after the last of them.
+ */
 export function scanRuns(
   slots: Uint8Array,
   cursor: number,

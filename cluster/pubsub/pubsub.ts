@@ -85,8 +85,9 @@ export class PubSub implements NodePart {
 
   /**
    * Sends a message to the peers that have subscribers for it, or may have. It is kept for the peers that are
-   * away, unless `isForAbsent` is false. A keyspace event names the `master` of its key. The publisher decides
-   * that, so exactly one node takes the event for its own, even while the nodes disagree about the master.
+   * away, unless `isForAbsent` is false. A keyspace event names the `master` of its key. The publisher
+   * decides that, so exactly one node takes the event for its own, even while the nodes disagree about the
+   * master.
    */
   publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true, master?: PeerId): void {
     const { elapsed, isUsable, matches, resends } = this.options;

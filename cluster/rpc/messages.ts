@@ -350,8 +350,8 @@ export const Message = {
   /** from:f64 until:f64 -- Shares the cluster's latest slew of the hybrid clocks (`node/clock-slews.ts`). */
   Slew: 110,
   /**
-   * request:u32 epoch:u32 (db:u8 key digestA:u32 digestB:u32 isLive:u8)... -- Asks a leader whether it has the
-   * same records (`consensus/short-reads/`).
+   * request:u32 epoch:u32 (db:u8 key digestA:u32 digestB:u32 isLive:u8)... -- Asks a leader whether it has
+   * the same records (`consensus/short-reads/`).
    */
   ReadCheck: 111,
   /** request:u32 index:u32... -- Lists the keys of that request for which the leader cannot confirm this. */

@@ -81,7 +81,9 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-/** Waits until the running nodes are the masters, and agree on their slots. Returns the port for each slot. */
+/**
+ * Waits until the running nodes are the masters, and agree on their slots. Returns the port for each slot.
+ */
 async function oneSlotMap(): Promise<number[]> {
   const wanted = running()
     .map((node) => clusterPorts[nodes.indexOf(node)])
@@ -219,8 +221,8 @@ const EVENTS: Readonly<Record<Event, () => Promise<void>>> = {
 };
 
 /**
- * These libraries reorder the writes that they send again, with a Redis Cluster too: GLIDE after any redirect,
- * and ioredis while a master is dead.
+ * These libraries reorder the writes that they send again, with a Redis Cluster too: GLIDE after any
+ * redirect, and ioredis while a master is dead.
  */
 function reordersByItself(name: string, event: Event): boolean {
   return name === 'GLIDE' || (name === 'ioredis' && event === 'a kill');

@@ -29,7 +29,9 @@ async function hintsOn(nodes: readonly RingNode[]): Promise<number> {
   return sum;
 }
 
-/** One hint for each key. An unsharded cluster adds a few for its own records: the chain key and reply logs. */
+/**
+ * One hint for each key. An unsharded cluster adds a few for its own records: the chain key and reply logs.
+ */
 async function expectHints(layout: Layout, nodes: readonly RingNode[], keys: number): Promise<void> {
   const further = (await hintsOn(nodes)) - keys;
   expect(further).toBeGreaterThanOrEqual(0);

@@ -25,6 +25,8 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^storage\//,
     /^(storage\/|rocksdb$|detect-libc$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url|worker_threads)$)/,
   ],
+  // A socket's descriptor is written like a file's.
+  [/^cluster\/transport\/direct-socket\.ts$/, /^node:(net|fs)$/],
   [
     /^cluster\/transport\//,
     /^(cluster\/(transport\/|rpc\/(transport|frame-writer|gathered-links)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|dns|tls|crypto|buffer|events|worker_threads)$)/,
@@ -35,7 +37,10 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^compat-tests\/sim\/(commands\/|mutants\/(command|group|load)-)/,
     /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
-  [/^compat-tests\/sim\/(large-values|search)\//, /^(compat-tests\/sim|cluster|server|storage)\//],
+  [
+    /^compat-tests\/sim\/(large-values|search|short-reads)\//,
+    /^(compat-tests\/sim|cluster|server|storage)\//,
+  ],
   // Simulated clients use the server's own stream commands.
   [
     /^compat-tests\/sim\/clients\/stream-commands\.ts$/,

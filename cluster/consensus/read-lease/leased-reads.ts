@@ -26,8 +26,8 @@ interface LeaseSettings {
 }
 
 /**
- * Answers reads from the leader's own records while it holds the read lease. These are the reads that the short
- * way has left, such as forwarded or uncached ones. Others become quorum reads or steps.
+ * Answers reads from the leader's own records while it holds the read lease. These are the reads that the
+ * short way has left, such as forwarded or uncached ones. Others become quorum reads or steps.
  */
 export class LeasedReads implements NodePart {
   /** The reads that wait for the disk, each with the time at which it began to. */

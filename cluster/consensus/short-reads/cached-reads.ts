@@ -20,8 +20,8 @@ interface Traffic {
 /**
  * Gives the short way the records that a read may show straight from this node's cache.
  *
- * Promise: a record that `find` returns is right for every read that had arrived at `begin`, either at once or
- * when its `checker` has confirmed it (`read-checks.ts`).
+ * Promise: a record that `find` returns is right for every read that had arrived at `begin`, either at once
+ * or when its `checker` has confirmed it (`read-checks.ts`).
  */
 export class CachedReads {
   /** The node that must confirm the record that `find` has just returned. `SELF` means that none must. */
@@ -96,7 +96,9 @@ export class CachedReads {
     return this.checker === SELF ? 'leasedReads' : 'quorumReads';
   }
 
-  /** Counts an answered read. One that is not `isLone` counts as a step does, so the lead follows it alike. */
+  /**
+   * Counts an answered read. One that is not `isLone` counts as a step does, so the lead follows it alike.
+   */
   count(kind: ReadKind, slot: number, keys: number, isLone: boolean): void {
     const { coordinator, traffic } = this;
     coordinator.counters.shortReads++;

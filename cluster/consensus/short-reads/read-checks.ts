@@ -7,8 +7,8 @@ import { digestA, digestB } from '../../versions/index.js';
 import { type CachedReads, onlyVersionOf } from './cached-reads.js';
 
 /**
- * Reads whose leader has not answered at this many ticks take the usual way, which can do without it. Counting
- * ticks does not blame the leader for a pause of this node.
+ * Reads whose leader has not answered at this many ticks take the usual way, which can do without it.
+ * Counting ticks does not blame the leader for a pause of this node.
  */
 const LATE_TICKS = 2;
 /** Such a leader is not asked again for this many ms. */
@@ -46,8 +46,8 @@ interface Question {
  * Lets a follower answer from its own cache. The reads of a turn share one question to the leader: whether it
  * has the same records, with no proposal pending on them.
  *
- * Promise: the confirmed records of one `ask` and one shard were all the latest at one moment, between the ask
- * and its answer. So the follower need not know which rounds, flushes or plain writes it has missed.
+ * Promise: the confirmed records of one `ask` and one shard were all the latest at one moment, between the
+ * ask and its answer. So the follower need not know which rounds, flushes or plain writes it has missed.
  */
 export class ReadChecks implements NodePart {
   readonly messages = [Message.ReadCheck, Message.ReadChecked];

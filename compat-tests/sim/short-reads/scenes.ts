@@ -188,7 +188,9 @@ export const leadFollowsReaders = sceneOf(
   { handoverMinWrites: 10 },
 );
 
-/** A pipeline's replies are built a part at a time, so that the connection can yield and see a slow reader. */
+/**
+ * A pipeline's replies are built a part at a time, so that the connection can yield and see a slow reader.
+ */
 export const longPipeline = sceneOf((scene) => {
   const { first } = scene;
   scene.ask(first, `SET long ${'x'.repeat(20_000)}`);

@@ -72,7 +72,7 @@ export const xaddCommand: ServerCommandSpec = {
   since: '5.0.0',
   group: 'stream',
   summary: 'Adds an entry at the end of a stream, and can trim the stream',
-  note: 'In a sharded cluster, and at levels below a majority, the sequence number of a generated ID identifies the node, so that IDs never collide',
+  note: 'In Dynamo mode, and at levels below a majority, the sequence number of a generated ID identifies the node, so that IDs never collide',
   complexity: 'O(1), and O(N) for N trimmed entries',
   syntax:
     'XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]',

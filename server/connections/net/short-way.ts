@@ -25,7 +25,9 @@ export interface Reader {
   readonly client: ClientState;
   readonly decoder: RequestDecoder;
   readonly out: ReplyWriter;
-  /** While its reads are `waiting`, it starts nothing. After `refused`, its next command takes the usual way. */
+  /**
+   * While its reads are `waiting`, it starts nothing. After `refused`, its next command takes the usual way.
+   */
   shortReads: 'open' | 'waiting' | 'refused';
   wake(): void;
 }
@@ -46,14 +48,16 @@ interface WaitingRead {
 
 /**
  * Answers reads of small cached values straight from a connection's input, while the connection has nothing
- * else under way. The usual checks, handlers and counters apply. Routing, ordering and the ledger are skipped,
- * because such a read waits for nothing and overtakes nothing.
+ * else under way. The usual checks, handlers and counters apply. Routing, ordering and the ledger are
+ * skipped, because such a read waits for nothing and overtakes nothing.
  */
 export class ShortWay implements CallOwner {
   /** All reads run in this call, one after the other. */
   private readonly call: CommandCall;
   private records: (KeyRecord | null)[] = [];
-  /** The current connection's records that a leader must confirm, and its reads from the first such one on. */
+  /**
+   * The current connection's records that a leader must confirm, and its reads from the first such one on.
+   */
   private unconfirmed: FoundRecord[] = [];
   private waiting: WaitingRead[] = [];
   private waitingBytes = 0;
@@ -62,7 +66,9 @@ export class ShortWay implements CallOwner {
     this.call = host.executor.newCall();
   }
 
-  /** Takes `first` and the commands behind it. Returns the next command for the usual way, if there is one. */
+  /**
+   * Takes `first` and the commands behind it. Returns the next command for the usual way, if there is one.
+   */
   take(reader: Reader, first: string[]): Decoded | null {
     const { client, decoder, out } = reader;
     const { server, redirects } = this.host.executor;

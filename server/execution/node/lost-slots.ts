@@ -59,8 +59,8 @@ export class LostSlots implements NodePart {
   }
 
   /**
-   * Whether the client subscribes again at the new master. A plain client would not, so it keeps its channels.
-   * A subscriber has too few keys to show its routing, but ioredis names its connections.
+   * Whether the client subscribes again at the new master. A plain client would not, so it keeps its
+   * channels. A subscriber has too few keys to show its routing, but ioredis names its connections.
    */
   private followsSlots({ isOnClusterPort, routing, name }: ClientState): boolean {
     const { clusterRedirects } = this.server.settings.values;

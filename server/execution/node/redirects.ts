@@ -9,7 +9,8 @@ const FUTILE_REDIRECTS = 4;
 
 /**
  * Decides whether a client is redirected to another node. On `cluster-client-port`, and with
- * `cluster-redirects yes`, every client must send each key to its node, as in Redis Cluster (`getNodeByQuery`,
+ * `cluster-redirects yes`, every client must send each key to its node, as in Redis Cluster
+ * (`getNodeByQuery`,
  * https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto`,
  * only clients whose keys show that they route by slot are redirected. A connection's commands do not show
  * this: plain clients send `CLUSTER NODES` too, and cluster libraries send it on separate connections.

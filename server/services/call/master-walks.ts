@@ -33,8 +33,8 @@ export function masterWalks(call: ServerCall): Walks {
 }
 
 /**
- * Returns the slots that this node has had since the client connected. No redirect tells the client that its list
- * of masters is old, and it must not get OK from all of them while keys are left.
+ * Returns the slots that this node has had since the client connected. No redirect tells the client that its
+ * list of masters is old, and it must not get OK from all of them while keys are left.
  */
 export function slotsToFlush({ server, client }: ServerCall): Uint8Array {
   const { masters } = server;
@@ -50,9 +50,9 @@ interface Scope {
 }
 
 /**
- * A scan also covers the slots that this node loses meanwhile, because the new master's scan may be past them.
- * So the cursor's tag tells how many losses there were at the start. An unknown tag, as from before a restart,
- * covers all slots: a scan may repeat a key, and must miss none.
+ * A scan also covers the slots that this node loses meanwhile, because the new master's scan may be past
+ * them. So the cursor's tag tells how many losses there were at the start. An unknown tag, as from before a
+ * restart, covers all slots: a scan may repeat a key, and must miss none.
  */
 function scopeOf({ server, client }: ServerCall, cursor: number): Scope {
   const { masters } = server;

@@ -153,7 +153,8 @@ export class SlotMasters {
   private haveAllPorts({ peers }: Topology): boolean {
     if (this.host.settings.values.clusterClientPort < 0) return false;
     const views = this.host.memberViews();
-    // A member of which nothing is known is down or has just come. It must not move all clients to other ports.
+    // A member of which nothing is known is down or has just come. It must not move all clients to other
+    // ports.
     return peers.every((peer) => {
       const facts = views[peer]?.facts;
       return facts === undefined || facts.clusterClientPort !== undefined;
@@ -161,7 +162,9 @@ export class SlotMasters {
   }
 }
 
-/** Marks the slots whose master has none left. That concerns only the nodes that are masters before and after. */
+/**
+ * Marks the slots whose master has none left. That concerns only the nodes that are masters before and after.
+ */
 function orphansOf(before: Uint16Array, after: Uint16Array, self: number): Uint8Array | undefined {
   const staying = new Set(after);
   if (!staying.has(self) || !before.includes(self)) return undefined;
