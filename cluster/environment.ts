@@ -4,6 +4,16 @@
  */
 export type TimerHandle = unknown;
 
+/** Periodic timers fire on the beat, a multiple of this many ms of Unix time, so that they share wake-ups. */
+export const BEAT_MS = 200;
+/** A timer may fire this many ms before its beat, and must not be set to the same beat again. */
+const EARLY_MS = 5;
+
+/** Returns the time until the last beat within `ms`, which is at least `BEAT_MS`. */
+export function untilBeat(nowMs: number, ms: number): number {
+  return ms + EARLY_MS - ((nowMs + ms + EARLY_MS) % BEAT_MS);
+}
+
 export interface Clock {
   /** Returns the Unix time in whole milliseconds. */
   now(): number;
@@ -17,7 +27,8 @@ export interface Clock {
    * writes.
    */
   defer(run: () => void): void;
-  setTimer(ms: number, run: () => void): TimerHandle;
+  /** With `onBeat`, the timer may fire at the last beat within `ms` (see `untilBeat`). */
+  setTimer(ms: number, run: () => void, onBeat?: boolean): TimerHandle;
   clearTimer(timer: TimerHandle): void;
 }
 
@@ -25,6 +36,8 @@ export interface Clock {
 export interface Vitals {
   /** Records a tick of the node, which shows that the main thread is not in a long task. */
   tick(): void;
+  /** Records that the next tick is due in `ms`. Without this method a node never rests (`node/ticker.ts`). */
+  sleeps?(ms: number): void;
   /** Returns the CPU time that the process has used since it started, in ms. */
   processorMs(): number;
   /** Returns the total time for which the process has been suspended or hung, as opposed to busy, in ms. */

@@ -54,10 +54,17 @@ export interface NodePart {
   linkUp?(peer: PeerId): void;
   linkDown?(peer: PeerId): void;
   /**
-   * Called every `TICK_MS`, or later under load. `nowMs` is Unix time, which can jump. `elapsedMs` is
-   * monotonic, so use it for deadlines.
+   * Called every `TICK_MS`, or later under load, and every `BEAT_MS` while the node rests. `nowMs` is Unix
+   * time, which can jump. `elapsedMs` is monotonic, so use it for deadlines.
    */
   tick?(nowMs: number, elapsedMs: number): void;
+  /** Called before `tick` for each tick that a resting node has left out, for parts that count ticks. */
+  skippedTick?(elapsedMs: number): void;
+  /** Whether the part has work that keeps the node from resting. It is asked after a tick. */
+  needsTicks?(): boolean;
+  /** If true, a resting node ticks the part only once a second, because urgent work ends the rest. */
+  readonly rests?: boolean;
+  restChanged?(isResting: boolean): void;
   /** Called at shutdown. The part must not schedule or send anything afterwards. */
   stop?(): void;
 }

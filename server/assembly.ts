@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import { Blocking } from '../cluster/blocking/index.js';
-import type { Log } from '../cluster/environment.js';
+import { BEAT_MS, type Log, type TimerHandle } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
 import { isUnwritten } from '../cluster/replication/index.js';
 import { ClusterLevel, writesStamps } from '../cluster/ring/index.js';
@@ -30,6 +30,7 @@ import {
   Garbage,
   type OpenDatabase,
   Rest,
+  Sampler,
   shrinkHeap,
   systemClock,
   systemRandom,
@@ -43,7 +44,8 @@ import type { HttpPort } from './tools/http/index.js';
 
 const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
-const SAMPLE_EVERY_MS = 100;
+/** A resting node checks its database only this often, because that wakes RocksDB's thread. */
+const RESTING_CHECK_SECONDS = 5;
 
 /**
  * The resources and saved state that `startServer` opens, reads and checks before it builds the server's
@@ -70,10 +72,11 @@ export class ServerAssembly {
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
   private readonly garbage: Garbage;
-  private readonly timers: NodeJS.Timeout[] = [];
+  private tlsTimer: NodeJS.Timeout | undefined;
   private readonly ports: ClientPorts;
   private readonly monitor: Monitor | undefined;
   private readonly sentinel: SentinelPort | undefined;
+  private secondTimer: TimerHandle;
   private clientPort: number;
   private http: HttpPort | undefined;
   private firstLoad: { stop(): void } | undefined;
@@ -88,6 +91,9 @@ export class ServerAssembly {
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
+    this.cluster.node.addPart(new Sampler(server.stats, this.garbage, () => this.frontend.sample()));
+    // Admission control would take the ticks of a resting node for late ones.
+    this.cluster.node.addPart({ needsTicks: () => settings.values.maxLag <= BEAT_MS });
     const options = this.listenerOptions();
     this.ports = new ClientPorts(
       settings.values,
@@ -204,7 +210,8 @@ export class ServerAssembly {
     // Retire again: a busy peer may have forwarded a command before it learned that this node is stopping.
     await new Promise<void>((resolve) => cluster.retire(resolve));
     // Stop the timers only after the clients are gone, because their writes rely on the sync once per second.
-    for (const timer of this.timers) clearInterval(timer);
+    systemClock.clearTimer(this.secondTimer);
+    clearInterval(this.tlsTimer);
     cluster.stop();
     await backupsEnded;
     await Promise.all([opened.bus.pulses.close(), opened.bus.transport.close()]);
@@ -349,7 +356,9 @@ export class ServerAssembly {
       later: (run) => void setImmediate(run),
     });
     let hasTidied = false;
+    let restedSeconds = 0;
     const everySecond = (): void => {
+      this.secondTimer = systemClock.setTimer(SYNC_EVERY_MS, everySecond, true);
       if (!hasTidied && node.ready && !cluster.filling.isFilling) {
         hasTidied = true;
         dropOldBroken(folder, opened.log);
@@ -362,25 +371,23 @@ export class ServerAssembly {
           'could not record the data format in the data folder; retrying every second: check the disk',
         ),
       );
-      health.check(engine.health());
+      if (!node.isResting || ++restedSeconds % RESTING_CHECK_SECONDS === 0) {
+        health.check(engine.health());
+        opened.policyWatch.warnOfMismatch(gossip.views());
+      }
       compactor.tick();
       rest.everySecond();
       this.frontend.server.origin.warnIfStuck(opened.log);
       if (node.ready && !this.frontend.server.origin.isLoading)
         void this.frontend.backups.schedule.look(folder.createdMs);
-      opened.policyWatch.warnOfMismatch(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };
     const { garbage } = this;
     node.coordinator.ledger.onGarbage = garbage.check;
     // The last step of a long value has usually left it behind twice, as bytes and as text.
     beforeLongBuffer((bytes) => garbage.check(2 * bytes));
-    this.timers.push(
-      setInterval(garbage.check, SAMPLE_EVERY_MS),
-      setInterval(everySecond, SYNC_EVERY_MS),
-      setInterval(() => this.frontend.sample(), SAMPLE_EVERY_MS),
-      setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS),
-    );
+    this.secondTimer = systemClock.setTimer(SYNC_EVERY_MS, everySecond, true);
+    if (opened.tls) this.tlsTimer = setInterval(() => opened.tls?.reloadIfChanged(), LOOK_EVERY_MS);
   }
 
   private syncEverySecond(): void {

@@ -30,6 +30,7 @@ export interface FactKind<Value> {
  * A confirmed change is on the disks of a majority, and reaches every node that can talk to one of them.
  */
 export class SharedFact<Value> {
+  readonly rests = true;
   /** Called as soon as the value has changed, before it is on disk. */
   onChange: () => void = () => {};
   readonly spreader: Spreader;

@@ -44,6 +44,7 @@ export interface FactListener {
  * Ballots are counters, so correctness does not depend on clocks.
  */
 export class VotedFact implements NodePart {
+  readonly rests = true;
   readonly beforeRing = true;
   /**
    * True while a starting node waits for its peers to send their value. Clients should be held during that

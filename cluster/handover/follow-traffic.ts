@@ -59,6 +59,7 @@ interface FollowParts extends LeaderCatchUpParts {
  * Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back.
  */
 export class FollowTraffic implements NodePart {
+  readonly rests = true;
   readonly handover: Handover;
   readonly succession: Succession;
   /**

@@ -80,6 +80,7 @@ const MESSAGE_OVERHEAD = 20;
  * all live replicas instead.
  */
 export class Handoff implements Hints {
+  readonly rests = true;
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
   /**

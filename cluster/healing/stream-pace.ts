@@ -81,7 +81,8 @@ export class StreamPace implements Throttle {
     const tookMs = elapsedMs - (this.lookedMs ?? Number.NEGATIVE_INFINITY);
     if (tookMs < LOOK_EVERY_MS) return;
     const served = this.options.served();
-    const busy = this.options.busy();
+    // The meter reads several files, and a node without clients does not need it.
+    const busy = served === this.servedBefore ? 0 : this.options.busy();
     if (this.lookedMs !== undefined) {
       const servedNow = (1000 * (served - this.servedBefore)) / tookMs;
       this.servedPerSecond += (servedNow - this.servedPerSecond) * LATEST;

@@ -53,7 +53,7 @@ const PROBE_EVERY_MS = 1000;
  */
 const ROWS_PER_SLICE = 512;
 /**
- * Once in this many sweeps, that is once a minute, the expiry index is read from its very start in case a row
+ * Once in this many sweeps, about once a minute, the expiry index is read from its very start in case a row
  * was missed.
  */
 const SWEEPS_PER_WHOLE_INDEX = 240;
@@ -140,7 +140,7 @@ export class Sweeper {
   }
 
   private planSweep(): void {
-    this.timer = this.clock.setTimer(SWEEP_EVERY_MS, this.sweep);
+    this.timer = this.clock.setTimer(SWEEP_EVERY_MS, this.sweep, true);
   }
 
   /**

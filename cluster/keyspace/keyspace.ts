@@ -78,6 +78,7 @@ export interface KeyspaceListener {
  * replica that is known to be stale is passed over. An unsharded cluster asks its coordinator first.
  */
 export class ClusterKeyspace implements NodePart {
+  readonly rests = true;
   private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly walks: CoordinatorWalks;

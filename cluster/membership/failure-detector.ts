@@ -7,6 +7,8 @@ import { PhiDetector } from './phi-detector.js';
  * by the time the peer becomes suspect.
  */
 const ASK_PHI = 1;
+/** Within one beat, phi cannot rise from `ASK_PHI` to this. */
+const BEAT_PHI = 4;
 /** Maximum number of members that are asked to probe an unreachable peer (SWIM's k). */
 const ASKED = 3;
 /** How long an indirect probe waits for answers before the peer can be declared down, in ms. */
@@ -213,6 +215,14 @@ export class FailureDetector {
    */
   vouchesFor(peer: PeerId): boolean {
     return this.hears(peer) && this.phiOf(peer) < ASK_PHI;
+  }
+
+  /** Whether every member is usable, and none can become suspect before the next beat. */
+  get isCalm(): boolean {
+    const { watched, used } = this;
+    for (let peer = 0; peer < watched.length; peer++)
+      if (watched[peer] === 1 && (used[peer] === 0 || !this.vouchesFor(peer))) return false;
+    return this.options.threshold() >= BEAT_PHI;
   }
 
   /** Advances the detector's clock and checks all peers. Call it once every `tickMs`. */

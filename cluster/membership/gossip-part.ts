@@ -60,6 +60,9 @@ export class GossipPart implements NodePart, Names {
   private readonly bornAt: number;
   /** The members that have been up since this process started. */
   private readonly met = new Set<PeerId>();
+  private isResting = false;
+  /** The gossip table's checksum at the last `needsTicks`. */
+  private knownSum = 0;
 
   constructor(private readonly options: GossipPartOptions) {
     this.bornAt = options.clock.now();
@@ -192,8 +195,23 @@ export class GossipPart implements NodePart, Names {
 
   tick(now: number, elapsedMs: number): void {
     this.scriptClaims.tick(elapsedMs);
-    this.gossip!.table.declare(this.ownFacts());
+    if (!this.isResting || this.gossip!.isRoundDue) this.gossip!.table.declare(this.ownFacts());
     this.gossip!.tick(now);
+  }
+
+  skippedTick(): void {
+    this.gossip!.skippedTick();
+  }
+
+  needsTicks(): boolean {
+    const { table, detector } = this.gossip!;
+    const hasNews = table.sumA !== this.knownSum;
+    this.knownSum = table.sumA;
+    return hasNews || !detector.isCalm;
+  }
+
+  restChanged(isResting: boolean): void {
+    this.isResting = isResting;
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {

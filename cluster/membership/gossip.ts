@@ -156,6 +156,20 @@ export class Gossip {
     this.round();
   }
 
+  /** Whether the next tick starts a round. */
+  get isRoundDue(): boolean {
+    return this.untilRound <= this.options.tickMs;
+  }
+
+  /**
+   * Makes up for a tick that a resting node has left out. Signs of life count as of the first such tick:
+   * heartbeats leave on the beat, and a later time would delay the detection of a failure.
+   */
+  skippedTick(): void {
+    this.detector.tick();
+    this.untilRound -= this.options.tickMs;
+  }
+
   receive(peer: PeerId, message: GossipMessage, now: number): void {
     this.now = now;
     if (!this.table.has(peer)) return;

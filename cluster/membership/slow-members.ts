@@ -110,6 +110,7 @@ interface Sign {
  * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
  */
 export class SlowMembers implements NodePart {
+  readonly rests = true;
   private readonly health = new PeerHealth(
     (peer) => this.isBusy(peer),
     (peer) => this.options.isFollowed(peer),
@@ -130,6 +131,7 @@ export class SlowMembers implements NodePart {
    */
   private lag: { readonly batches: number; untilMs: number } | null = null;
   private tickedMs = 0;
+  private isResting = false;
   /**
    * The last group commit that is known to have failed. `diskWellFromMs` is when the disk counts as healthy
    * again.
@@ -185,6 +187,15 @@ export class SlowMembers implements NodePart {
     if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
     this.avoidSlowMembers(this.accusations(topology()), topology());
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
+  }
+
+  needsTicks(): boolean {
+    const { topology, hasLargeWork } = this.options;
+    return topology().anySlow || this.named.length > 0 || hasLargeWork();
+  }
+
+  restChanged(isResting: boolean): void {
+    this.isResting = isResting;
   }
 
   private isBusy(peer: PeerId): boolean {
@@ -328,7 +339,8 @@ export class SlowMembers implements NodePart {
     const { length } = topology().peers;
     const isPrompt = !isWatched && (sign?.tookMs ?? 0) < LATE_MS;
     const pauseMs = isPrompt ? COMPARE_SHARE_MS * (length - 2) : 0;
-    if (!isWatched && !this.health.isAnyLate) this.signs.delete(peer);
+    // On a slow network the probes themselves are late, and would keep an idle node probing for ever.
+    if (!isWatched && (this.isResting || !this.health.isAnyLate)) this.signs.delete(peer);
     else if (sign === undefined || now - sign.askedMs >= Math.max(pauseMs, ASK_SHARE_MS * length)) {
       const number = requests.next();
       this.signs.set(peer, { number, askedMs: now, repeatedMs: now });

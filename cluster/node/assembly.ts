@@ -173,9 +173,9 @@ export class Assembly {
     this.forgetting = this.makeForgetting();
     this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);
-    this.add({
-      tick: () => this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0),
-    });
+    const tick = (): void =>
+      this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0);
+    this.add({ tick, skippedTick: tick });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
     this.regrouping = this.add(this.makeRegrouping());

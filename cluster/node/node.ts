@@ -1,4 +1,4 @@
-import type { Vitals } from '../environment.js';
+import { BEAT_MS, type Vitals } from '../environment.js';
 import { Traffic } from '../handover/index.js';
 import { WatchedKeys } from '../healing/index.js';
 import {
@@ -41,8 +41,9 @@ import type { ClusterSettings } from '../settings.js';
 import type { Turn } from '../turn.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { Absences } from './absences.js';
+import { Ticker } from './ticker.js';
 
-type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxPendingWriteBytes';
+type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxPendingWriteBytes' | 'heartbeatInterval';
 
 interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSettings> {
   readonly vitals: Vitals;
@@ -71,6 +72,20 @@ const NOT_REPLICA =
  */
 const TAKE_PATIENCE_MS = 100;
 
+/** The messages that idle nodes exchange. Any other ends a rest. */
+const IDLE_MESSAGES: ReadonlySet<number> = new Set([
+  Message.GossipSyn,
+  Message.GossipAck,
+  Message.Probe,
+  Message.ProbeAnswer,
+  Message.Progress,
+]);
+/**
+ * A node with a shorter `request-timeout` never rests, because the call that ends a rest counts as up to a
+ * beat old (`UnreadTime`).
+ */
+const LEAST_RESTING_TIMEOUT_MS = 5 * BEAT_MS;
+
 /**
  * Drives the parts of a node: it owns the timers, routes each message to its part, and flushes output at the
  * end of each turn. It makes no protocol decisions itself.
@@ -89,7 +104,11 @@ export class Node {
   private readonly reader = new FrameReader();
   private readonly parts: NodePart[] = [];
   private readonly partOf: (NodePart | undefined)[] = [];
-  private timer: unknown;
+  private readonly ticked: NodePart[] = [];
+  private readonly tickedAtRest: NodePart[] = [];
+  private readonly countingTicks: NodePart[] = [];
+  private readonly needingTicks: NodePart[] = [];
+  private readonly ticker: Ticker;
   private lookTimer: unknown;
   /** True once the node is shutting down. No new work may start after that. */
   stopped = false;
@@ -112,6 +131,7 @@ export class Node {
   ) {
     const { store, transport, clock, log, topology, progress } = context;
     this.progress = progress;
+    this.ticker = this.makeTicker();
     this.absences = new Absences(topology, options.vitals);
     const { requestTimeout, maxPendingWriteBytes } = options;
     this.coordinator = new Coordinator(context, hlc, own, hints, options, this.planLook, () =>
@@ -149,6 +169,7 @@ export class Node {
       },
       commitSent: (seq) => shipments.commitSent(seq),
       commitEnds: (seq, error) => {
+        this.ticker.wake();
         this.coordinator.commitEnds(seq, error);
         this.replica.commitEnds(seq, error);
       },
@@ -169,6 +190,10 @@ export class Node {
   /** Registers a part to receive messages, ticks and membership events. Call it before `start`. */
   addPart(part: NodePart): void {
     this.parts.push(part);
+    if (part.tick) this.ticked.push(part);
+    if (part.tick && !part.rests) this.tickedAtRest.push(part);
+    if (part.skippedTick) this.countingTicks.push(part);
+    if (part.needsTicks) this.needingTicks.push(part);
     for (const type of part.messages ?? []) this.partOf[type] = part;
   }
 
@@ -183,7 +208,7 @@ export class Node {
       onGathered: () => this.turn.plan(),
     });
     this.members.start(this.context.clock.elapsed());
-    this.tick();
+    this.ticker.start();
   }
 
   /**
@@ -191,6 +216,7 @@ export class Node {
    * timeout.
    */
   retire(done: () => void): void {
+    this.ticker.wake();
     if (!this.ready || this.topology.peers.length === 0) return done();
     this.members.retire();
     this.topology.retire();
@@ -205,7 +231,7 @@ export class Node {
 
   stop(): void {
     this.stopped = true;
-    this.context.clock.clearTimer(this.timer);
+    this.ticker.stop();
     this.context.clock.clearTimer(this.lookTimer);
     for (const part of this.parts) part.stop?.();
   }
@@ -213,6 +239,10 @@ export class Node {
   /** This node's identity, 32 hex digits. */
   get id(): string {
     return this.members.ownId;
+  }
+
+  get isResting(): boolean {
+    return this.ticker.isResting;
   }
 
   get ready(): boolean {
@@ -245,6 +275,7 @@ export class Node {
    * and null otherwise.
    */
   refusal(elapsedMs: number): string | null {
+    this.ticker.wake();
     // Check for a process pause here, because requests that arrived during it are read before the next tick.
     this.absences.notice(elapsedMs);
     return this.objection();
@@ -313,6 +344,7 @@ export class Node {
   private onMessage(peer: PeerId, buffer: Buffer, start: number, end: number): boolean {
     const body = this.reader.reset(buffer, start, end);
     const type = body.u8();
+    if (!IDLE_MESSAGES.has(type)) this.ticker.wake();
     if (type === Message.News) return this.members.onNews(peer, body);
     const part = this.partOf[type];
     if (part?.beforeRing) return part.onMessage!(type, peer, body);
@@ -403,6 +435,7 @@ export class Node {
 
   /** Switches to a new ring. Members that are missing from it are treated as down. */
   private ringChanged(topology: Topology): void {
+    this.ticker.wake();
     const before = this.topology;
     this.topologyNow = topology;
     for (const part of this.parts) part.ringChanged?.(topology, before);
@@ -415,6 +448,7 @@ export class Node {
   }
 
   private memberUp(peer: PeerId): void {
+    this.ticker.wake();
     this.calls.linkUp(peer);
     for (const part of this.parts) part.linkUp?.(peer);
   }
@@ -452,6 +486,7 @@ export class Node {
   }
 
   private giveUp(peer: PeerId): void {
+    this.ticker.wake();
     this.coordinator.peerDown(peer);
     this.calls.peerDown(peer);
     if (this.ready) this.forwarder.changed();
@@ -463,25 +498,54 @@ export class Node {
 
   private readonly look = (): void => this.coordinator.reads.checkLate();
 
-  private readonly tick = (): void => {
+  private makeTicker(): Ticker {
+    return new Ticker(this.context.clock, {
+      tick: (isBrief) => this.tick(isBrief),
+      skippedTick: (elapsedMs) => {
+        if (this.ready) for (const part of this.countingTicks) part.skippedTick!(elapsedMs);
+      },
+      needsTicks: () => !this.mayRest || this.needingTicks.some((part) => part.needsTicks!()),
+      restChanged: (isResting) => {
+        for (const part of this.parts) part.restChanged?.(isResting);
+      },
+      sleeps: (ms) => {
+        this.options.vitals.sleeps?.(ms);
+        this.progress.excuse(ms - TICK_MS);
+      },
+    });
+  }
+
+  private get mayRest(): boolean {
+    const { vitals, heartbeatInterval, requestTimeout } = this.options;
+    if (vitals.sleeps === undefined || !this.ready || this.topology.ring.phase !== 'stable') return false;
+    if (heartbeatInterval < BEAT_MS || requestTimeout() < LEAST_RESTING_TIMEOUT_MS) return false;
+    if (this.calls.underWay > 0 || this.coordinator.underWay > 0) return false;
+    // Clients that stall are found by counting ticks.
+    const { input, large, replies, backlog } = this.coordinator.ledger;
+    if (input.bytes + large.bytes + replies.bytes + backlog.bytes > 0) return false;
+    const { isWriting, writeError, engine } = this.context.store;
+    return !isWriting && writeError === null && engine.readTicks === 0;
+  }
+
+  private tick(isBrief: boolean): void {
     const now = this.context.clock.now();
     const elapsed = this.context.clock.elapsed();
     this.options.vitals.tick();
     this.progress.tick(elapsed);
     this.members.tick(elapsed);
-    if (this.ready) {
-      this.absences.tick(elapsed);
+    if (this.ready) this.absences.tick(elapsed);
+    if (this.ready && !isBrief) {
       this.coordinator.tick();
       this.coordinator.shipments.sendAhead();
       this.forwarder.tick(elapsed);
       this.replica.recent.tick();
       this.replica.expire(this.progress.cutoff() - 2 * this.options.requestTimeout());
     }
-    for (const part of this.parts) if (this.ready || part.beforeRing) part.tick?.(now, elapsed);
+    for (const part of isBrief ? this.tickedAtRest : this.ticked)
+      if (this.ready || part.beforeRing) part.tick?.(now, elapsed);
     this.calls.tick(elapsed);
     this.context.store.hurry();
-    this.timer = this.context.clock.setTimer(TICK_MS, this.tick);
-  };
+  }
 }
 
 export { SELF };

@@ -65,6 +65,7 @@ export interface AutoShardingWorld {
  * This covers all uses up to the moment when clients are paused for the change.
  */
 export class AutoSharding {
+  readonly rests = true;
   private isAsking = false;
   /** True while the sharding change in progress is one that this node requested automatically. */
   private isOwnChange = false;

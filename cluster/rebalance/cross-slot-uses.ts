@@ -36,6 +36,7 @@ export interface CrossSlotUsesWorld {
  * record outlives the node that made it. Sharding the cluster clears the records.
  */
 export class CrossSlotUses {
+  readonly rests = true;
   all: readonly CrossSlotUse[];
   /** True while uses are recorded, which is while the cluster is unsharded. */
   areKept = false;

@@ -14,6 +14,7 @@ const NOTHING_TO_DO: MigrationTask = { done: true, left: 0, total: 0, tick: () =
 
 /** Runs this node's task for each phase of a ring change, and reports its progress. It is a `NodePart`. */
 export class MigrationTasks {
+  readonly rests = true;
   private migrationTask: MigrationTask = NOTHING_TO_DO;
   private clearing: Clearing | undefined;
   private before = { sent: 0, received: 0 };

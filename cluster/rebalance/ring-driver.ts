@@ -69,6 +69,7 @@ export interface RingDriverWorld {
  * propose, Paxos picks one.
  */
 export class RingDriver {
+  readonly rests = true;
   private epoch = 0;
   /** When this node began to use the current epoch. */
   private sinceMs = 0;

@@ -84,6 +84,11 @@ export class Progress {
     return Math.max(0, deadline - this.clock.elapsed(), this.requestTimeout() - this.quietMs);
   }
 
+  /** Notes that the next tick comes `ms` later than usual because the node rests, which is no long task. */
+  excuse(ms: number): void {
+    this.tickedMs = this.clock.elapsed() + ms;
+  }
+
   /**
    * Detects whether the process was suspended or ran a long task since the last tick. Must be called first in
    * each tick of the node.

@@ -35,6 +35,7 @@ const READ_AGAIN_MS = 100;
  * promises.
  */
 export class Snapshots implements NodePart {
+  readonly rests = true;
   /** Returns the stored database for each database number that clients use. `SWAPDB` changes this mapping. */
   databases: () => readonly number[] = () => [];
   private readonly views: MemberViews;

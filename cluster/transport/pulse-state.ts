@@ -14,6 +14,7 @@ const TICKS = 0;
 const RAN_AT = 1;
 const STOPPED = 2;
 const WORK = 3;
+const ASLEEP_UNTIL = 4;
 
 /** The data that the main thread passes to the pulse thread at its start. */
 export interface PulseSetup {
@@ -37,7 +38,7 @@ export interface PulseTargets {
 export class PulseState {
   private readonly cells: BigInt64Array;
 
-  constructor(readonly memory = new SharedArrayBuffer(4 * BigInt64Array.BYTES_PER_ELEMENT)) {
+  constructor(readonly memory = new SharedArrayBuffer(5 * BigInt64Array.BYTES_PER_ELEMENT)) {
     this.cells = new BigInt64Array(memory);
   }
 
@@ -48,6 +49,16 @@ export class PulseState {
 
   countTick(): void {
     Atomics.add(this.cells, TICKS, 1n);
+  }
+
+  /** Whether the main thread rests, so that a missing tick is no sign of a long task. */
+  get isAsleep(): boolean {
+    return monotonicMs() < Atomics.load(this.cells, ASLEEP_UNTIL);
+  }
+
+  /** Records that the next tick is due in `ms`. Like any tick, it may be late by half of `PULSE_MS`. */
+  sleeps(ms: number): void {
+    Atomics.store(this.cells, ASLEEP_UNTIL, monotonicMs() + BigInt(Math.ceil(ms + PULSE_MS / 2)));
   }
 
   /**
@@ -67,7 +78,7 @@ export class PulseState {
    */
   noteRunning(): number {
     const { cells } = this;
-    const now = process.hrtime.bigint() / 1_000_000n;
+    const now = monotonicMs();
     const stopped = Atomics.load(cells, STOPPED);
     const ranAt = Atomics.load(cells, RAN_AT);
     // Both threads resume together. Count the stop before updating `RAN_AT`, or the other thread could miss
@@ -77,6 +88,10 @@ export class PulseState {
     Atomics.compareExchange(cells, RAN_AT, ranAt, now);
     return Number(Atomics.load(cells, STOPPED));
   }
+}
+
+function monotonicMs(): bigint {
+  return process.hrtime.bigint() / 1_000_000n;
 }
 
 /** Returns the processor time that all threads have used since the process started, in ms. */

@@ -34,6 +34,10 @@ export class PulseThread implements Vitals {
   /** Records that the current task has processed more keys or elements, so it is not hung. */
   readonly countWork = (): void => this.state.countWork();
 
+  sleeps(ms: number): void {
+    this.state.sleeps(ms);
+  }
+
   stoppedMs(): number {
     return this.state.noteRunning();
   }

@@ -65,7 +65,7 @@ function pulse(address: string, isWorking: boolean): void {
 
 function watchMainThread(): void {
   const { ticks, work } = state;
-  const isSame = ticks === task.ticks;
+  const isSame = ticks === task.ticks && !state.isAsleep;
   const idleMs = isSame && work === task.work ? task.idleMs + PULSE_MS : 0;
   task = { ticks, ms: isSame ? task.ms + PULSE_MS : 0, work, idleMs };
   // The task is hung. Stop sending pulses, so that both the peers and this node treat the process as stopped.

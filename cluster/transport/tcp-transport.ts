@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { Clock, Log, Random } from '../environment.js';
+import { BEAT_MS, type Clock, type Log, type Random } from '../environment.js';
 import {
   type DialOutcome,
   type FrameWriter,
@@ -234,8 +234,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return this.byNode.has(nodeId);
   }
 
-  after(ms: number, run: () => void): () => void {
-    const timer = this.clock.setTimer(ms, run);
+  after(ms: number, run: () => void, onBeat = false): () => void {
+    const timer = this.clock.setTimer(ms, run, onBeat);
     return () => this.clock.clearTimer(timer);
   }
 
@@ -460,10 +460,12 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   private armTick(): void {
-    this.cancelTick = this.after(this.limits.heartbeatMs, () => {
+    const { heartbeatMs } = this.limits;
+    const tick = (): void => {
       this.armTick();
       for (const link of [...this.byNode.values()]) link.tick();
-    });
+    };
+    this.cancelTick = this.after(heartbeatMs, tick, heartbeatMs % BEAT_MS === 0);
   }
 }
 

@@ -20,8 +20,11 @@ function bordersFor(tableBytes: number): Buffer[] {
 
 export function compactorOf({ records, store }: Assembly, engine: DiskEngine, log: Log): Compactor {
   const { counts, recounter } = records;
-  const keys = (): number =>
-    Array.from({ length: DATABASES }, (_, db) => counts.total(db)).reduce((a, b) => a + b);
+  const keys = (): number => {
+    let sum = 0;
+    for (let db = 0; db < DATABASES; db++) sum += counts.total(db);
+    return sum;
+  };
   return new Compactor({
     tableBytes: () => engine.tableBytes,
     hasRoom: () => engine.mayCompact,

@@ -14,4 +14,5 @@ export { noteAddress } from './note-address.js';
 export { type Bus, openBus } from './open-bus.js';
 export { type OpenDatabase, openDatabase } from './open-database.js';
 export { Rest } from './rest.js';
+export { Sampler } from './sampler.js';
 export { systemClock, systemRandom } from './system.js';

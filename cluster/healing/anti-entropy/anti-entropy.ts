@@ -109,6 +109,7 @@ const RING_CHANGED = 'the ring has changed';
  * one of their replicas (see `rebalance`).
  */
 export class AntiEntropy {
+  readonly rests = true;
   readonly messages: readonly number[] = [
     Message.TreeAsk,
     Message.TreeAnswer,

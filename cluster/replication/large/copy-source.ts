@@ -67,6 +67,7 @@ interface Snapshot {
 
 /** Answers peers that copy a record from this node: see `copies.ts`. */
 export class CopySource implements NodePart {
+  readonly rests = true;
   readonly messages = [Message.CopyAsk];
   private readonly lent = new Map<string, Snapshot>();
   /** Maps each copy whose record is still being loaded to the peer that asked for it. */

@@ -59,6 +59,8 @@ export interface SimSettings {
   readonly sloppy: boolean | 'default';
   readonly sharding: Sharding;
   readonly requestTimeoutMs: number;
+  /** Whether idle nodes rest, as real ones do. */
+  readonly rests?: boolean;
   readonly maxClockDriftMs: number;
   readonly phiThreshold: number;
   readonly heartbeatMs?: number;
@@ -152,9 +154,10 @@ export interface ProcessParts {
 
 export const HANG_TIMEOUT_MS = 60_000;
 
-function vitalsOf({ clock, transport }: ProcessParts): Vitals {
+function vitalsOf({ clock, transport }: ProcessParts, { rests }: SimSettings): Vitals {
   return {
     tick: () => {},
+    ...(rests && { sleeps: () => {} }),
     processorMs: () => clock.processorMs,
     stoppedMs: () => clock.stoppedMs,
     pulseTo: (addresses) => {
@@ -222,7 +225,7 @@ export class SimInstance {
         eviction: parts.eviction,
       },
       turn,
-      vitals: vitalsOf(parts),
+      vitals: vitalsOf(parts, settings),
       // Alternate between full and half load, so that rebalancing runs both with and without spare time.
       busy: () => (Math.floor(clock.elapsed() / BUSY_MS) % 2 === 0 ? 1 : 0.5),
       nodeId: transport.nodeId,

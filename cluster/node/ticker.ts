@@ -1,0 +1,88 @@
+import { BEAT_MS, type Clock, type TimerHandle, untilBeat } from '../environment.js';
+import { TICK_MS } from '../node-part.js';
+
+/** A node rests after this many ticks without work. Short waits that count ticks have ended by then. */
+const QUIET_TICKS = 40;
+const BEATS_A_SECOND = 1000 / BEAT_MS;
+
+interface TickerHost {
+  /** A brief tick leaves out the parts that rest. */
+  tick(isBrief: boolean): void;
+  /** Makes up for a tick that was due at this time, and that the resting node has left out. */
+  skippedTick(elapsedMs: number): void;
+  /** Whether the node has work that needs every tick. */
+  needsTicks(): boolean;
+  restChanged(isResting: boolean): void;
+  /** Announces that the next tick comes in `ms`, so that nobody takes the gap for a long task. */
+  sleeps(ms: number): void;
+}
+
+/**
+ * Ticks a node every `TICK_MS`, or only on each beat while it has nothing to do. Waking up is most of what an
+ * idle process costs. Work ends the rest at once, and gets its first tick within `TICK_MS`.
+ */
+export class Ticker {
+  isResting = false;
+  private quietTicks = 0;
+  /** When the present sleep began and when it ends, by `Clock.elapsed`. Null between ordinary ticks. */
+  private sleep: { readonly fromMs: number; untilMs: number } | null = null;
+  private timer: TimerHandle;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly host: TickerHost,
+  ) {}
+
+  start(): void {
+    this.tick();
+  }
+
+  stop(): void {
+    this.sleep = null;
+    this.clock.clearTimer(this.timer);
+  }
+
+  /** Notes that the node has work. It runs no tick itself, so it may be called from anywhere. */
+  wake(): void {
+    this.quietTicks = 0;
+    if (!this.isResting) return;
+    this.setResting(false);
+    const { sleep, clock } = this;
+    if (sleep === null) return;
+    const untilMs = clock.elapsed() + TICK_MS;
+    if (untilMs >= sleep.untilMs) return;
+    sleep.untilMs = untilMs;
+    clock.clearTimer(this.timer);
+    this.sleepFor(TICK_MS);
+  }
+
+  private readonly tick = (): void => {
+    const { sleep, clock, host } = this;
+    this.sleep = null;
+    // Only the planned sleep is made up for. A node that was paused must not blame its peers for that time.
+    if (sleep !== null)
+      for (let at = sleep.fromMs + TICK_MS; at < sleep.untilMs - TICK_MS / 2; at += TICK_MS)
+        host.skippedTick(at);
+    host.tick(this.isResting && this.quietTicks % BEATS_A_SECOND !== 0);
+    if (host.needsTicks()) this.wake();
+    else if (++this.quietTicks === QUIET_TICKS) this.setResting(true);
+    if (!this.isResting) {
+      this.timer = clock.setTimer(TICK_MS, this.tick);
+      return;
+    }
+    const fromMs = clock.elapsed();
+    const ms = untilBeat(clock.now(), BEAT_MS);
+    this.sleep = { fromMs, untilMs: fromMs + ms };
+    this.sleepFor(ms);
+  };
+
+  private sleepFor(ms: number): void {
+    this.timer = this.clock.setTimer(ms, this.tick);
+    this.host.sleeps(ms);
+  }
+
+  private setResting(isResting: boolean): void {
+    this.isResting = isResting;
+    this.host.restChanged(isResting);
+  }
+}

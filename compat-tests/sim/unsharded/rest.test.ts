@@ -1,0 +1,70 @@
+import { expect, it } from 'vitest';
+import { TICK_MS } from '../../../cluster/node-part.js';
+import type { SimNode } from '../world/sim-node.js';
+import { ThreeNodes } from './three-nodes.js';
+
+const RESTING = { rests: true, requestTimeoutMs: 2000 };
+
+function idleNodes(seed = 1, rests = true): ThreeNodes {
+  const scene = new ThreeNodes(seed, { ...RESTING, rests });
+  scene.world.runFor(10_000 + 37 * seed);
+  return scene;
+}
+
+function ticksOf({ instance }: SimNode): { run: number; skipped: number } {
+  const ticks = { run: 0, skipped: 0 };
+  instance!.node.addPart({ tick: () => ticks.run++, skippedTick: () => ticks.skipped++ });
+  return ticks;
+}
+
+it('an idle node leaves out three ticks in four, and takes none of them for a long task', () => {
+  const { world, first } = idleNodes();
+  const ticks = ticksOf(first);
+  world.runFor(2000);
+  expect(ticks).toEqual({ run: 10, skipped: 30 });
+  expect(first.instance!.node.progress.quietMs).toBeGreaterThan(2000);
+});
+
+it('a write ends the rest of every replica', () => {
+  const scene = idleNodes();
+  expect(scene.ask(scene.second, 'INCR count')).toBe('1');
+  const all = scene.world.nodes.map(ticksOf);
+  scene.world.runFor(10 * TICK_MS);
+  expect(all.map(({ run }) => run)).toEqual([10, 10, 10]);
+});
+
+it('a part with work keeps its node from resting', () => {
+  const { world, first } = idleNodes();
+  first.instance!.node.addPart({ needsTicks: () => true });
+  world.runFor(5000);
+  const ticks = ticksOf(first);
+  world.runFor(10 * TICK_MS);
+  expect(ticks).toEqual({ run: 10, skipped: 0 });
+});
+
+it('resting nodes suspect a silent leader as soon as others do', () => {
+  const seeds = [1, 2, 3];
+  const [resting, ticking] = [true, false].map((rests) => {
+    let ms = 0;
+    for (const seed of seeds) {
+      const scene = idleNodes(seed, rests);
+      const { node } = scene.second.instance!;
+      scene.first.freeze();
+      for (; ms < 20_000 && node.topology.peers.every((peer) => node.isUp(peer)); ms += 10)
+        scene.world.runFor(10);
+      expect(scene.ask(scene.second, 'INCR count')).toBe('1');
+    }
+    return ms / seeds.length;
+  });
+  expect(resting).toBeLessThanOrEqual(ticking + TICK_MS);
+  expect(resting).toBeGreaterThanOrEqual(ticking - 4 * TICK_MS);
+});
+
+it('a node that is frozen while it rests reads what was written meanwhile', () => {
+  const scene = idleNodes();
+  scene.first.freeze();
+  expect(scene.ask(scene.second, 'INCR begun')).toBe('2');
+  scene.first.thaw();
+  expect(scene.ask(scene.first, 'GET begun')).toBe('2');
+  expect(scene.violations).toEqual([]);
+});
