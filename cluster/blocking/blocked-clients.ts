@@ -109,7 +109,8 @@ export class BlockedClients {
     this.poll();
   }
 
-  private poll(): void {
+  /** Lets one tick's share of the clients ask again. */
+  poll(): void {
     this.pollsDue += (this.clients.size * TICK_MS) / POLL_MS;
     for (; this.pollsDue >= 1; this.pollsDue--) {
       let next = this.polled.next();

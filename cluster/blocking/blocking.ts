@@ -129,6 +129,10 @@ export class Blocking implements NodePart {
     this.clients.forgottenBy(peer);
   }
 
+  skippedTick(): void {
+    this.clients.poll();
+  }
+
   tick(_: number, elapsedMs: number): void {
     const { alive } = this.host.node.topology;
     for (const peer of this.untold)

@@ -310,6 +310,10 @@ export class Registers implements SerialOperations {
     return waitsMs;
   }
 
+  needsTicks(): boolean {
+    return this.active.size > 0;
+  }
+
   tick(_: number, elapsedMs: number): void {
     const cutoff = this.options.progress.cutoff();
     this.held.readers.expire(cutoff - this.options.requestTimeout());

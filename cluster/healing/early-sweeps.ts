@@ -30,6 +30,7 @@ const NEXT = Buffer.alloc(1);
  * the key would come and go with each change of leader.
  */
 export class EarlySweeps {
+  readonly rests = true;
   /** The row of the tombstone index at which the walk goes on, or null if none has begun. */
   private cursor: Buffer | null = null;
   /** When the walk may go on (`Clock.elapsed`). It is infinite while rows are being handled. */

@@ -45,6 +45,7 @@ export interface FillingWorld {
  * heard yet asks it (`keyspace.ts`).
  */
 export class Filling {
+  readonly rests = true;
   /** Called when filling ends without a source of data, because all replicas of some slot were new. */
   onAllLost: () => void = () => {};
   private filling: boolean;

@@ -81,6 +81,7 @@ interface Asked extends PeerCall {
  * has a sound replica.
  */
 export class OldFolder {
+  readonly rests = true;
   readonly messages = [Message.OldFolderAnswer];
   readonly beforeRing = true;
   private readonly calls: PeerCalls<Asked>;

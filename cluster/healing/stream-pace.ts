@@ -55,6 +55,8 @@ export interface PaceOptions {
  * work. So every ring change finishes, and clients keep the rest.
  */
 export class StreamPace implements Throttle {
+  readonly rests = true;
+  private isResting = false;
   private readonly bytes: TokenBucket;
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
   /** The current limit for moving slots, in records per second. */
@@ -82,7 +84,7 @@ export class StreamPace implements Throttle {
     if (tookMs < LOOK_EVERY_MS) return;
     const served = this.options.served();
     // The meter reads several files, and a node without clients does not need it.
-    const busy = served === this.servedBefore ? 0 : this.options.busy();
+    const busy = this.isResting ? 0 : this.options.busy();
     if (this.lookedMs !== undefined) {
       const servedNow = (1000 * (served - this.servedBefore)) / tookMs;
       this.servedPerSecond += (servedNow - this.servedPerSecond) * LATEST;
@@ -92,6 +94,10 @@ export class StreamPace implements Throttle {
     this.taken = 0;
     this.lookedMs = elapsedMs;
     this.servedBefore = served;
+  }
+
+  restChanged(isResting: boolean): void {
+    this.isResting = isResting;
   }
 
   /** Whether both the byte limit and the record limit allow more work at present. */

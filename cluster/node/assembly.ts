@@ -175,7 +175,7 @@ export class Assembly {
     this.add(this.damaged);
     const tick = (): void =>
       this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0);
-    this.add({ tick, skippedTick: tick });
+    this.add({ tick, skippedTick: tick, needsTicks: () => this.records.scrub.isDue });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
     this.regrouping = this.add(this.makeRegrouping());

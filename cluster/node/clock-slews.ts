@@ -18,6 +18,7 @@ const RESEND_MS = 1000;
  * has stored. So a clock drags nobody along while it is ahead.
  */
 export class ClockSlews implements NodePart {
+  readonly rests = true;
   readonly messages = [Message.Slew];
   /** A joining node needs the slew before it gets any record. */
   readonly beforeRing = true;

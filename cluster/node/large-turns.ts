@@ -24,6 +24,7 @@ interface Place {
  * nodes may have one.
  */
 export class LargeTurns implements NodePart, ClusterTurn {
+  readonly rests = true;
   isWanted = false;
   /** The leader in whose line this node has a place, or `NOBODY`. */
   private leader: PeerId = NOBODY;

@@ -37,6 +37,7 @@ interface Peer {
  * the messages that a node holds when its process ends are lost without notice.
  */
 export class PubSub implements NodePart {
+  readonly rests = true;
   readonly messages = [
     ...[Message.Listeners, Message.ListenersHeard, Message.SkippedAsk, Message.SkippedTold],
     ...[Message.Publish, Message.Published, Message.PublishedUpTo, Message.PublishedAck],

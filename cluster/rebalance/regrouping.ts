@@ -66,6 +66,7 @@ export interface RegroupingWorld {
  * proposal.
  */
 export class Regrouping implements MigrationTask {
+  readonly rests = true;
   readonly left = 0;
   readonly total = 0;
   /** True while new commands with keys must wait. */

@@ -41,6 +41,7 @@ export interface RingJoiningWorld {
  * includes it. The member that is asked proposes the ring change.
  */
 export class RingJoining {
+  readonly rests = true;
   readonly messages = [Message.JoinAsk, Message.JoinAnswer];
   readonly beforeRing = true;
   /** Returns the reason why this node currently refuses all join requests, or null if it accepts them. */

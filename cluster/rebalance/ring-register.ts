@@ -40,6 +40,7 @@ export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
  * node sends it to a peer that is behind. Only decided rings are sent, so a node can safely skip epochs.
  */
 export class RingRegister {
+  readonly rests = true;
   readonly beforeRing = true;
   readonly messages = [
     Message.RingTold,

@@ -19,6 +19,8 @@ it.runIf(process.env['IS_BUILT'])('a long task counts as a stop only if it handl
   onWork(thread.countWork);
   thread.pulseTo([`127.0.0.1:${(peer.address() as AddressInfo).port}`]);
   thread.tick();
+  // The thread must still notice long tasks after a rest.
+  thread.sleeps(1000);
   const ticks = setInterval(() => thread.tick(), 300);
   await once(peer, 'connection').finally(() => clearInterval(ticks));
   const isStop = (work: () => void): boolean => {

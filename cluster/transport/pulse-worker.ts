@@ -16,6 +16,9 @@ import { dialWith } from './socket-listener.js';
 const WORKING_SHARE = 0.04;
 /** Even a task that keeps processing keys counts as hung after this multiple of `hang-timeout`. */
 const MOST_TIMEOUTS = 10;
+/** After this many blocking waits in a row, the thread attends to its messages and sockets. */
+const MOST_WAITS = 20;
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
 
 const { memory, nodeId, boot, secret, hangTimeoutMs } = workerData as PulseSetup;
 const state = new PulseState(memory);
@@ -77,6 +80,17 @@ function watchMainThread(): void {
     for (const address of addresses) pulse(address, usedMs - usedBefore >= WORKING_SHARE * PULSE_MS);
 }
 
+function keepWatch(): void {
+  // While the node rests there is nothing to send, and a blocking wait costs far less than a timer.
+  for (let waits = 0; waits < MOST_WAITS && state.isAsleep; waits++) {
+    task = { ticks: state.ticks, ms: 0, work: task.work, idleMs: 0 };
+    state.noteRunning();
+    Atomics.wait(NEVER_NOTIFIED, 0, 0, PULSE_MS);
+  }
+  watchMainThread();
+  setTimeout(keepWatch, PULSE_MS);
+}
+
 parentPort!.on('message', (targets: PulseTargets) => {
   const added = targets.addresses.filter((name) => !addresses.includes(name));
   for (const { host } of added.flatMap((name) => parseAddress(name) ?? [])) lookUpAhead(host);
@@ -84,4 +98,4 @@ parentPort!.on('message', (targets: PulseTargets) => {
   secureContext = targets.tls && createSecureContext(targets.tls);
   for (const [address, link] of links) if (!addresses.includes(address)) link.close('the peer is gone');
 });
-setInterval(watchMainThread, PULSE_MS);
+setTimeout(keepWatch, PULSE_MS);

@@ -6,6 +6,7 @@ import { ReadLease } from './read-lease.js';
 
 /** Keeps a `ReadLease` for each shard that has been read, and passes messages and ticks on to them. */
 export class ReadLeases implements NodePart {
+  readonly rests = true;
   readonly messages = [Message.LeaseAsk, Message.LeaseGrant, Message.LeaseReturn];
   private readonly leases = new Map<number, ReadLease>();
 

@@ -40,6 +40,7 @@ export interface UsersWorld {
  * other nodes once a majority is reachable. See docs/security.md for the rules.
  */
 export class ClusterUsers implements UserStore {
+  readonly rests = true;
   /** The users of this node's config, including changes by CONFIG SET. */
   private readonly configured: Map<string, User>;
   private readonly known: KnownConfig;

@@ -14,6 +14,7 @@ const IOREDIS_SUBSCRIBER = 'ioredis-cluster(ssubscriber)';
  * Elements and messages still reach them until then.
  */
 export class LostSlots implements NodePart {
+  readonly rests = true;
   /** The number of losses that the clients have been told. */
   private told = 0;
   private mayHoldClients: boolean;
