@@ -53,21 +53,23 @@ function p50AndP99(times: number[]): number[] {
  * are sent `phase` of their interval late, so that the systems do not compete for a processor.
  */
 async function play(system: System, phase: number): Promise<number[]> {
-  const client = new Redis(system.ports[0], '127.0.0.1');
+  // Visits go to each node in turn, as through a balancer, so it does not matter which node leads.
+  const clients = system.ports.map((port) => new Redis(port, '127.0.0.1'));
   const times: Record<Request[0], number[]> = { read: [], write: [] };
   const count = rate * seconds;
   const [beganMs, usedMs] = [performance.now(), processorMs(system)];
   try {
-    await client.ping();
+    await Promise.all(clients.map((client) => client.ping()));
     for (let i = 0; i < count; i++) {
       await pause(Math.max(0, beganMs + ((i + phase) * 1000) / rate - performance.now()));
       const [kind, send] = VISIT[i % VISIT.length];
+      const visit = Math.floor(i / VISIT.length);
       const sentMs = performance.now();
-      await send(client, Math.floor(i / VISIT.length) % USERS);
+      await send(clients[visit % clients.length], visit % USERS);
       times[kind].push(performance.now() - sentMs);
     }
   } finally {
-    client.disconnect();
+    for (const client of clients) client.disconnect();
   }
   return [...p50AndP99(times.read), ...p50AndP99(times.write), (processorMs(system) - usedMs) / count];
 }
