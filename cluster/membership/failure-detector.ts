@@ -226,8 +226,8 @@ export class FailureDetector {
   }
 
   /** Advances the detector's clock and checks all peers. Call it once every `tickMs`. */
-  tick(): void {
-    this.awake += this.options.tickMs;
+  tick(ms = this.options.tickMs): void {
+    this.awake += ms;
     const threshold = this.options.threshold();
     for (let peer = 0; peer < this.watched.length; peer++) {
       if (this.watched[peer] === 0) continue;

@@ -162,10 +162,11 @@ export class Gossip {
   }
 
   /**
-   * Makes up for a tick that a resting node has left out. Signs of life count as of the first such tick:
+   * Makes up for a tick that a resting node has left out. Signs of life count as of the previous tick:
    * heartbeats leave on the beat, and a later time would delay the detection of a failure.
    */
   skippedTick(): void {
+    this.detector.tick(0);
     this.detector.tick();
     this.untilRound -= this.options.tickMs;
   }
