@@ -32,9 +32,8 @@ const command = new Command('npm run bench -- quiet')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
   .option('--rate <n>', 'requests a second', Number, 20)
   .option('--seconds <n>', 'of the load, and of the measurement at rest', Number, 60)
-  .option('--save', 'write the table into RESULTS.md')
   .parse();
-const { rate, seconds, save } = command.opts<{ rate: number; seconds: number; save?: true }>();
+const { rate, seconds } = command.opts<{ rate: number; seconds: number }>();
 
 /** The processor time of all threads. The ticks of `cpuSeconds` are too coarse for an idle process. */
 function processorMs({ pids }: System): number {
@@ -103,7 +102,6 @@ try {
   );
   for (const [i, { name }] of systems.entries())
     report.row(name, ...[...loaded[i], idle[i]].map((figure) => figure.toFixed(1)));
-  if (save) report.save('quiet');
 } finally {
   for (const system of systems) await system.stop();
 }

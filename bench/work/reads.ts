@@ -23,7 +23,7 @@ import { others, ringkv, type System } from '../systems.js';
 
 const command = new Command('npm run bench -- reads')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
-  .option('--rounds <n>', 'of each load', Number, 3)
+  .option('--rounds <n>', 'of each load', Number, 5)
   .option('--seconds <n>', 'that a round takes at least', Number, 2)
   .option('--only <pattern>', 'loads whose titles match', '')
   .parse();
