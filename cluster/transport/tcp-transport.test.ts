@@ -267,13 +267,16 @@ describe('speed and bounds', () => {
     const [a, b] = [await node('a'), await node('b')];
     a.transport.connect(b.address);
     await connected(a, b);
+    // The kernel cannot take this at once.
+    a.transport.send(1, Buffer.alloc(20_000_000));
+    a.transport.flush();
     const before = a.transport.counters.writes;
     for (let i = 0; i < 50; i++) {
       a.send(b, `${i}`);
       a.transport.flush();
     }
-    await until('all came', () => b.messages.length === 50);
-    expect(b.messages).toEqual(Array.from({ length: 50 }, (_, i) => `${i}`));
+    await until('all came', () => b.messages.length === 51);
+    expect(b.messages.slice(1)).toEqual(Array.from({ length: 50 }, (_, i) => `${i}`));
     expect(a.transport.counters.writes - before).toBeLessThanOrEqual(3);
   });
 
