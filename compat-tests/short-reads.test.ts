@@ -148,4 +148,20 @@ describe.each([
       );
     },
   );
+
+  it.runIf(count > 1)('a follower does not build all long replies of a pipeline at once', async () => {
+    const follower = (await replicasOf(cluster.nodes, '{k}'))[1];
+    const client = await follower.connect();
+    await client.command('HSET', '{k}wide', 'f', 'v'.repeat(1500));
+    const read = ['HRANDFIELD', '{k}wide', '-100', 'WITHVALUES'];
+    await until(async () => {
+      const before = await client.figure('coordinator_short_reads', 'ringkv');
+      const replies = await client.pipeline(Array(100).fill(read));
+      const short = (await client.figure('coordinator_short_reads', 'ringkv')) - before;
+      expect(replies.filter(({ length }) => length > 150_000)).toHaveLength(100);
+      expect(short).toBeLessThan(100);
+      return short > 0;
+    });
+    client.close();
+  });
 });

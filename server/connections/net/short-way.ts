@@ -61,6 +61,8 @@ export class ShortWay implements CallOwner {
   private unconfirmed: FoundRecord[] = [];
   private waiting: WaitingRead[] = [];
   private waitingBytes = 0;
+  /** When the last answered read ended. The next one of a pipeline starts then. */
+  private endedAt = 0;
 
   constructor(private readonly host: ShortWayHost) {
     this.call = host.executor.newCall();
@@ -85,7 +87,7 @@ export class ShortWay implements CallOwner {
       if (!this.isAllowed(mayBeRedirected) || !this.findRecords()) return this.leave(reader, argv);
       if (this.unconfirmed.length > 0)
         this.waiting.push({ argv, row, records: this.records, kind: cached.kind });
-      else this.answer(reader, this.records, cached.kind, argv === first ? startedAt : server.preciseNow());
+      else this.answer(reader, this.records, cached.kind, argv === first ? startedAt : this.endedAt);
       const next = this.hasRoom(out) ? decoder.next() : null;
       if (next === null) return this.askLeaders(reader, now, startedAt);
       row = Array.isArray(next) ? this.rowOf(next) : undefined;
@@ -185,7 +187,8 @@ export class ShortWay implements CallOwner {
     const error = command.reply.errorLine;
     out.raw(command.reply.take());
     if (error !== undefined) server.stats.failed(error);
-    server.stats.finished(call, error !== undefined);
+    this.endedAt = server.preciseNow();
+    server.stats.finished(call, error !== undefined, this.endedAt);
   }
 
   finished(): void {}
@@ -213,13 +216,15 @@ export class ShortWay implements CallOwner {
     const reads = this.takeWaiting();
     reader.shortReads = 'waiting';
     this.host.reads.checks.ask(unconfirmed, reads.length, (confirmed) => {
-      for (let i = 0; i < confirmed; i++) {
-        const { argv, row, records, kind } = reads[i];
+      let answered = 0;
+      // A reply can be far longer than its record, so the limits apply again.
+      while (answered < confirmed && !reader.out.full && !this.host.isHeldUp()) {
+        const { argv, row, records, kind } = reads[answered++];
         this.load(argv, row, reader.client, now);
-        this.answer(reader, records, kind, startedAt, i === reads.length - 1);
+        this.answer(reader, records, kind, startedAt, answered === reads.length);
       }
-      for (let i = reads.length - 1; i >= confirmed; i--) reader.decoder.giveBack(reads[i].argv);
-      reader.shortReads = confirmed < reads.length ? 'refused' : 'open';
+      for (let i = reads.length - 1; i >= answered; i--) reader.decoder.giveBack(reads[i].argv);
+      reader.shortReads = answered < reads.length ? 'refused' : 'open';
       reader.wake();
     });
     return null;

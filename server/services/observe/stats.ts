@@ -106,9 +106,9 @@ export class Stats {
    * Records a command whose reply is final. Its duration includes waiting for replicas, as the client
    * experiences it.
    */
-  finished(call: TimedCall, failed: boolean): void {
+  finished(call: TimedCall, failed: boolean, endedAt = this.preciseNow()): void {
     const { row, argv, client } = call.command;
-    const usec = this.usecOf(call.command);
+    const usec = this.usecOf(call.command, endedAt);
     this.totalCommands++;
     client.commandsRun++;
     this.count(row, levelOf(row, call), usec, failed);
@@ -215,8 +215,8 @@ export class Stats {
     this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
   }
 
-  private usecOf({ startedAt }: Pick<TimedCommand, 'startedAt'>): number {
-    return Math.max(0, Math.round((this.preciseNow() - startedAt) * 1000));
+  private usecOf({ startedAt }: Pick<TimedCommand, 'startedAt'>, endedAt = this.preciseNow()): number {
+    return Math.max(0, Math.round((endedAt - startedAt) * 1000));
   }
 
   private count(row: CommandRow, level: Level, usec: number, failed: boolean): void {
