@@ -7,6 +7,17 @@ import { Socket, type SocketConstructorOpts } from 'node:net';
 /** All sockets of a thread read into this buffer. It is as long as the chunks of a stream. */
 const SHARED = Buffer.allocUnsafeSlow(64 * 1024);
 
+/**
+ * Views of its first bytes, by length. Most chunks are short, and a new view costs as much as parsing one.
+ */
+const VIEWS = new Array<Buffer | undefined>(1024).fill(undefined);
+
+function viewOf(length: number): Buffer {
+  if (length >= VIEWS.length) return SHARED.subarray(0, length);
+  VIEWS[length] ??= SHARED.subarray(0, length);
+  return VIEWS[length];
+}
+
 interface Handle {
   readonly fd?: number;
   useUserBuffer?(buffer: Buffer): void;
@@ -41,7 +52,7 @@ export function readDirectly(socket: Socket, take: (chunk: Buffer) => void): voi
     // Later bytes could overtake those that the stream already holds.
     if (ONREAD === undefined || handle?.useUserBuffer === undefined || socket.readableLength > 0) return;
     Reflect.set(socket, ONREAD.buffer, SHARED);
-    Reflect.set(socket, ONREAD.callback, (length: number): void => void take(SHARED.subarray(0, length)));
+    Reflect.set(socket, ONREAD.callback, (length: number): void => void take(viewOf(length)));
     handle.useUserBuffer(SHARED);
   };
   // A connecting socket may still change its handle, to try another address.

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../../services/observe/stats.js';
 import { ClientBuffers } from './client-buffers.js';
 import { Connection } from './connection.js';
+import { ReplyBursts } from './reply-bursts.js';
 import { SessionBench } from './session.test-support.js';
 
 let bench: SessionBench;
@@ -47,7 +48,16 @@ beforeEach(() => {
   Object.defineProperty(settings, 'clientOutputBufferLimit', {
     get: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
   });
-  connection = new Connection(socket, session, server, new ClientBuffers(admission.ledger), setImmediate);
+  Object.assign(server, { census: { touch: () => {} } });
+  const bursts = new ReplyBursts((run) => run());
+  connection = new Connection(
+    socket,
+    session,
+    server,
+    new ClientBuffers(admission.ledger),
+    setImmediate,
+    bursts,
+  );
 });
 
 const NO_LIMIT = { hard: 0, soft: 0, seconds: 0 };

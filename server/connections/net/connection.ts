@@ -5,6 +5,7 @@ import type { ClientState } from '../../services/client/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
 import { Outbox } from './outbox.js';
+import type { ReplyBursts } from './reply-bursts.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
 
@@ -69,6 +70,7 @@ export class Connection {
     private readonly buffers: ClientBuffers,
     /** Runs a function in the next turn of the event loop. */
     defer: (run: () => void) => void,
+    private readonly bursts: ReplyBursts,
   ) {
     this.client = session.client;
     this.outbox = new Outbox(socket, defer);
@@ -153,14 +155,25 @@ export class Connection {
   }
 
   /**
-   * Writes the replies at once if no command is still in progress, so that the client can work in parallel.
-   * Otherwise they are all written at the end of the turn.
+   * Writes the replies with the next burst if no command is still in progress, so that the client can work in
+   * parallel. Otherwise they are all written at the end of the turn.
    */
   private answer(): void {
     const { session } = this;
     if (this.client.closeAfterReply) session.wake();
-    else if (session.settled && !session.out.full && this.watcher === null) this.writeReplies();
-    else if (!session.out.empty) session.wake();
+    else if (session.out.empty) return;
+    else if (this.mayWriteEarly) this.bursts.add(this, this.client.id);
+    else session.wake();
+  }
+
+  private get mayWriteEarly(): boolean {
+    return this.session.settled && !this.session.out.full && this.watcher === null && !this.ended;
+  }
+
+  writeReadyReplies(): void {
+    if (!this.mayWriteEarly) return this.wake();
+    this.writeReplies();
+    this.server.census.touch(this.client);
   }
 
   /**
@@ -322,7 +335,9 @@ export class Connection {
     if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
     const own = client.subscribed ? limits.pubsub : limits.normal;
     const limit = client.authenticated ? own : UNAUTHENTICATED_LIMIT;
-    if (this.unreadOutput.exceeds(limit, unread, written, server.preciseNow())) this.closeAtLimit('output');
+    // The time matters only while earlier replies are unread.
+    const nowMs = unread > 0 ? server.preciseNow() : 0;
+    if (this.unreadOutput.exceeds(limit, unread, written, nowMs)) this.closeAtLimit('output');
   }
 }
 

@@ -12,6 +12,7 @@ import { type ClientPorts, clientsThatFit, type Entrance } from './client-ports.
 import { Connection, endSoon } from './connection.js';
 import { Draining, type DrainingClock, mayStillReply, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
+import { ReplyBursts } from './reply-bursts.js';
 import { Session, type SessionHost } from './session.js';
 import { ShortWay } from './short-way.js';
 
@@ -52,6 +53,7 @@ export class Listener {
    */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
+  private readonly bursts = new ReplyBursts((run) => this.host.executor.defer(run));
   private accepted = 0;
   private readonly drainingClock: DrainingClock;
 
@@ -220,6 +222,8 @@ export class Listener {
    * so that these commands join them.
    */
   private startCommands(): void {
+    // Ready replies must not wait for the rest of the turn's work.
+    this.bursts.write();
     this.host.admission.ledger.letIn();
     // Sessions that a later stage of this turn wakes will start their commands in the next turn.
     if (this.toStart.size === 0) return;
@@ -282,7 +286,7 @@ export class Listener {
     client.become(server.users.default);
     client.transaction = new Transaction(client, executor);
     const session = new Session(client, decoder, this.host);
-    const connection = new Connection(socket, session, server, this.buffers, executor.defer);
+    const connection = new Connection(socket, session, server, this.buffers, executor.defer, this.bursts);
     connection.onEnded = () => this.forget(client);
     client.transfer = (bytes, done) => connection.transfer(bytes, done);
     client.push = (bytes, slots = null) => session.push(bytes, slots);

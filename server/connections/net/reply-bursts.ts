@@ -1,0 +1,40 @@
+/** With more, a client with many connections would idle while this node works. */
+export const BURST = 16;
+
+interface Replier {
+  writeReadyReplies(): void;
+}
+
+/**
+ * Writes the ready replies of several connections one right after the other. A single reply usually has to
+ * wake its reader, which costs the kernel more than a cached read costs this node.
+ */
+export class ReplyBursts {
+  private ready: Replier[] = [];
+  private lastClient = -1;
+  private isPlanned = false;
+
+  constructor(private readonly defer: (run: () => void) => void) {}
+
+  /** The replies are written in this turn. A client that seems to be alone gets them at once. */
+  add(replier: Replier, clientId: number): void {
+    const isAlone = clientId === this.lastClient;
+    this.lastClient = clientId;
+    if (isAlone) return replier.writeReadyReplies();
+    if (this.ready.push(replier) >= BURST) return this.write();
+    if (this.isPlanned) return;
+    this.isPlanned = true;
+    this.defer(this.endOfTurn);
+  }
+
+  private readonly endOfTurn = (): void => {
+    this.isPlanned = false;
+    this.write();
+  };
+
+  write(): void {
+    const { ready } = this;
+    this.ready = [];
+    for (const replier of ready) replier.writeReadyReplies();
+  }
+}
