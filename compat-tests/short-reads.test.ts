@@ -149,7 +149,9 @@ describe.each([
     },
   );
 
-  it.runIf(count > 1)('a follower does not build all long replies of a pipeline at once', async () => {
+  if (count === 1) return;
+
+  it('a follower does not build all long replies of a pipeline at once', async () => {
     const follower = (await replicasOf(cluster.nodes, '{k}'))[1];
     const client = await follower.connect();
     await client.command('HSET', '{k}wide', 'f', 'v'.repeat(1500));
