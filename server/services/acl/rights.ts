@@ -22,7 +22,7 @@ import { emptySelector, lowerCase, type RuleContext, withRule } from './selector
 export const CHECKED: RuleContext = { table: null, allChannels: false };
 /** The maximum number of entries in the cache of `rightsFrom`. A full cache is cleared. */
 const MAX_CACHED = 1024;
-const ANY: Matcher = () => true;
+const ANY = (): boolean => true;
 /**
  * If all selectors deny a command, the reason with the highest rank is reported, because its check got
  * furthest.
@@ -44,12 +44,11 @@ interface Plan {
   readonly specs: readonly KeySpec[];
   /** For each selector, true if it allows the command, or else the first arguments with which it does. */
   readonly calls: readonly (true | readonly string[])[];
-  /**
-   * A fast path: if this matches the command's first argument, the command is allowed. Otherwise, or if it is
-   * null, the full check runs.
-   */
-  readonly shortcut: Matcher | null;
+  /** If this returns true, the command is allowed. Otherwise, or if it is null, the full check runs. */
+  readonly shortcut: Shortcut | null;
 }
+
+type Shortcut = (argv: readonly string[]) => boolean;
 
 /** The commands, keys and channels that a user may use. Instances are immutable. */
 export class Rights {
@@ -74,7 +73,7 @@ export class Rights {
   denial(row: CommandRow, argv: readonly string[]): Denial | null {
     if (this.isAll) return null;
     const plan = this.plans.get(row.spec.name) ?? this.planFor(row);
-    return plan.shortcut?.(argv[1]) ? null : this.denialBy(plan, row, argv);
+    return plan.shortcut?.(argv) ? null : this.denialBy(plan, row, argv);
   }
 
   /**
@@ -154,13 +153,17 @@ function allowsChannel(
 }
 
 /**
- * Returns a matcher for the first argument that proves the command allowed, or null if a full check is always
- * needed. If a key's access depends on the arguments, the widest access is assumed.
+ * Returns a quick test that proves the command allowed, or null if a full check is always needed.
+ * If a key's access depends on the arguments, the widest access is assumed.
  */
-function shortcutFor({ keys, channel }: Grant, row: CommandRow, specs: readonly KeySpec[]): Matcher | null {
+function shortcutFor({ keys, channel }: Grant, row: CommandRow, specs: readonly KeySpec[]): Shortcut | null {
   if (row.spec.group === 'pubsub') return channel === ANY ? ANY : null;
   if (!row.hasKeys || keys[READ | WRITE] === ANY) return ANY;
-  return row.oneKey ? keys[accessOf(specs[0].flags)] : null;
+  const { first, last, step } = row.spec.keys;
+  const hasOnlyKeys = specs.length === 1 && first === 1 && last === -1 && step === 1;
+  if (!row.oneKey && !hasOnlyKeys) return null;
+  const allows = keys[accessOf(specs[0].flags)];
+  return row.oneKey ? (argv) => allows(argv[1]) : (argv) => argv.every((key, i) => i === 0 || allows(key));
 }
 
 export const ALL_RIGHTS: Rights = new Rights([EVERYTHING]);
