@@ -20,7 +20,9 @@ export {
   type ElementMap,
   elementBytes,
   encodeCollection,
+  firstExpiry,
   headerBytes,
+  textsIn,
 } from './collections/collection.js';
 export { swept } from './collections/collection-merge.js';
 export {

@@ -65,6 +65,7 @@ import {
   memoryOfAll,
   type NewElement,
   NO_ELEMENTS,
+  ShortView,
   type Staged,
   textIn,
   type Value,
@@ -235,7 +236,14 @@ export abstract class KeyAccess {
   }
 
   elements(key: string, type: CollectionType): Elements {
-    const shown = visibleCollection(this.recordOf(key), this.expiredUpTo, this.writers);
+    const record = this.recordOf(key);
+    // Other commands decode the versions too, since a write that follows in a script or step needs them.
+    const short = this.found === null ? undefined : ShortView.of(record, type, this.expiredUpTo);
+    if (short !== undefined) {
+      this.countRead(true);
+      return short;
+    }
+    const shown = visibleCollection(record, this.expiredUpTo, this.writers);
     if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
     return shown.newest.type === type ? this.viewOf(key, shown.collection.elements) : wrongType();

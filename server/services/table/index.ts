@@ -28,6 +28,7 @@ export {
   usecOf,
 } from './latency-histogram.js';
 export { isSerial, type Levels, levelOf } from './serial.js';
+export { ShortView } from './short-view.js';
 export { storeKeyOf } from './sort-store-key.js';
 export {
   type Addition,

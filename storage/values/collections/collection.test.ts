@@ -4,7 +4,7 @@ import { encodeCounter, FROM_NOTHING } from '../counter.js';
 import type { Version } from '../record.js';
 import { COUNTER, HASH, STRING } from '../version-type.js';
 import { WriterTable, writerId } from '../writers.js';
-import { type Collection, decodeCollection, encodeCollection, oldestElement } from './collection.js';
+import { type Collection, decodeCollection, encodeCollection, oldestElement, textsIn } from './collection.js';
 import { firstFieldExpiry } from './collection-version.js';
 
 const writers = new WriterTable();
@@ -22,6 +22,7 @@ const element: fc.Arbitrary<Version> = fc.record({
   type: fc.constant(STRING),
   expireAt: fc.oneof(fc.constant(0), hlc),
   payload: text,
+  stamps: fc.option(fc.record({ begunAt: hlc, valueAt: hlc, expirySetAt: hlc }), { nil: undefined }),
 });
 
 it('a collection is decoded as it was encoded', () => {
@@ -33,9 +34,12 @@ it('a collection is decoded as it was encoded', () => {
       for (let i = 0; i < 16; i++) encodeCollection(EMPTY, writers);
       const decoded = decodeCollection(encoded, writers);
       expect(decoded).toEqual(collection);
+      expect(textsIn(encoded)).toEqual([...collection.elements].map(([name, one]) => [name, one.payload]));
       expect([...decoded.elements.keys()]).toEqual([...collection.elements.keys()]);
       expect(decodeCollection(encoded, new WriterTable()).elements.size).toBe(collection.elements.size);
-      const oldest = Math.min(...Array.from(collection.elements.values(), (one) => one.hlc));
+      const oldest = Math.min(
+        ...Array.from(collection.elements.values(), (one) => one.stamps?.valueAt ?? one.hlc),
+      );
       expect(oldestElement(encoded)).toBe(collection.elements.size === 0 ? 0 : oldest);
       const expiries = [...collection.elements.values()].flatMap(({ expireAt }) => expireAt || []);
       const first = expiries.length === 0 ? 0 : Math.min(...expiries);
@@ -53,6 +57,7 @@ it('an incremented integer keeps the timestamp of its base value', () => {
     return encodeCollection({ context: [WRITERS[0], 90], elements: new Map([['n', one]]) }, writers);
   };
   expect(oldestElement(counted(base))).toBe(7);
+  expect(textsIn(counted(base))).toEqual([['n', '12']]);
   expect(oldestElement(counted({ ...FROM_NOTHING, hlc: -8 }))).toBe(8);
   expect(oldestElement(counted(FROM_NOTHING))).toBe(90);
 });

@@ -1,5 +1,5 @@
 import { type Context, placeIn } from '../context.js';
-import { ageOfBase } from '../counter.js';
+import { ageOfBase, counterText } from '../counter.js';
 import type { Version } from '../key-record.js';
 import { dropBuffer, LONG_BYTES } from '../spare-buffers.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
@@ -275,6 +275,28 @@ export function visitElements(
   }
   dropBuffer(bytes);
   return context;
+}
+
+/** Returns only the names and texts of an encoded collection, for a reader that needs no versions. */
+export function textsIn(encoded: string): [name: string, text: string][] {
+  let at = contextStart(encoded.charCodeAt(0));
+  at += 2 + ((encoded.charCodeAt(at) << 8) | encoded.charCodeAt(at + 1)) * CONTEXT_ENTRY_BYTES;
+  const text = (): string => {
+    let length = encoded.charCodeAt(at) & 0x7f;
+    for (let bits = 7; encoded.charCodeAt(at++) > 0x7f; bits += 7)
+      length |= (encoded.charCodeAt(at) & 0x7f) << bits;
+    at += length;
+    return encoded.slice(at - length, at);
+  };
+  const texts: [string, string][] = [];
+  while (at < encoded.length) {
+    const name = text();
+    const kind = encoded.charCodeAt(at);
+    at += 1 + 2 + 8 + ((kind & EXPIRES) === 0 ? 0 : 8);
+    texts.push([name, (kind & COUNTED) === 0 ? text() : counterText(text())]);
+    if ((kind & STAMPED) !== 0) at += STAMPS_BYTES;
+  }
+  return texts;
 }
 
 /**
