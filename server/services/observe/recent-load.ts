@@ -91,9 +91,11 @@ function sampled(table: CommandTable, at: number): Sample {
     if (row.calls === 0 || !isTimed(row)) continue;
     const kind = kindOf(row);
     const sum = histograms[kind];
-    for (let bucket = 0; bucket < row.histogram.length; bucket++) {
-      sum[bucket] += row.histogram[bucket];
-      calls[kind] += row.histogram[bucket];
+    const { histogram } = row;
+    for (let bucket = 0; bucket < histogram.length; bucket++) {
+      if (histogram[bucket] === 0) continue;
+      sum[bucket] += histogram[bucket];
+      calls[kind] += histogram[bucket];
     }
   }
   return { at, calls, histograms };
