@@ -32,3 +32,20 @@ it('runs a stage on demand only in turns for which it was planned, and again whi
   const other = (): void => turn.plan();
   expect([other, plan, other, plan, other, other].map(runsAfter)).toEqual([0, 1, 1, 2, 3, 3]);
 });
+
+it.each([
+  ['commands', 1],
+  ['disk', 1],
+  ['peers', 0],
+  ['clients', 0],
+] as const)('work that the disk stage makes for the %s stage needs %i more turns', (stage, turns) => {
+  const deferred: (() => void)[] = [];
+  const turn = new Turn({ defer: (run: () => void) => void deferred.push(run) } as Clock);
+  let runs = 0;
+  const plan = turn.addOnDemand(stage, () => void runs++);
+  turn.addOnDemand('disk', plan)();
+  deferred.pop()!();
+  expect(deferred).toHaveLength(turns);
+  deferred.pop()?.();
+  expect(runs).toBe(1);
+});

@@ -4,7 +4,8 @@ import type { Clock } from './environment.js';
  * The stages at the end of an event loop turn, in the order in which they run. Each stage produces output for
  * the later ones.
  */
-export type Stage = 'commands' | 'disk' | 'peers' | 'clients';
+const ORDER = { commands: 0, disk: 1, peers: 2, clients: 3 } as const;
+export type Stage = keyof typeof ORDER;
 
 interface Callback {
   readonly run: () => void;
@@ -38,6 +39,8 @@ export class Turn {
     clients: [],
   };
   private planned = false;
+  /** The stage that began last. Those behind it are still to run in this turn. */
+  private begun: number = ORDER.clients;
 
   constructor(
     private readonly clock: Clock,
@@ -62,13 +65,14 @@ export class Turn {
     this.stages[stage].push(callback);
     return () => {
       callback.isDue = true;
-      this.plan();
+      this.plan(stage);
     };
   }
 
-  /** Schedules the stages to run once at the end of this turn. */
-  plan(): void {
-    if (this.planned) return;
+  /** Makes sure that this stage and those behind it run once more. */
+  plan(stage: Stage = 'commands'): void {
+    // Each stage makes work for the next. Another turn for that work would find nothing left to do.
+    if (this.planned || ORDER[stage] > this.begun) return;
     this.planned = true;
     this.clock.defer(this.run);
   }
@@ -76,13 +80,17 @@ export class Turn {
   private readonly run = (): void => {
     // Clear the flag first, so that work added after its stage has run schedules another turn.
     this.planned = false;
+    this.begun = ORDER.commands;
     runDue(this.stages.commands);
+    this.begun = ORDER.disk;
     runDue(this.stages.disk);
     this.afterDisk(this.send);
   };
 
   private readonly send = (): void => {
+    this.begun = ORDER.peers;
     runDue(this.stages.peers);
+    this.begun = ORDER.clients;
     runDue(this.stages.clients);
   };
 }

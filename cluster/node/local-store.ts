@@ -101,7 +101,7 @@ export class LocalStore {
       rowCacheBytes: settings.rowCacheSize,
       syncMode: () => settings.appendfsync(events.hasSerialWrites() ? 'always' : 'everysec'),
       turnBytes: settings.turnWriteBytes,
-      plan: () => turn.plan(),
+      plan: () => turn.plan('disk'),
       newBody: newNumber,
       admit: (db, record) => this.admit(db, record),
       flushedUpTo: (db) => this.marks.all[db] ?? 0,

@@ -205,7 +205,7 @@ export class Node {
       onMessage: (peer, buffer, start, end) => this.onMessage(peer, buffer, start, end),
       onPulse: (peer, isWorking) => this.ready && this.isUp(peer) && this.progress.heard(peer, isWorking),
       delaysLong: (type) => this.partOf[type]?.delaysLong?.(type) === true,
-      onGathered: () => this.turn.plan(),
+      onGathered: () => this.turn.plan('peers'),
     });
     this.members.start(this.context.clock.elapsed());
     this.ticker.start();
