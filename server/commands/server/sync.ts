@@ -1,12 +1,14 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
-import { REPLICATION_ID_DIGITS, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
+import {
+  REPLICATION_ID_DIGITS,
+  type ServerCall,
+  type ServerCommandSpec,
+  type StreamPlace,
+} from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { backupError } from './backup.js';
 
-/** A replica falls back on SYNC if PSYNC was refused. */
-const ONLY_COPIES =
-  'ERR SYNC only serves redis-cli --rdb of Redis 6.2 or later. A replica needs PSYNC: if that was refused, its error names the cause';
 const NO_OWN_STREAM =
   'ERR cluster-client-port sends no copy or stream of the slots of one master: use SCAN here, or copy all keys from the ordinary port of one node';
 const CAPABILITIES: readonly string[] = ['eof', 'rdb-channel-repl', 'ringkv'];
@@ -18,20 +20,35 @@ const COMMON = {
   group: 'server',
 } as const;
 
+/** Whether the client takes this node for a master of only some slots. */
+function isOneOfSeveral({ client, server }: ServerCall): boolean {
+  const topology = server.topology();
+  return client.isOnClusterPort && topology !== null && !topology.unsharded && !topology.alone;
+}
+
+function follow(call: ServerCall, from: StreamPlace | undefined): void {
+  const { reply, done } = call.later();
+  call.server.replicas.follow(call.client, from, (failure) => {
+    if (failure !== undefined) reply.error(failure);
+    done();
+  });
+}
+
 const sync: ServerCommandSpec = {
   ...COMMON,
   name: 'sync',
   arity: 1,
   since: '1.0.0',
-  summary: 'Sends a backup of the whole cluster',
-  note: 'Only for `redis-cli --rdb`, which sends `REPLCONF capa eof rdb-only 1`. A replica needs `PSYNC`',
+  summary: 'Sends a snapshot of the whole cluster, and then every write',
+  note: 'A sharded cluster serves only `redis-cli --rdb`, which asks for the snapshot alone',
   complexity: 'O(N) for N keys',
   syntax: 'SYNC',
   run(call) {
     const { client, server } = call;
-    if (client.isOnClusterPort) return call.reply.error(NO_OWN_STREAM);
+    if (client.isReplica) return;
+    if (isOneOfSeveral(call)) return call.reply.error(NO_OWN_STREAM);
     if (!client.syncOptions?.rdbOnly || !client.syncOptions.capabilities.has('eof'))
-      return call.reply.error(ONLY_COPIES);
+      return follow(call, undefined);
     server.stats.fullSyncs++;
     const { reply, done } = call.later();
     server.backups
@@ -56,23 +73,14 @@ const psync: ServerCommandSpec = {
   complexity: 'O(N) for N keys',
   syntax: 'PSYNC replicationid offset',
   run(call) {
-    const { argv, client, server } = call;
+    const { argv, client } = call;
     if (client.isReplica) return;
-    if (client.isOnClusterPort) return call.reply.error(NO_OWN_STREAM);
+    if (isOneOfSeveral(call)) return call.reply.error(NO_OWN_STREAM);
     if (argv[3]?.toLowerCase() === 'failover')
       return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     const next = parseInt64(argv[2]);
     if (next === undefined) return call.reply.error(Errors.notInteger);
-    const { reply, done } = call.later();
-    server.replicas.follow(
-      client,
-      argv[1].slice(0, REPLICATION_ID_DIGITS + 1),
-      Number(next) - 1,
-      (failure) => {
-        if (failure !== undefined) reply.error(failure);
-        done();
-      },
-    );
+    follow(call, { id: argv[1].slice(0, REPLICATION_ID_DIGITS + 1), offset: Number(next) - 1 });
   },
 };
 

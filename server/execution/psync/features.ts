@@ -9,6 +9,7 @@ import {
   STREAM,
   type WriterTable,
 } from '../../../storage/values/index.js';
+import type { ClientState } from '../../services/client/index.js';
 import { Producers, Stream } from '../../services/streams/index.js';
 import { CollectionView } from '../../services/table/index.js';
 import { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from '../../settings/config/index.js';
@@ -16,8 +17,16 @@ import { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from '../../settings/
 const SHOWN_NAME_BYTES = 100;
 
 /** Returns the features that a replica's `REPLCONF capa` proves, and those of `replica-features`. */
-export function featuresOf(capabilities: ReadonlySet<string>, declared: string): Feature[] {
+export function featuresOf(
+  options: ClientState['syncOptions'],
+  isSync: boolean,
+  declared: string,
+): Feature[] {
+  const capabilities = options?.capabilities ?? new Set();
   const words = declared.split(' ');
+  // Servers name their port, so this is a tool that only saves or prints the bytes. The other features
+  // need a newer file format, which the operator must choose.
+  if (isSync && !options?.port) words.push('json', 'bloom', 'search', 'databases');
   // Only Redis 8 has this capability.
   if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
   return (Object.keys(REPLICA_FEATURES) as Feature[]).filter(

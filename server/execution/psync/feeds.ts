@@ -48,7 +48,7 @@ export class Feeds {
     if (question.ask === 'read') return feed.read(reply);
     if (question.ask === 'close') {
       feed.isDetached = true;
-      if (feed.acked === undefined) feed.fail(new Error(FORGOTTEN));
+      if (feed.acked === undefined || feed.request.isSync) feed.fail(new Error(FORGOTTEN));
     }
     reply(feed.state);
   }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../cluster/environment.js';
 import type { ClientState } from '../../services/client/index.js';
+import { PlainOutlet } from './plain-outlet.js';
 import type { FeedQuestion, FeedReply, FeedRequest, FeedState } from './wire.js';
 
 /** While a replica does not read, the leader is asked this often whether it has given the replica up. */
@@ -12,6 +13,8 @@ const SILENCE_MS = 60_000;
 interface LinkHost {
   readonly clock: Clock;
   readonly name: string;
+  readonly folder: string;
+  readonly isSync: boolean;
   ask(question: FeedQuestion, reply: FeedReply): void;
   /** Called with the first bytes for the replica. */
   granted(isFull: boolean): void;
@@ -29,12 +32,18 @@ export class ReplicaLink {
   private isWriting = false;
   private askedMs = 0;
   private isEnded = false;
+  private readonly plain: PlainOutlet | undefined;
 
   constructor(
     readonly client: ClientState,
     private readonly host: LinkHost,
   ) {
     this.heardMs = host.clock.elapsed();
+    const hasRead = (offset = this.acked): void => {
+      [this.acked, this.heardMs] = [offset, host.clock.elapsed()];
+    };
+    if (host.isSync || !client.syncOptions?.capabilities.has('eof'))
+      this.plain = new PlainOutlet(client, { ...host, hasRead });
   }
 
   open(request: FeedRequest): void {
@@ -42,13 +51,15 @@ export class ReplicaLink {
   }
 
   acknowledge(offset: number): void {
-    this.acked = offset;
+    // After SYNC a client knows no offsets, and only says that it has found the snapshot's end.
+    this.acked = this.host.isSync ? this.plain!.offset : offset;
     this.heardMs = this.host.clock.elapsed();
   }
 
   tick(now: number): void {
     // The setting `timeout` is for idle clients.
     this.client.lastCommandMs = this.host.clock.now();
+    this.plain?.tick(now);
     if ((this.isWriting || this.acked !== undefined) && now - this.heardMs > SILENCE_MS)
       this.end(`ERR the replica has been silent for ${SILENCE_MS / 1000} seconds`);
     else if (this.isWriting && now - this.askedMs > LOOK_MS) this.ask('look', (state) => this.note(state));
@@ -58,6 +69,7 @@ export class ReplicaLink {
     if (this.isEnded) return;
     this.isEnded = true;
     this.ask('close', () => {});
+    this.plain?.close(failure);
     this.host.ended(failure);
   }
 
@@ -71,17 +83,24 @@ export class ReplicaLink {
     else this.end(state.failure);
   }
 
+  private readonly written = (error?: Error | null): void => {
+    this.isWriting = false;
+    if (error) this.end();
+    else if (!this.isEnded) this.ask('read', this.take);
+  };
+
   private readonly take: FeedReply = (state, bytes = '') => {
     this.note(state);
     if (this.isEnded) return;
     if (bytes === '') return this.ask('read', this.take);
     if (this.acked === undefined) this.heardMs = this.host.clock.elapsed();
     this.isWriting = true;
-    this.client.transfer(Buffer.from(bytes, 'latin1'), (error) => {
-      this.isWriting = false;
-      if (error) this.end();
-      else if (!this.isEnded) this.ask('read', this.take);
-    });
+    if (this.plain === undefined) this.client.transfer(Buffer.from(bytes, 'latin1'), this.written);
+    else
+      this.plain.write(bytes).then(
+        () => this.written(),
+        ({ message }: Error) => this.end(`ERR the replica's bytes cannot be written: ${message}`),
+      );
     if (this.isGranted || this.isEnded) return;
     this.isGranted = true;
     this.host.granted(bytes.startsWith('+FULLRESYNC'));

@@ -2,7 +2,13 @@ import { randomId } from '../../../cluster/membership/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
 import { ClusterLevel, NOBODY } from '../../../cluster/ring/index.js';
 import type { PeerId } from '../../../cluster/rpc/index.js';
-import { endpoint, type ListedReplica, plainHost, type ReplicaCalls } from '../../services/call/index.js';
+import {
+  endpoint,
+  type ListedReplica,
+  plainHost,
+  type ReplicaCalls,
+  type StreamPlace,
+} from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Question } from '../node/index.js';
 import { featuresOf } from './features.js';
@@ -28,7 +34,9 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     this.feeds = new Feeds(host);
   }
 
-  follow(client: ClientState, id: string, offset: number, done: (failure?: string) => void): void {
+  follow(client: ClientState, from: StreamPlace | undefined, done: (failure?: string) => void): void {
+    const { id, offset } = from ?? { id: '?', offset: -1 };
+    const isSync = from === undefined;
     const { clock, random, settings, log } = this.host;
     const { stats } = this.host.server();
     const objection = this.clusterObjection ?? this.objectionTo(client);
@@ -37,6 +45,8 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     const link: ReplicaLink = new ReplicaLink(client, {
       clock,
       name: randomId(random),
+      folder: settings.values.dir,
+      isSync,
       ask: (question, reply) => this.ask(leader, question, reply),
       granted: (isFull) => {
         stats[isFull ? 'fullSyncs' : 'partialSyncs']++;
@@ -57,7 +67,8 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     link.open({
       id,
       offset,
-      features: featuresOf(client.syncOptions!.capabilities, settings.values.replicaFeatures),
+      isSync,
+      features: featuresOf(client.syncOptions, isSync, settings.values.replicaFeatures),
     });
   }
 
@@ -84,8 +95,8 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
   get connected(): ListedReplica[] {
     const now = this.host.clock.elapsed();
     return this.granted.map(({ client: { address, syncOptions }, acked, heardMs }) => ({
-      host: syncOptions!.host ?? plainHost(endpoint(address).host),
-      port: syncOptions!.port,
+      host: syncOptions?.host ?? plainHost(endpoint(address).host),
+      port: syncOptions?.port ?? 0,
       offset: acked ?? 0,
       isSyncing: acked === undefined,
       lagSeconds: Math.floor((now - heardMs) / 1000),
@@ -157,7 +168,7 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     if (topology === null) return NO_LEADER;
     if (topology.alone) return undefined;
     if (!topology.unsharded)
-      return 'ERR a sharded cluster refuses PSYNC, because it has no single order of writes. For a copy of one moment, use ringkv backup';
+      return 'ERR a sharded cluster refuses PSYNC and a plain SYNC, because it has no single order of writes. For a copy of one moment, use ringkv backup';
     if (topology.clusterLevel < ClusterLevel.Replicas)
       return 'ERR PSYNC needs a newer release on some members: upgrade all nodes';
     return undefined;
@@ -165,10 +176,9 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
 
   private objectionTo({ syncOptions }: ClientState): string | undefined {
     const { origin, followed } = this.host.server();
-    if (!syncOptions?.capabilities.has('eof')) return 'ERR PSYNC needs REPLCONF capa eof first';
     if (origin.isLoading) return 'LOADING Redis data files are still being loaded';
     // The source of the import would replace its data with a copy of the copy.
-    if (followed.isOn && !syncOptions.capabilities.has('ringkv'))
+    if (followed.isOn && !syncOptions?.capabilities.has('ringkv'))
       return 'ERR no Redis can follow this cluster during ringkv import --follow: run ringkv switch first';
     return undefined;
   }

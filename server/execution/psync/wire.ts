@@ -7,6 +7,8 @@ export interface FeedRequest {
   /** The number of bytes that the replica has of the stream `id`. */
   readonly offset: number;
   readonly features: readonly Feature[];
+  /** True for SYNC, which cannot resume. */
+  readonly isSync?: boolean;
 }
 
 export type FeedQuestion =

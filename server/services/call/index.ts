@@ -22,7 +22,7 @@ export type { Keyspace, ScanItem, Walks } from './keyspace.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
-export { REPLICATION_ID_DIGITS, type ReplicaCalls } from './replicas.js';
+export { REPLICATION_ID_DIGITS, type ReplicaCalls, type StreamPlace } from './replicas.js';
 export { type ListedReplica, plainHost, type Role, Roles, STRANDED } from './roles.js';
 export {
   type Awaited,

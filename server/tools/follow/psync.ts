@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { StreamPlace } from '../../services/call/index.js';
 import { call, commandBytes, type NodeAddress, Unreachable } from '../operator/index.js';
 import { nameOf, sourceError } from './source-address.js';
 import { asking } from './source-link.js';
@@ -20,14 +21,7 @@ const PASSES = /^-(LOADING|BUSY|NOMASTERLINK|MASTERDOWN|TRYAGAIN|ERR max number 
  */
 const VALKEY_VERSION = '9.0.0';
 
-/**
- * A position in a source's replication stream: the replication id, and the number of bytes before the
- * position.
- */
-export interface StreamPlace {
-  readonly id: string;
-  readonly offset: number;
-}
+export type { StreamPlace };
 
 /** The source's answer to PSYNC. After a failover the stream continues under a new id. */
 export interface Granted extends StreamPlace {
