@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { Balancer } from './harness/balancer.js';
-import { leaderFirst } from './harness/cluster-sight.js';
+import { hasSuccessors, leaderFirst } from './harness/cluster-sight.js';
 import { Move } from './harness/move.js';
 import { RingCluster, type RingNode } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
@@ -67,9 +67,11 @@ it(
     await send(leader, ...writesOf('copied'));
     const importer = await stopped(Move.of(leader, site)).follow();
     expect(importer.output).not.toMatch(/warning|without cluster support/);
+    await hasSuccessors([leader, ...others]);
     await leader.process.stop('SIGKILL');
-    await importer.says(/(keys copied.*){2}/s, 60_000);
     await send(others[0], ...writesOf('streamed'));
+    await becomes(site, ['EXISTS', 'streamed:1'], /^:1/);
+    expect(importer.output.match(/keys copied/g)).toHaveLength(1);
     const reads = ['copied', 'streamed'].flatMap(readsOf);
     const expected = await send(others[0], ...reads);
     expect(await stopped(Move.of(site, others[0])).ends(1, 'import', '--follow', '--replace')).toContain(

@@ -17,7 +17,7 @@ import {
   spanOf,
 } from '../server/tools/history/generation.js';
 import { secondText } from '../server/tools/history/second-text.js';
-import { leaderFirst } from './harness/cluster-sight.js';
+import { hasSuccessors, leaderFirst } from './harness/cluster-sight.js';
 import { TestProcess } from './harness/process.js';
 import { bulk, parseReply } from './harness/replies.js';
 import { MAIN, RedisServer, RingCluster, type RingNode, temporaryFolder } from './harness/servers.js';
@@ -134,10 +134,10 @@ it('three nodes undo a FLUSHALL under load, and are recorded across the deaths o
   await recording(given, dir);
   expect(spans(dir)).toHaveLength(1);
 
-  await leader.process.stop('SIGKILL');
+  await Promise.all([leader, third].map(({ process }) => process.stop('SIGKILL')));
   const lost = thisSecond();
   await until(() => thisSecond() > lost);
-  await given.start();
+  await Promise.all([given.start(), third.start()]);
   await becomes(third, ['SET', 'after', 'the failover'], /OK/);
   await recorded(dir);
   const [before, after] = spans(dir);
@@ -149,6 +149,26 @@ it('three nodes undo a FLUSHALL under load, and are recorded across the deaths o
   await expectEnd(ringkv(third, 'restore', dir, '--replace'), 0, 'up to its end');
   expect(await loadIn(third)).toBe(count);
   expect(await third.command('GET', 'after')).toBe(bulk('the failover'));
+});
+
+it("a FLUSHALL in the second after the leader's death is undone from the same log", async () => {
+  const { nodes, dir } = await started(3);
+  const [leader, , other] = await leaderFirst(nodes);
+  const recorder = await recording(leader, dir);
+  const stop = await load(other);
+  await hasSuccessors(nodes);
+  await leader.process.stop('SIGKILL');
+  await other.command('SET', 'after', 'the failover');
+  await pause(1000);
+  expect(await other.command('FLUSHALL')).toBe('+OK\r\n');
+  const [, time] = await recorder.says(/FLUSHALL was run: the second before it is (\S+)\n/);
+  await recorded(dir);
+  const writes = await stop();
+  expect(generations(dir)).toHaveLength(1);
+  await expectEnd(ringkv(other, 'restore', dir, '--until', time, '--replace'), 0, 'restored');
+  const [count, second] = [await loadIn(other), Date.parse(time) / 1000];
+  expect(count).toBeGreaterThanOrEqual(writes.filter(({ acknowledged }) => acknowledged <= second).length);
+  expect(count).toBeLessThanOrEqual(writes.filter(({ sent }) => sent <= second).length);
 });
 
 it.runIf(process.platform === 'linux')(

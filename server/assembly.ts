@@ -185,6 +185,8 @@ export class ServerAssembly {
     const { folder, engine } = opened.database;
     const { node, store } = cluster;
     this.firstLoad?.stop();
+    const patienceMs = opened.settings.values.shutdownTimeout * 1000;
+    await this.frontend.replicas.awaitSuccessors(patienceMs);
     if (monitor !== undefined) await new Promise<void>((resolve) => monitor.vacate(resolve));
     // Tell the peers first, so that they send no new work while this node finishes its own clients' requests.
     this.frontend.blocking.stop();
@@ -198,7 +200,6 @@ export class ServerAssembly {
     monitor?.retire();
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
-    const patienceMs = opened.settings.values.shutdownTimeout * 1000;
     const untilMs = this.frontend.server.preciseNow() + patienceMs;
     await Promise.all([
       retired,

@@ -35,8 +35,6 @@ const AGAIN_BY_PEER_MS = 20;
 const LONGEST_PAUSE_MS = 300_000;
 
 const EFFECT = 'effect';
-/** An answer that is no number cancels the effects of all nodes. */
-const VETO = 'no';
 
 export interface FollowSettings {
   /**
@@ -50,8 +48,7 @@ export interface FollowSettings {
 }
 
 interface FollowParts extends LeaderCatchUpParts {
-  readonly node: HandoverNode &
-    SuccessionNode & { readonly traffic: Traffic; readonly membership: { readonly isFollowed: boolean } };
+  readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
   readonly registers: { readonly held: { readonly taken: number } };
 }
 
@@ -94,7 +91,6 @@ export class FollowTraffic implements NodePart {
   answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
     if (question === FOLLOWS) return reply(this.succession.answer(peer));
     if (question !== EFFECT) return this.handover.answer(peer, question, reply);
-    if (this.isFollowed) return reply(VETO);
     const topology = this.context.topology();
     const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
     reply(`${moved} ${saved}`);
@@ -112,17 +108,12 @@ export class FollowTraffic implements NodePart {
     else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(this.context.topology());
   }
 
-  /** A handover would make the replicas that follow by PSYNC copy all data again. */
-  private get isFollowed(): boolean {
-    return this.parts.node.membership.isFollowed;
-  }
-
   private consider(topology: Topology): void {
     // The leads of several shards stay where the ring has dealt them.
     const isFixed = topology.unsharded ? this.doClientsFollow : topology.hasSteps;
     const least = isFixed ? 0 : this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
-    if (topology.alone || this.isFollowed || (least === 0 && !isPreferred)) return;
+    if (topology.alone || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
     if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
       this.streak = 0;

@@ -27,15 +27,11 @@ const FIRST_REST_MS = 1000;
 const LONGEST_REST_MS = 300_000;
 /** A peer's count of relapses drops by one for each period of this many ms in good health. */
 const FORGIVEN_MS = 60_000;
-/** A leader that replicas follow may be late for so long, because they would all copy anew from the next. */
-const FOLLOWED_PATIENCE_MS = 5000;
 
 interface Health {
   /** The peer's latest response delay in ms, capped at `LONGEST_WAIT_MS`. `average` is its moving average. */
   waitMs: number;
   average: number;
-  /** Since when `average` has been above the limit, or undefined if it is not. */
-  lateSinceMs: number | undefined;
   isSlow: boolean;
   relapses: number;
   /**
@@ -63,10 +59,7 @@ export class PeerHealth {
   isAnyLate = false;
 
   /** `isBusy` returns true if the peer's load explains its delay. */
-  constructor(
-    private readonly isBusy: (peer: PeerId) => boolean,
-    private readonly isFollowed: (peer: PeerId) => boolean = () => false,
-  ) {}
+  constructor(private readonly isBusy: (peer: PeerId) => boolean) {}
 
   isSlow(peer: PeerId): boolean {
     return this.known.get(peer)?.isSlow === true;
@@ -84,7 +77,6 @@ export class PeerHealth {
       health.waitMs = Math.min(waitMs, LONGEST_WAIT_MS);
       health.average += (health.waitMs - health.average) / MEMORY;
       if (health.average > LATE_MS) this.isAnyLate = true;
-      if (health.average <= SLOW_MS) health.lateSinceMs = undefined;
       if (health.relapses > 0) isAnyMarked = true;
     }
     if (!this.isAnyLate && !isAnyMarked) return false;
@@ -100,7 +92,7 @@ export class PeerHealth {
       const most = Math.max(SLOW_MS, TIMES_SLOWER * othersMs);
       if (before) markHealthyIfRested(health, most, elapsedMs);
       else if (health.average > most && this.isBusy(peer)) health.average = most / 2;
-      else markSlowIfLate(health, most, elapsedMs, this.isFollowed(peer) ? FOLLOWED_PATIENCE_MS : 0);
+      else markSlowIfLate(health, most, elapsedMs);
       if (health.isSlow !== before) changed = true;
     }
     return changed;
@@ -112,7 +104,6 @@ export class PeerHealth {
       health = {
         waitMs: 0,
         average: 0,
-        lateSinceMs: undefined,
         isSlow: false,
         relapses: 0,
         wellSinceMs: elapsedMs,
@@ -123,9 +114,8 @@ export class PeerHealth {
   }
 }
 
-function markSlowIfLate(health: Health, mostMs: number, now: number, patienceMs: number): void {
-  health.lateSinceMs = health.average > mostMs ? (health.lateSinceMs ?? now) : undefined;
-  if (health.lateSinceMs !== undefined && now - health.lateSinceMs >= patienceMs) {
+function markSlowIfLate(health: Health, mostMs: number, now: number): void {
+  if (health.average > mostMs) {
     health.isSlow = true;
     health.relapses++;
     health.wellSinceMs = now;

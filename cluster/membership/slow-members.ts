@@ -71,8 +71,6 @@ export interface SlowMembersOptions extends NodeContext {
    * leader would start a second such request, for which no node has room.
    */
   readonly hasLargeWork: () => boolean;
-  /** Whether replicas follow the peer by PSYNC. */
-  readonly isFollowed: (peer: PeerId) => boolean;
   readonly heartbeatMs: number;
   readonly registers: () => Waiting;
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
@@ -111,10 +109,7 @@ interface Sign {
  */
 export class SlowMembers implements NodePart {
   readonly rests = true;
-  private readonly health = new PeerHealth(
-    (peer) => this.isBusy(peer),
-    (peer) => this.options.isFollowed(peer),
-  );
+  private readonly health = new PeerHealth((peer) => this.isBusy(peer));
   /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */

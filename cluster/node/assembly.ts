@@ -277,7 +277,6 @@ export class Assembly {
   private makeSlowMembers(): SlowMembers {
     return new SlowMembers({
       ...this.context,
-      isFollowed: (peer) => this.node.members.greetings[peer]?.isFollowed === true,
       node: this.node,
       loads: this.peerLoads,
       hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,

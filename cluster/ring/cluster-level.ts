@@ -93,6 +93,8 @@ export const ClusterLevel = {
   ForeignEvents: 20,
   /** From this level, a follower has its leader check the cached records of a turn's reads. */
   ReadChecks: 20,
+  /** Followers mirror the stream of changes, so that the next leader can continue it. */
+  Mirrors: 21,
 } as const;
 
 /**

@@ -86,12 +86,12 @@ export class Followed {
 
   /**
    * Fails if a replica has loaded a snapshot since the last call, which would hide a wrong command. Only a
-   * new leader excuses that, and a cluster on a busy machine may get one at any time.
+   * slow member excuses that: on a busy machine the lead may move before the successor has a mirror.
    */
-  mustNotHaveCopiedAgain(hasLeaderDied = false): void {
+  mustNotHaveCopiedAgain(): void {
     const log = this.cluster.nodes.map(({ process }) => process.output).join('');
     const copies = this.replicas.flatMap(({ process }) => process.output.match(COPIED) ?? []).length;
-    if (!hasLeaderDied && !/member is (slow|down)|NOMASTERLINK.* lead/.test(log))
+    if (!/member is slow/.test(log))
       expect(copies, log.match(/.*a replica .*/g)?.join('\n')).toBe(this.copies ?? this.replicas.length);
     this.copies = copies;
   }

@@ -88,3 +88,11 @@ export async function until(
 ): Promise<void> {
   await settles(holds, Boolean, patienceMs, what);
 }
+
+/** Waits until all followers could continue the leader's stream of changes. */
+export function hasSuccessors(nodes: readonly RingNode[]): Promise<void> {
+  return until('all followers have mirrors', async () => {
+    const infos = await Promise.all(nodes.map((node) => node.command('INFO', 'replication')));
+    return infos.some((info) => info.includes(`psync_successors:${nodes.length - 1}`));
+  });
+}

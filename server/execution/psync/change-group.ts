@@ -16,7 +16,7 @@ import { resolveSiblings } from '../backup/index.js';
 /** The encoder can pause after so many small changes. */
 const CHANGES_AT_ONCE = 32;
 
-interface RecordChange {
+export interface RecordChange {
   readonly db: number;
   readonly key: string;
   /** UNKNOWN if the replica's value is not known. */
@@ -24,7 +24,7 @@ interface RecordChange {
   readonly after: KeyRecord | null;
 }
 
-interface PlainCommand {
+export interface PlainCommand {
   readonly db: number;
   readonly argv: readonly string[];
 }
@@ -32,6 +32,10 @@ interface PlainCommand {
 /** Changes that a replica applies as a whole. Databases have the numbers that clients use. */
 export class ChangeGroup {
   readonly changes: (RecordChange | PlainCommand)[] = [];
+  /** The changes as mirrors learn of them. */
+  readonly signed: ({ readonly name: string; readonly signature: number } | PlainCommand)[] = [];
+  /** The flush marks and definitions behind this group. Set for the last one that a confirmation covers. */
+  facts: { readonly marks: readonly number[]; readonly definitions: string } | undefined;
   /** The estimated memory of `changes`. */
   bytes = 0;
   releasePages: (() => void) | undefined;
@@ -48,7 +52,13 @@ export class ChangeGroup {
   onOffset: ((offset: number | undefined) => void) | undefined;
 
   /** `beganMs` is Unix time. */
-  constructor(readonly beganMs: number) {}
+  constructor(public beganMs: number) {}
+}
+
+/** Makes one transaction of groups that may hold another leader's writes. */
+export function joinGroups(groups: readonly ChangeGroup[]): void {
+  for (const group of groups.slice(0, -1)) group.isPartial = true;
+  groups.at(-1)!.endsCatchUp = true;
 }
 
 /** Turns the changes of groups into commands, in the order of the stream. */

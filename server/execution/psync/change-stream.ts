@@ -1,9 +1,12 @@
 import { LongWork } from '../../../cluster/long-work.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
-import { REPLICATION_ID_DIGITS } from '../../services/call/index.js';
+import { REPLICATION_ID_DIGITS, type StreamPlace } from '../../services/call/index.js';
 import type { Feature } from '../../settings/config/index.js';
-import { type ChangeGroup, GroupEncoder } from './change-group.js';
+import { type ChangeGroup, GroupEncoder, joinGroups } from './change-group.js';
 import type { PsyncHost } from './host.js';
+import { digestOf, type StreamState } from './mirror/frames.js';
+import type { Inheritance } from './mirror/mirror.js';
+import { MirrorFeeds } from './mirror/mirror-feeds.js';
 import { Recorder } from './recorder.js';
 import { ReplicationBacklog } from './replication-backlog.js';
 import { passingFailure } from './wire.js';
@@ -16,6 +19,8 @@ const PING_MS = 1000;
  */
 const DEPOSED_MS = 2000;
 const UNCONFIRMED_MS = 60_000;
+/** A replica may resume after missing so many changes of the leader. */
+const MOST_ANCESTORS = 8;
 
 /**
  * The changes of the leader's data, as the bytes that a Redis master sends to its replicas.
@@ -26,6 +31,10 @@ const UNCONFIRMED_MS = 60_000;
 export class ChangeStream {
   readonly id: string;
   readonly backlog = new ReplicationBacklog();
+  readonly ancestors: readonly StreamPlace[] = [];
+  readonly mirrors: MirrorFeeds;
+  /** For each replica, the oldest offset that it may ask for. */
+  needed: readonly number[] = [];
   readonly recorder: Recorder;
   /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
   readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
@@ -44,6 +53,8 @@ export class ChangeStream {
   private readonly failedCommits: number;
   private sentMs: number;
   private stampedSecond = 0;
+  /** As of the backlog's end. */
+  private facts: NonNullable<ChangeGroup['facts']>;
 
   /**
    * This node must have caught up in `term`. `onNews` is called when the backlog grows or the stream ends.
@@ -52,6 +63,7 @@ export class ChangeStream {
     private readonly host: PsyncHost,
     private term: number,
     private readonly onNews: () => void,
+    inheritance?: Inheritance,
   ) {
     const { cluster, clock, random } = host;
     this.id = Array.from({ length: REPLICATION_ID_DIGITS }, () =>
@@ -64,7 +76,36 @@ export class ChangeStream {
     this.work = new LongWork(clock);
     this.failedCommits = cluster.store.counters.failedCommits;
     this.sentMs = clock.elapsed();
+    this.mirrors = new MirrorFeeds(host, this);
+    this.facts = this.recordedFacts;
     cluster.store.tap = this.recorder;
+    if (inheritance === undefined) return;
+    const { id, offset, ancestors, marks, definitions, needs, needed, stampedSecond } = inheritance.state;
+    // The id is new, because the last leader may have sent other bytes behind this offset.
+    this.ancestors = [{ id, offset }, ...ancestors].slice(0, MOST_ANCESTORS);
+    this.backlog = inheritance.backlog;
+    this.needs = new Map(needs);
+    [this.facts, this.needed, this.stampedSecond] = [{ marks, definitions }, needed, stampedSecond];
+    for (const group of inheritance.groups) this.take(group);
+  }
+
+  get state(): StreamState {
+    const { id, ancestors, stampedSecond, needed } = this;
+    return {
+      id,
+      offset: this.backlog.end,
+      ancestors,
+      stampedSecond,
+      needed,
+      needs: [...this.needs],
+      ...this.facts,
+    };
+  }
+
+  /** Whether a replica that has `offset` bytes of the stream `id` can resume here. */
+  continues(id: string, offset: number): boolean {
+    const end = id === this.id ? this.backlog.end : this.ancestors.find((one) => one.id === id)?.offset;
+    return end !== undefined && offset >= this.backlog.start && offset <= end;
   }
 
   /** The memory of the changes that are not in the backlog yet. */
@@ -83,6 +124,7 @@ export class ChangeStream {
 
   take(group: ChangeGroup): void {
     if (this.ended !== undefined) return abandon(group);
+    this.mirrors.sign(group);
     this.groups.push(group);
     this.groupBytes += group.bytes;
     this.confirmSoon();
@@ -103,7 +145,7 @@ export class ChangeStream {
     if (this.groups.length === 0 && this.recorder.addEmpty()) return;
     const out = new CommandBuffer();
     out.add(['PING']);
-    this.send(out);
+    this.send(out, []);
   }
 
   end(reason: string): void {
@@ -112,7 +154,12 @@ export class ChangeStream {
     this.host.cluster.store.tap = null;
     this.recorder.close();
     this.groups.splice(0).forEach(abandon);
+    this.mirrors.close();
     this.onNews();
+  }
+
+  private get recordedFacts(): ChangeStream['facts'] {
+    return { marks: this.recorder.marks, definitions: digestOf(this.recorder.definitions) };
   }
 
   private endIfOverfull(): void {
@@ -129,9 +176,11 @@ export class ChangeStream {
       // The open group may have the last records of a catch-up, which the confirmation must cover.
       this.recorder.catchUp();
       const count = this.groups.length - this.confirmed;
+      this.groups.at(-1)!.facts = this.recordedFacts;
+      const askedMs = this.host.clock.elapsed();
       if (this.encoding === undefined) this.work.soon(this.encodeSome);
       this.encoding ??= this.encodeAll();
-      this.confirm((term) => this.takeConfirmation(count, term));
+      this.confirm((term) => this.takeConfirmation(count, term, askedMs));
     });
   }
 
@@ -143,7 +192,7 @@ export class ChangeStream {
     else ask();
   }
 
-  private takeConfirmation(count: number, term: number | undefined): void {
+  private takeConfirmation(count: number, term: number | undefined, askedMs: number): void {
     if (this.ended !== undefined) return;
     this.isConfirming = false;
     if (term === undefined) this.unconfirmedSince ??= this.host.clock.elapsed();
@@ -153,14 +202,14 @@ export class ChangeStream {
       this.term = term;
       this.confirmed += count;
       this.unconfirmedSince = undefined;
+      this.mirrors.passLate(askedMs);
       this.release();
     }
     if (this.ended === undefined) this.confirmSoon();
   }
 
   private join(groups: readonly ChangeGroup[]): void {
-    for (const group of groups.slice(0, -1)) group.isPartial = true;
-    groups.at(-1)!.endsCatchUp = true;
+    joinGroups(groups);
   }
 
   private *encodeAll(): Generator<void> {
@@ -191,8 +240,11 @@ export class ChangeStream {
     if (this.host.cluster.store.counters.failedCommits > this.failedCommits)
       return this.end('the disk has refused a write');
     let count = Math.min(this.encoded, this.confirmed);
-    while (count > 0 && this.groups[count - 1].isPartial) count--;
+    // A successor can go on only where the flushes and definitions are known.
+    while (count > 0 && (this.groups[count - 1].isPartial || !this.groups[count - 1].facts)) count--;
+    if (count === 0) return;
     const groups = this.groups.splice(0, count);
+    this.facts = groups.at(-1)!.facts!;
     this.encoded -= count;
     this.confirmed -= count;
     const out = new CommandBuffer();
@@ -205,7 +257,7 @@ export class ChangeStream {
       offsets.set(groups[last], this.backlog.end + out.bytes);
       this.stamp(out, groups[last].beganMs);
     }
-    if (out.bytes > 0) this.send(out);
+    this.send(out, groups);
     for (const group of groups) group.onOffset?.(offsets.get(group));
   }
 
@@ -234,9 +286,11 @@ export class ChangeStream {
     out.add(['PING', String(Math.floor(unixMs))]);
   }
 
-  private send(out: CommandBuffer): void {
-    this.sentMs = this.host.clock.elapsed();
-    this.backlog.add(out.end(), this.sentMs);
+  private send(out: CommandBuffer, groups: readonly ChangeGroup[]): void {
+    const bytes = out.bytes > 0 ? out.end() : [];
+    if (bytes.length > 0) this.sentMs = this.host.clock.elapsed();
+    this.backlog.add(bytes, this.sentMs);
+    this.mirrors.add(groups, bytes);
     this.onNews();
   }
 }

@@ -5,10 +5,8 @@ import { Backup, type GivenMoment } from '../backup/index.js';
 import type { ChangeStream } from './change-stream.js';
 import { MissingFeature, neededBy } from './features.js';
 import type { PsyncHost } from './host.js';
-import { type FeedReply, type FeedRequest, type FeedState, passingFailure } from './wire.js';
+import { ANSWER_BYTES, type FeedReply, type FeedRequest, type FeedState, passingFailure } from './wire.js';
 
-/** The most bytes in one answer. */
-const ANSWER_BYTES = 512 << 10;
 const OVER_LIMIT = 'ERR the replica lags by more than client-output-buffer-limit';
 
 /** All that the leader sends to one replica: the reply to PSYNC, perhaps a snapshot, and the stream. */
@@ -65,10 +63,9 @@ export class Feed {
   start(stream: ChangeStream): void {
     const { id, offset } = this.request;
     this.stream = stream;
-    const isKept = id === stream.id && offset >= stream.backlog.start && offset <= stream.backlog.end;
-    if (!isKept || this.missingFrom(offset) !== undefined) return this.copy(stream);
+    if (!stream.continues(id, offset) || this.missingFrom(offset) !== undefined) return this.copy(stream);
     this.sent = this.acked = offset;
-    this.head = `+CONTINUE ${id}\r\n`;
+    this.head = `+CONTINUE ${stream.id}\r\n`;
     this.answer();
   }
 
@@ -129,7 +126,8 @@ export class Feed {
       void this.fetch(backup);
     // Redis finds the end of a snapshot only if nothing follows it before the first acknowledgement.
     if (head !== '' || this.acked === undefined) return head.slice(0, ANSWER_BYTES);
-    const bytes = this.stream!.backlog.read(sent!, ANSWER_BYTES);
+    const { backlog, mirrors } = this.stream!;
+    const bytes = backlog.read(sent!, Math.min(ANSWER_BYTES, mirrors.released - sent!));
     this.sent = sent! + bytes.length;
     return bytes;
   }

@@ -3,7 +3,16 @@ import { ChangeStream } from './change-stream.js';
 import { MissingFeature } from './features.js';
 import { Feed } from './feed.js';
 import type { PsyncHost } from './host.js';
-import { type FeedQuestion, type FeedReply, type FeedRequest, NO_LEADER, passingFailure } from './wire.js';
+import { Mirroring } from './mirror/mirroring.js';
+import { hasSwept } from './mirror/swept.js';
+import {
+  type FeedQuestion,
+  type FeedReply,
+  type FeedRequest,
+  FORGOTTEN,
+  NO_LEADER,
+  passingFailure,
+} from './wire.js';
 
 /** A further replica is refused. */
 const MOST_REPLICAS = 16;
@@ -15,12 +24,9 @@ const EMPTY_ANSWER_MS = 200;
 const OPENING_MS = 30_000;
 /** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
 const REFUSED_MS = 30_000;
-/**
- * After a stream's end, this node counts as followed for so long, since replicas may find a new leader.
- */
+/** After a stream's end, the cluster does not shard itself for so long, since replicas may return. */
 const RETURN_MS = 30_000;
 
-const FORGOTTEN = passingFailure('the leader has forgotten this replica, after a restart or a break');
 const LATE_LEAD = passingFailure(
   `the leader has not caught up with a majority within ${OPENING_MS / 1000} seconds`,
 );
@@ -35,11 +41,34 @@ export class Feeds {
   private readonly refusals = new Map<Feature, { readonly error: Error; readonly untilMs: number }>();
   private isStarting = false;
   private followedUntilMs = -Infinity;
+  private readonly mirroring: Mirroring;
+  /** The last leader's replicas that have yet to return, and the oldest offset that one of them needs. */
+  private awaited = { count: 0, offset: 0, untilMs: 0 };
 
-  constructor(private readonly host: PsyncHost) {}
+  constructor(private readonly host: PsyncHost) {
+    this.mirroring = new Mirroring(host);
+  }
+
+  /** Whether this node leads, and some follower could not continue its stream yet. */
+  get lacksSuccessors(): boolean {
+    const { stream, mirroring } = this;
+    if (!this.mayLead || (stream === undefined && !mirroring.isReady)) return false;
+    const { peers, members } = this.host.cluster.node.topology;
+    return peers.some((peer) => mirroring.suits(peer) && !stream?.mirrors.ready.includes(members[peer].name));
+  }
 
   answer(question: FeedQuestion, reply: FeedReply): void {
-    if (question.ask === 'offset') return this.tellOffset(reply);
+    if (question.ask === 'offset') return this.tellOffset(reply, question.sweptTo);
+    if (question.ask === 'mirror') {
+      if (this.stream === undefined || (question.read === 0 && !this.mayLead))
+        return reply({ failure: FORGOTTEN });
+      this.stream.mirrors.read(question, reply);
+      return this.passOnNews();
+    }
+    if (question.ask === 'end') {
+      if (this.stream?.id === question.id) this.stream.end('the next leader continues it');
+      return reply({});
+    }
     if (question.ask === 'open') return this.open(question.name, question, reply);
     const feed = this.feeds.get(question.name);
     if (feed === undefined) return reply({ failure: FORGOTTEN });
@@ -55,9 +84,13 @@ export class Feeds {
 
   tick(now: number): void {
     this.tellIfFollowed(now);
+    if (this.stream === undefined) this.mirroring.tick(now);
+    // A new leader does not wait for the replicas' return, so that its own followers get mirrors soon.
+    if (this.mirroring.isReady && this.mayLead) this.startFeeds();
     if (this.feeds.size === 0 && this.stream === undefined) return;
     const patienceMs = Math.min(EMPTY_ANSWER_MS, this.host.settings.values.requestTimeout / 4);
     this.stream?.tick();
+    this.stream?.mirrors.tick(now, patienceMs);
     for (const [name, feed] of this.feeds) {
       const isLate = feed.sent === undefined && now - feed.openedMs > OPENING_MS;
       if (feed.stream === undefined && !this.mayLead) feed.fail(new Error(NO_LEADER));
@@ -67,10 +100,11 @@ export class Feeds {
       if (isOver || now - feed.askedMs > KEPT_MS) this.forget(name);
     }
     if (this.living.length > 0) this.startFeeds();
-    this.trim();
+    this.trim(now);
   }
 
   stop(): void {
+    this.mirroring.stop();
     this.stream?.end('its node is stopping');
     for (const name of this.feeds.keys()) this.forget(name);
   }
@@ -137,15 +171,30 @@ export class Feeds {
   private startFeeds(): void {
     const { stream } = this;
     if (stream !== undefined)
-      for (const feed of this.living) if (feed.stream === undefined) feed.start(stream);
+      for (const feed of this.living) if (feed.stream === undefined) this.start(feed, stream);
     if (stream !== undefined || this.isStarting) return;
     this.isStarting = true;
     this.host.cluster.leaderReads.jobs.barrier.confirmTerm(undefined, (term) => {
+      this.isStarting = term !== undefined;
+      if (term !== undefined) this.startStream(term);
+    });
+  }
+
+  private startStream(term: number): void {
+    this.mirroring.takeOver((inheritance) => {
       this.isStarting = false;
-      if (term === undefined || this.living.length === 0) return;
-      this.stream = new ChangeStream(this.host, term, () => this.passOnNews());
+      if (inheritance === undefined && this.living.length === 0) return;
+      this.stream = new ChangeStream(this.host, term, () => this.passOnNews(), inheritance);
+      const [{ needed }, now] = [this.stream, this.host.clock.elapsed()];
+      this.awaited = { count: needed.length, offset: Math.min(...needed), untilMs: now + KEPT_MS };
+      this.tellIfFollowed(now);
       this.startFeeds();
     });
+  }
+
+  private start(feed: Feed, stream: ChangeStream): void {
+    if (stream.ancestors.some(({ id }) => id === feed.request.id)) this.awaited.count--;
+    feed.start(stream);
   }
 
   private passOnNews(): void {
@@ -153,15 +202,18 @@ export class Feeds {
     for (const feed of this.feeds.values()) feed.answer();
   }
 
-  private trim(): void {
-    const { stream } = this;
+  private trim(now: number): void {
+    const { stream, awaited } = this;
+    if (stream === undefined) return;
     const { hard } = this.host.settings.values.clientOutputBufferLimit.slave;
     const needed = [...this.feeds.values()].flatMap((feed) => feed.neededOf(stream) ?? []);
-    if (needed.length === 0) stream?.end('no replica follows');
-    else stream?.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity);
+    for (let i = 0; i < awaited.count && now < awaited.untilMs; i++) needed.push(awaited.offset);
+    stream.needed = needed;
+    if (needed.length === 0) stream.end('no replica follows');
+    else stream.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity);
   }
 
-  private tellOffset(reply: FeedReply): void {
+  private tellOffset(reply: FeedReply, sweptTo?: number): void {
     const { stream } = this;
     const { cluster, clock } = this.host;
     if (stream === undefined) return reply(this.mayLead ? {} : { failure: NO_LEADER });
@@ -170,6 +222,8 @@ export class Feeds {
     const mark = (): void => {
       if (!stream.recorder.addEmpty(tell)) clock.setTimer(EMPTY_ANSWER_MS, mark);
     };
+    if (sweptTo !== undefined)
+      return hasSwept(cluster.store, sweptTo, (isSwept) => (isSwept ? clock.defer(mark) : reply({})));
     // The check fetches the newest indexes. The stream confirms the lead by itself.
     cluster.leaderReads.jobs.barrier.check(() => clock.defer(mark));
   }

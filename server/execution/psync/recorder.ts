@@ -33,9 +33,9 @@ export class Recorder implements StoreTap {
   /** True from a flush, which drops a replica's indexes, until they are sent again. */
   private mayLackIndexes = false;
   // These three are as of the last recorded change.
-  private definitions: Definitions;
+  definitions: Definitions;
   private databases: readonly number[];
-  private marks: readonly number[];
+  marks: readonly number[];
 
   constructor(
     private readonly host: PsyncHost,

@@ -10,12 +10,11 @@ import {
   type StreamPlace,
 } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import { Question } from '../node/index.js';
 import { featuresOf } from './features.js';
 import { Feeds } from './feeds.js';
 import type { PsyncHost } from './host.js';
 import { ReplicaLink } from './replica-link.js';
-import { type FeedQuestion, type FeedReply, type FeedState, NO_LEADER } from './wire.js';
+import { askPeer, type FeedQuestion, type FeedReply, type FeedState, NO_LEADER } from './wire.js';
 
 /** A replica tries again each second, so the same failure is logged only this often. */
 const REPEATED_LOG_MS = 60_000;
@@ -106,12 +105,15 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
   figures(): Readonly<Record<string, string | number>> {
     const { granted } = this;
     const { stream } = this.feeds;
+    const ancestor = stream?.ancestors[0];
     const highest = (figure: (link: ReplicaLink) => number | undefined): number =>
       Math.max(0, ...granted.map((link) => figure(link) ?? 0));
     return {
       master_replid: stream?.id ?? granted[0]?.state.id ?? this.host.server().runId,
       master_repl_offset: stream?.backlog.end ?? highest(({ state }) => state.offset),
+      ...(ancestor && { master_replid2: ancestor.id, second_repl_offset: ancestor.offset + 1 }),
       ...(stream && {
+        psync_successors: stream.mirrors.ready.length,
         repl_backlog_active: 1,
         repl_backlog_size: this.host.settings.values.clientOutputBufferLimit.slave.hard,
         repl_backlog_first_byte_offset: stream.backlog.start + 1,
@@ -135,24 +137,33 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     }
   }
 
+  /** Resolves once this node can give up its lead without costing a new copy, or after `patienceMs`. */
+  awaitSuccessors(patienceMs: number): Promise<void> {
+    return this.waitWhile(() => this.feeds.lacksSuccessors, patienceMs);
+  }
+
   /** Disconnects the replicas once they have all acknowledged writes, or after `patienceMs`. */
   async drain(patienceMs: number): Promise<void> {
     if (this.links.size === 0) return;
-    const { clock } = this.host;
-    const untilMs = clock.elapsed() + Math.min(patienceMs, LAST_WRITES_MS);
     let last: FeedState | undefined;
     this.offset((state) => {
       last = state;
     });
     const lags = ({ state, acked = -1 }: ReplicaLink): boolean =>
       last === undefined || (state.id === last.id && acked < last.offset!);
-    while (clock.elapsed() < untilMs && this.granted.some(lags))
-      await new Promise<void>((resolve) => clock.setTimer(LAST_LOOK_MS, resolve));
+    await this.waitWhile(() => this.granted.some(lags), patienceMs);
     for (const link of this.links.values()) link.end();
   }
 
   stop(): void {
     this.feeds.stop();
+  }
+
+  private async waitWhile(isSo: () => boolean, patienceMs: number): Promise<void> {
+    const { clock } = this.host;
+    const untilMs = clock.elapsed() + Math.min(patienceMs, LAST_WRITES_MS);
+    while (clock.elapsed() < untilMs && isSo())
+      await new Promise<void>((resolve) => clock.setTimer(LAST_LOOK_MS, resolve));
   }
 
   private get granted(): ReplicaLink[] {
@@ -189,11 +200,7 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     const later: FeedReply = (state, bytes) => this.host.clock.defer(() => reply(state, bytes));
     if (member === NOBODY) return later({ failure: NO_LEADER });
     if (member === node.topology.self) return this.feeds.answer(question, later);
-    node.query(member, Question.Feed, JSON.stringify(question), (answer) => {
-      if (answer?.[0] !== '{') return later({ failure: NO_LEADER });
-      const end = answer.indexOf('\n');
-      later(JSON.parse(answer.slice(0, end)), answer.slice(end + 1));
-    });
+    askPeer(this.host, member, question, reply);
   }
 
   private noteFailure({ address }: ClientState, failure: string): void {

@@ -19,6 +19,10 @@ export class ReplicationBacklog {
     return this.chunks[0]?.offset ?? this.end;
   }
 
+  get buffers(): Buffer[] {
+    return this.chunks.map(({ bytes }) => bytes);
+  }
+
   add(buffers: readonly Buffer[], addedMs: number): void {
     for (const bytes of buffers) {
       this.chunks.push({ offset: this.end, bytes, addedMs });

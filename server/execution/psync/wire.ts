@@ -1,6 +1,13 @@
 // What a replica's node asks the leader, and the answers. A leader asks itself in the same way.
 
+import type { PeerId } from '../../../cluster/rpc/index.js';
+import type { StreamPlace } from '../../services/call/index.js';
 import type { Feature } from '../../settings/config/index.js';
+import { Question } from '../node/index.js';
+import type { PsyncHost } from './host.js';
+
+/** The most bytes in one answer. */
+export const ANSWER_BYTES = 512 << 10;
 
 export interface FeedRequest {
   readonly id: string;
@@ -11,8 +18,28 @@ export interface FeedRequest {
   readonly isSync?: boolean;
 }
 
+/** Asks for the frames behind the `read` bytes of them. With 0, it begins a new mirror of this `name`. */
+export interface MirrorQuestion {
+  readonly ask: 'mirror';
+  readonly member: string;
+  readonly name: string;
+  readonly read: number;
+  /** The stream's offset at the last whole frame, or -1. */
+  readonly mirrored: number;
+  readonly isReady: boolean;
+  /**
+   * The end of the follower's mirror of the last leader. If the stream continues from exactly there, the
+   * answer repeats that place, and the frames go on from it.
+   */
+  readonly from?: StreamPlace | undefined;
+}
+
 export type FeedQuestion =
-  | { readonly ask: 'offset' }
+  // The answer has no offset while the leader holds keys that expired up to `sweptTo`.
+  | { readonly ask: 'offset'; readonly sweptTo?: number }
+  | MirrorQuestion
+  // A successor continues the stream `id`.
+  | { readonly ask: 'end'; readonly id: string }
   | ({ readonly ask: 'open'; readonly name: string } & FeedRequest)
   // `read` waits a moment for bytes, and `look` takes none.
   | { readonly ask: 'read' | 'look' | 'close'; readonly name: string; readonly acked: number | undefined };
@@ -36,3 +63,19 @@ export function passingFailure(cause: string): string {
 }
 
 export const NO_LEADER = passingFailure('no leader with a majority is reachable at present');
+export const FORGOTTEN = passingFailure('the leader has forgotten this replica, after a restart or a break');
+
+export function askPeer(
+  { cluster, clock }: PsyncHost,
+  peer: PeerId,
+  question: FeedQuestion,
+  reply: FeedReply,
+): void {
+  cluster.node.query(peer, Question.Feed, JSON.stringify(question), (answer) =>
+    clock.defer(() => {
+      if (answer?.[0] !== '{') return reply({ failure: NO_LEADER });
+      const end = answer.indexOf('\n');
+      reply(JSON.parse(answer.slice(0, end)), answer.slice(end + 1));
+    }),
+  );
+}

@@ -176,8 +176,6 @@ export class SourceReplica {
 }
 
 export function lacksStream({ address }: Shard, { ring }: Source): string {
-  const hint = ring
-    ? 'it has a new leader, or the break was too long'
-    : 'is its repl-backlog-size too small?';
+  const hint = ring ? 'it has restarted, or the break was too long' : 'is its repl-backlog-size too small?';
   return `${nameOf(address)} cannot resume replication where the import stopped (${hint})`;
 }

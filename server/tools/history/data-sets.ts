@@ -7,7 +7,7 @@ import { WholeFile } from '../../../storage/folder/index.js';
 import type { Target } from '../import/index.js';
 import { beginsEmpty, endsEmpty, hasDefinitions } from './contents.js';
 import { foldersIn, shareFolder } from './data-folders.js';
-import { clockSecondOf, type Generation } from './generation.js';
+import { clockSecondOf, type Generation, shareStream } from './generation.js';
 import { withClockChecked } from './unchecked-logs.js';
 
 const RESTORES_FILE = 'restores.json';
@@ -102,14 +102,14 @@ function sameCluster(
   { checkpoint: later }: Generation,
 ): ReturnType<typeof shareFolder> {
   const earlier = generations.at(-1)!.checkpoint;
-  return earlier.id === later.id ? 'yes' : shareFolder(earlier.folders ?? [], later.folders ?? []);
+  return shareStream(earlier, later) ? 'yes' : shareFolder(earlier.folders ?? [], later.folders ?? []);
 }
 
 /** Unless the folders differ, the only sign of a loss is that a new stream begins without keys. */
 async function continues(set: DataSet, later: Generation): Promise<boolean> {
   const { last, isEmptied } = set;
-  const { id, isLost } = last.checkpoint;
-  if (id === later.checkpoint.id) return true;
+  const { isLost } = last.checkpoint;
+  if (shareStream(last.checkpoint, later.checkpoint)) return true;
   const same = sameCluster(set, later);
   if (same === 'no' || isEmptied || (isLost && same === 'maybe')) return false;
   if (!(await beginsEmpty(later))) return true;

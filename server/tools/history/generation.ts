@@ -18,6 +18,8 @@ export const JUMP_SECONDS = 10;
 
 /** Describes the synced part of a log, which ends outside any transaction. Later bytes may be torn. */
 export interface Checkpoint extends StreamPlace {
+  /** The ids that the stream had under its last leaders before `id`, while this log followed it. */
+  readonly earlierIds?: readonly string[];
   readonly logBytes: number;
   readonly snapshotBytes: number;
   /** When the snapshot had arrived, by the clock of the recording machine. */
@@ -68,10 +70,15 @@ export function isSetBack(generation: Generation): boolean {
   return generation.checkpoint.lastStamp - clockSecondOf(generation) > JUMP_SECONDS;
 }
 
+/** Whether two logs have followed the same stream, whose id changes with its leader. */
+export function shareStream(a: Checkpoint, b: Checkpoint): boolean {
+  return [a.id, ...(a.earlierIds ?? [])].some((id) => id === b.id || b.earlierIds?.includes(id));
+}
+
 /** Whether the log of `earlier` reaches the first second of `later`, in the same stream. */
 export function reaches({ checkpoint: earlier }: Generation, { checkpoint: later }: Generation): boolean {
-  const { id, firstStamp, firstOffset = 0 } = later;
-  return earlier.id === id && earlier.lastStamp >= firstStamp && earlier.offset >= firstOffset;
+  const { firstStamp, firstOffset = 0 } = later;
+  return shareStream(earlier, later) && earlier.lastStamp >= firstStamp && earlier.offset >= firstOffset;
 }
 
 /** Returns the seconds of a generation, with its gaps. Only a later timestamp proves a second complete. */
@@ -135,7 +142,7 @@ function readCheckpoint(folder: string): Checkpoint {
   numbers.push(firstOffset, clockSecond);
   for (const { from, to } of [...gaps, ...repeats]) numbers.push(from, to);
   if (
-    [id, ...folders].every((one) => typeof one === 'string') &&
+    [id, ...(found.earlierIds ?? []), ...folders].every((one) => typeof one === 'string') &&
     numbers.every((one) => Number.isSafeInteger(one) && one >= 0)
   )
     return found;

@@ -11,6 +11,7 @@ import { secondText } from './second-text.js';
 
 /** A checkpoint follows each new second, and also this many bytes, so that the source can release them. */
 const CHECKPOINT_BYTES = 4 << 20;
+const KEPT_IDS = 100;
 
 /** Appends the stream of one connection to a generation's log, which must end at its checkpoint. */
 export class LogAppender {
@@ -68,6 +69,12 @@ export class LogAppender {
   /** Notes the present members' data folders for the next checkpoint, since members come and go. */
   noteFolders(folders: readonly string[]): void {
     this.whole = { ...this.whole, folders: joinedFolders(this.whole.folders ?? [], folders) };
+  }
+
+  /** Notes the id under which the source sends the following commands. */
+  noteId(id: string): void {
+    const { id: last, earlierIds = [] } = this.whole;
+    if (id !== last) this.whole = { ...this.whole, id, earlierIds: [last, ...earlierIds].slice(0, KEPT_IDS) };
   }
 
   /** Keeps all whole transactions if the disk allows it, and cuts off the rest. */

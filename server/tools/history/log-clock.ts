@@ -43,7 +43,7 @@ export class LogClock {
 
   private advance(second: number, before: number, isInTransaction: boolean): void {
     const passed = { from: this.stamps.lastStamp, to: second - 1 };
-    if (isInTransaction) this.addGap(passed, 'the leader had to win the lead again');
+    if (isInTransaction) this.addGap(passed, 'the lead changed just then');
     else if (second - before > JUMP_SECONDS)
       this.addGap(passed, "the leader's clock has jumped ahead, or the leader has stood still");
     else if (second - before > STEADY_SECONDS) this.pause = passed;

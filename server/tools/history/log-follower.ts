@@ -69,12 +69,12 @@ export class LogFollower {
     const span = restorableSpans(generation).at(-1);
     if (span !== undefined)
       this.say(
-        `a gap begins after ${secondText(span.to)}: the cluster cannot resume its stream after a failover, a restart or a long break`,
+        `a gap begins after ${secondText(span.to)}: the cluster cannot resume its stream after a restart, a long break or several failures`,
       );
     return undefined;
   }
 
-  private async copy({ node, link, folders }: Connection): Promise<void> {
+  private async copy({ node, link, folders, granted }: Connection): Promise<void> {
     const { generation } = this;
     const { offset, lastStamp } = generation.checkpoint;
     this.link = link;
@@ -85,6 +85,7 @@ export class LogFollower {
     let isAnnounced = false;
     try {
       acknowledge();
+      log.noteId(granted.id);
       log.noteFolders(folders);
       for await (const commands of readCommands(chunksOf(link), { offset })) {
         log.noteFolders(this.source.folders);

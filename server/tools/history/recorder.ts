@@ -5,7 +5,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { leaveReserve } from '../../execution/backup/index.js';
 import { size } from '../../protocol/formats/index.js';
 import { Unreachable } from '../operator/index.js';
-import { type Generation, isSetBack, reaches, spanOf } from './generation.js';
+import { type Generation, isSetBack, reaches, shareStream, spanOf } from './generation.js';
 import { cutTornTail, type HistoryFolder } from './history-folder.js';
 import { LogFollower } from './log-follower.js';
 import { Pruner } from './pruner.js';
@@ -53,7 +53,7 @@ export class HistoryRecorder {
     });
     setInterval(() => this.source.learnMembers().catch(() => {}), MEMBERS_EVERY_MS).unref();
     for (const generation of generations.slice(-2))
-      if (generation.checkpoint.id === generations.at(-1)!.checkpoint.id && !this.isRelieved(generation))
+      if (shareStream(generation.checkpoint, generations.at(-1)!.checkpoint) && !this.isRelieved(generation))
         this.follow(generation, undefined);
     for (; ; await wait(LOOK_EVERY_MS)) {
       await this.retire().catch(({ message }: Error) => this.say(`old files cannot be deleted: ${message}`));

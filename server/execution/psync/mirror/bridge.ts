@@ -1,0 +1,42 @@
+import type { Assembly } from '../../../../cluster/node/index.js';
+import { seenOf, UNKNOWN } from '../../../../storage/values/index.js';
+import { type ChangeGroup, joinGroups, type RecordChange } from '../change-group.js';
+
+/**
+ * Prepares the groups with which a new leader continues a stream. Its own steps keep their groups and times,
+ * but only those behind the last change from elsewhere: up to there, its data may have lacked a part of a
+ * step. The earlier groups become one transaction, which is dated no earlier than `stampedMs`.
+ */
+export function joinBridge(
+  groups: readonly ChangeGroup[],
+  stampedMs: number,
+  { names, store }: Assembly,
+): void {
+  // A flush counts too, because it may have voided writes that this node had yet to fetch.
+  const last = groups.findLastIndex(({ changes }) =>
+    changes.some(
+      (one) => 'argv' in one || newDots(one).some(([writer]) => writer !== names.of(one.db, one.key)),
+    ),
+  );
+  const joined = groups.slice(0, Math.max(0, last) + 1);
+  // The last leader's final round is often applied only by its successor. Its own time is earlier.
+  let writtenMs = stampedMs;
+  for (const { changes, beganMs } of joined)
+    for (const one of changes) {
+      const times =
+        'argv' in one ? [beganMs] : newDots(one).map(([, hlc]) => store.writers.timeScale.timeOf(hlc));
+      writtenMs = Math.max(writtenMs, Math.min(beganMs, Math.max(...times)));
+    }
+  joinGroups(joined);
+  joined.at(-1)!.beganMs = writtenMs;
+  for (const group of groups.slice(joined.length)) group.beganMs = Math.max(group.beganMs, writtenMs);
+}
+
+function newDots({ before, after }: RecordChange): [writer: number, hlc: number][] {
+  const context = after?.context ?? [];
+  const dots: [number, number][] = [];
+  for (let i = 0; i < context.length; i += 2)
+    if (before === UNKNOWN || context[i + 1] > seenOf(before, context[i]))
+      dots.push([context[i], context[i + 1]]);
+  return dots;
+}

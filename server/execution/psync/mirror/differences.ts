@@ -1,0 +1,216 @@
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { loadAll, type RecordEntry, type RecordStore } from '../../../../storage/records/index.js';
+import { UNKNOWN } from '../../../../storage/values/index.js';
+import type { ChangeGroup, PlainCommand, RecordChange } from '../change-group.js';
+import { dbIn, type Frame, flushes, NO_RECORD, nameOf, showAlike, signatureOf } from './frames.js';
+
+/** The memory of a `Difference`, beyond its name. */
+const KEY_BYTES = 200;
+
+interface Difference {
+  /** The signature of the record that replicas have at the mirror's end, or NaN if it is not known. */
+  streamed: number;
+  /** This node's last changes of the key that the stream has not made, oldest first. */
+  readonly changes: RecordChange[];
+}
+
+/**
+ * The differences between a follower's data and that of a replica at the end of the follower's mirror. A key
+ * enters when either side changes it, and leaves when both have the same record. So it does not matter how a
+ * change came: by a round, a repair, a write below a majority or an expiry.
+ *
+ * Promise: once `isComplete`, all other keys are equal, apart from the flushes among the pending changes.
+ */
+export class Differences {
+  /** Set when a comparison with the leader has brought out the differences that are older than the mirror. */
+  isComplete = false;
+  bytes = 0;
+  private readonly keys = new Map<string, Difference>();
+  /** The groups from the first with a change that the stream has not made. */
+  private readonly groups: ChangeGroup[] = [];
+  private readonly pending = new Set<RecordChange | PlainCommand>();
+  private streamedMarks: readonly number[] = [];
+  /** False while only one side has a flush. A change behind it cannot be compared with one before it. */
+  hasSameFlushes = false;
+  private isAuditing = false;
+
+  constructor(
+    private readonly store: RecordStore,
+    private readonly marks: () => readonly number[],
+    /** Runs a function between two steps, when all of this node's changes have been taken. */
+    private readonly whenRecorded: (run: () => void) => void,
+  ) {}
+
+  get size(): number {
+    return this.keys.size;
+  }
+
+  /** Whether this node has every flush that the stream has. */
+  get hasStreamedFlushes(): boolean {
+    return this.streamedMarks.every((mark, db) => mark <= this.marks()[db]);
+  }
+
+  /** Takes a group of this node's changes. */
+  changed(group: ChangeGroup): void {
+    this.groups.push(group);
+    this.bytes += group.bytes;
+    for (const change of group.changes) {
+      if (!('argv' in change)) this.addChange(change);
+      else if (flushes(change)) {
+        this.pending.add(change);
+        this.hasSameFlushes = false;
+      }
+    }
+    this.compareFlushes();
+  }
+
+  /** Takes the stream's changes. All of this node's must have been taken before. */
+  streamed({ marks, names, signatures }: Frame): void {
+    const before = this.streamedMarks;
+    this.streamedMarks = marks;
+    if (marks.some((mark, db) => mark !== before[db])) {
+      this.hasSameFlushes = false;
+      for (const [name, one] of this.keys)
+        if (marks[dbIn(name)] > before[dbIn(name)]) one.streamed = NO_RECORD;
+    }
+    for (const [i, name] of names.entries()) {
+      const difference = this.keys.get(name) ?? this.addKey(name, signatures[i]);
+      difference.streamed = signatures[i];
+      this.match(name, difference);
+    }
+    this.compareFlushes();
+    const first = this.groups.findIndex(({ changes }) => changes.some((one) => this.pending.has(one)));
+    this.dropGroups(first === -1 ? this.groups.length : first);
+  }
+
+  /**
+   * Frees the changes from before `unixMs`, which the stream should have made long ago. Their keys stay, and
+   * like all keys without changes, leave once their records turn out to equal the stream's.
+   */
+  audit(unixMs: number): void {
+    if (!this.hasSameFlushes || this.isAuditing) return;
+    const count = this.groups.findLastIndex(({ beganMs }) => beganMs < unixMs) + 1;
+    for (const { changes } of this.groups.slice(0, count))
+      for (const change of changes) this.dropOldest(change);
+    this.dropGroups(count);
+    this.isAuditing = true;
+    this.withUnchanged(
+      ({ streamed }) => !Number.isNaN(streamed),
+      (entries) => {
+        this.isAuditing = false;
+        for (const [name, { record = UNKNOWN }] of entries) {
+          const one = this.keys.get(name);
+          const isEqual =
+            one?.changes.length === 0 && showAlike(one.streamed, signatureOf(record, this.store.writers));
+          if (isEqual && this.hasSameFlushes) this.dropKey(name);
+        }
+      },
+    );
+  }
+
+  /** Loads the records of the chosen keys that have no pending change. They stay loaded while `use` runs. */
+  withUnchanged(
+    isChosen: (one: Difference) => boolean,
+    use: (entries: ReadonlyMap<string, RecordEntry>) => void,
+  ): void {
+    const { store } = this;
+    const entries = new Map<string, RecordEntry>();
+    for (const [name, one] of this.keys) {
+      if (one.changes.length > 0 || !isChosen(one)) continue;
+      const key = name.slice(name.indexOf(' ') + 1);
+      entries.set(name, store.pin(dbIn(name), slotOf(key), key));
+    }
+    loadAll(store, [...entries.values()], () =>
+      this.whenRecorded(() => {
+        use(entries);
+        for (const entry of entries.values()) store.unpin(entry);
+      }),
+    );
+  }
+
+  /**
+   * Returns the changes that bring a replica to the state before the pending ones, or undefined if a record
+   * is unreadable.
+   */
+  corrections(entries: ReadonlyMap<string, RecordEntry>): RecordChange[] | undefined {
+    const all: RecordChange[] = [];
+    for (const [name, { streamed, changes }] of this.keys) {
+      const record = changes.length > 0 ? changes[0].before : entries.get(name)?.record;
+      if (record === undefined) return undefined;
+      const { db, key } = changes[0] ?? entries.get(name);
+      if (record !== UNKNOWN && !showAlike(streamed, signatureOf(record, this.store.writers)))
+        all.push({ db, key, before: UNKNOWN, after: record });
+    }
+    return all;
+  }
+
+  /** Gives away the groups, with only their pending changes. */
+  takeGroups(): ChangeGroup[] {
+    for (const { changes } of this.groups)
+      for (const change of changes.splice(0)) if (this.pending.has(change)) changes.push(change);
+    return this.groups.splice(0);
+  }
+
+  close(): void {
+    this.dropGroups(this.groups.length);
+  }
+
+  private addChange(change: RecordChange): void {
+    const before = signatureOf(change.before, this.store.writers);
+    const after = signatureOf(change.after, this.store.writers);
+    if (before <= 0 && after <= 0) return;
+    const name = nameOf(change);
+    const difference =
+      this.keys.get(name) ?? this.addKey(name, this.isComplete && this.hasSameFlushes ? before : Number.NaN);
+    difference.changes.push(change);
+    this.pending.add(change);
+    if (after === difference.streamed) this.match(name, difference);
+  }
+
+  /** Drops the key's changes up to the one that gave the stream's record. */
+  private match(name: string, { streamed, changes }: Difference): void {
+    if (!this.hasSameFlushes) return;
+    const count =
+      changes.findLastIndex(({ after }) => signatureOf(after, this.store.writers) === streamed) + 1;
+    for (const change of changes.splice(0, count)) this.pending.delete(change);
+    if (count > 0 && changes.length === 0) this.dropKey(name);
+  }
+
+  /** Once both sides have the same flushes, drops them and the changes that they have voided. */
+  private compareFlushes(): void {
+    if (this.hasSameFlushes || String(this.streamedMarks) !== String(this.marks())) return;
+    this.hasSameFlushes = true;
+    for (const flush of [...this.pending].filter((one) => 'argv' in one)) {
+      for (const earlier of this.pending) {
+        if (earlier === flush) break;
+        if (flushes(flush, earlier.db)) this.dropOldest(earlier);
+      }
+      this.pending.delete(flush);
+    }
+    for (const [name, difference] of this.keys) this.match(name, difference);
+  }
+
+  /** No earlier change of the same key may be pending. */
+  private dropOldest(change: RecordChange | PlainCommand): void {
+    if (this.pending.delete(change) && !('argv' in change)) this.keys.get(nameOf(change))!.changes.shift();
+  }
+
+  private addKey(name: string, streamed: number): Difference {
+    const difference = { streamed, changes: [] };
+    this.keys.set(name, difference);
+    this.bytes += KEY_BYTES + name.length;
+    return difference;
+  }
+
+  private dropKey(name: string): void {
+    this.keys.delete(name);
+    this.bytes -= KEY_BYTES + name.length;
+  }
+
+  private dropGroups(count: number): void {
+    for (const { bytes, releasePages } of this.groups.splice(0, count)) {
+      this.bytes -= bytes;
+      releasePages?.();
+    }
+  }
+}

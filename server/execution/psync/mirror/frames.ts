@@ -1,0 +1,111 @@
+// A leader sends its stream to its followers in frames: a line of JSON, and the bytes that it describes.
+
+import { createHash } from 'node:crypto';
+import { digestA, digestB } from '../../../../cluster/versions/index.js';
+import { type KeyRecord, TOMBSTONE, UNKNOWN, type WriterTable } from '../../../../storage/values/index.js';
+import type { StreamPlace } from '../../../services/call/index.js';
+import type { Feature } from '../../../settings/config/index.js';
+import type { Definitions } from '../../backup/index.js';
+import type { PlainCommand, RecordChange } from '../change-group.js';
+import { indexChanges, libraryChanges } from '../definitions.js';
+
+/** The state of a stream at its end, from which a successor goes on. */
+export interface StreamState extends StreamPlace {
+  /** The streams that this one continues, each with the offset at which it does, newest first. */
+  readonly ancestors: readonly StreamPlace[];
+  readonly stampedSecond: number;
+  readonly needs: readonly (readonly [Feature, { readonly offset: number; readonly name: string }])[];
+  /** The flush marks and the digest of the definitions that a replica has at the offset. */
+  readonly marks: readonly number[];
+  readonly definitions: string;
+  /** For each replica, the oldest offset that it may ask for. */
+  readonly needed: readonly number[];
+}
+
+export interface Frame extends StreamState {
+  /** The leader's Unix time. */
+  readonly sentMs: number;
+  /** The number of bytes that follow. They end at the offset. */
+  readonly length: number;
+  /** The keys that those bytes change, by `nameOf`, and the signatures of their last records. */
+  readonly names: readonly string[];
+  readonly signatures: readonly number[];
+}
+
+export const NO_RECORD = 0;
+
+export function isSamePlace(a: Partial<StreamPlace> | undefined, b: StreamPlace | undefined): boolean {
+  return b !== undefined && a?.id === b.id && a.offset === b.offset;
+}
+
+export function nameOf({ db, key }: RecordChange): string {
+  return `${db} ${key}`;
+}
+
+export function dbIn(name: string): number {
+  return Number.parseInt(name, 10);
+}
+
+export function flushes({ argv: [name], db }: PlainCommand, flushed = db): boolean {
+  return name === 'FLUSHALL' || (name === 'FLUSHDB' && db === flushed);
+}
+
+/**
+ * Returns 52 bits that identify a record on all nodes. They are positive if it has a value. The signature of
+ * a damaged record is NaN, which equals none.
+ */
+export function signatureOf(record: KeyRecord | null, writers: WriterTable): number {
+  if (record === UNKNOWN) return Number.NaN;
+  if (record === null) return NO_RECORD;
+  const digest = digestA(record, writers) * 2 ** 20 + (digestB(record, writers) >>> 12);
+  // An expired version keeps its digest when it becomes a tombstone.
+  let values = 0;
+  for (const { type } of record.siblings) if (type !== TOMBSTONE) values++;
+  return values === 0 ? -digest : digest + values;
+}
+
+/** Whether a replica holds the same for records with these signatures. */
+export function showAlike(a: number, b: number): boolean {
+  return a === b || (a <= 0 && b <= 0);
+}
+
+const digests = new WeakMap<Definitions, string>();
+
+export function digestOf(definitions: Definitions): string {
+  if (!digests.has(definitions)) {
+    const commands = [
+      ...libraryChanges(new Map(), definitions.libraries),
+      ...indexChanges([], definitions.indexes),
+    ];
+    digests.set(definitions, createHash('sha256').update(JSON.stringify(commands.sort())).digest('base64'));
+  }
+  return digests.get(definitions)!;
+}
+
+/** Finds the frames in bytes that arrive in pieces. */
+export class FrameSplitter {
+  private line = '';
+  private frame: Frame | undefined;
+  private missing = 0;
+  private readonly bytes: Buffer[] = [];
+
+  *take(piece: string): Iterable<[Frame, Buffer[]]> {
+    for (let at = 0; at < piece.length; ) {
+      if (this.frame === undefined) {
+        const end = piece.indexOf('\n', at);
+        this.line += piece.slice(at, end === -1 ? undefined : end);
+        if (end === -1) return;
+        this.frame = JSON.parse(this.line) as Frame;
+        [this.line, this.missing, at] = ['', this.frame.length, end + 1];
+      }
+      // A short buffer from the pool would keep the whole pool in memory.
+      const part = Buffer.allocUnsafeSlow(Math.min(this.missing, piece.length - at));
+      at += part.write(piece.slice(at), 'latin1');
+      if (part.length > 0) this.bytes.push(part);
+      this.missing -= part.length;
+      if (this.missing > 0) return;
+      yield [this.frame, this.bytes.splice(0)];
+      this.frame = undefined;
+    }
+  }
+}

@@ -1,0 +1,169 @@
+import type { ChangeGroup } from '../change-group.js';
+import type { PsyncHost } from '../host.js';
+import { ReplicationBacklog } from '../replication-backlog.js';
+import { ANSWER_BYTES, type FeedReply, FORGOTTEN, type MirrorQuestion } from '../wire.js';
+import {
+  dbIn,
+  type Frame,
+  flushes,
+  isSamePlace,
+  NO_RECORD,
+  nameOf,
+  type StreamState,
+  showAlike,
+  signatureOf,
+} from './frames.js';
+
+/** Replicas do not wait for a mirror that is behind by more than this. */
+const LATE_MS = 1000;
+/** A mirror that is behind by more than this is forgotten, and begins again. */
+const LOST_MS = 30_000;
+/** A stream keeps all its frames until they are so long, or so old. */
+const EARLY_BYTES = 8 << 20;
+const EARLY_MS = 5000;
+
+interface MirrorFeed {
+  readonly frames: ReplicationBacklog;
+  asked: MirrorQuestion;
+  askedMs: number;
+  waiting: FeedReply | undefined;
+  isAwaited: boolean;
+}
+
+/**
+ * The leader's side of its followers' mirrors.
+ *
+ * Promise: replicas get no byte before every prompt mirror has it, so none is ahead of the next leader.
+ */
+export class MirrorFeeds {
+  /** By the name of the member. */
+  private readonly feeds = new Map<string, MirrorFeed>();
+  private readonly changed = new Map<string, number>();
+  /** All frames so far. With them, a mirror of the last leader goes on without a new comparison. */
+  private early: ReplicationBacklog | undefined = new ReplicationBacklog();
+
+  constructor(
+    private readonly host: PsyncHost,
+    private readonly stream: { readonly backlog: ReplicationBacklog; readonly state: StreamState },
+  ) {}
+
+  /** The offset up to which replicas may get the stream. */
+  get released(): number {
+    let offset = this.stream.backlog.end;
+    for (const { isAwaited, asked } of this.feeds.values())
+      if (isAwaited) offset = Math.min(offset, asked.mirrored);
+    return offset;
+  }
+
+  /** The members that could continue the stream. */
+  get ready(): string[] {
+    return [...this.feeds]
+      .filter(([, { isAwaited, asked }]) => isAwaited && asked.isReady)
+      .map(([name]) => name);
+  }
+
+  /** Must be called before the group is encoded, which drops its records. */
+  sign(group: ChangeGroup): void {
+    const { node, store } = this.host.cluster;
+    if (node.topology.alone) return;
+    for (const change of group.changes) {
+      if ('argv' in change) group.signed.push(change);
+      else {
+        const signature = signatureOf(change.after, store.writers);
+        if (signature > 0 || !showAlike(signatureOf(change.before, store.writers), signature))
+          group.signed.push({ name: nameOf(change), signature });
+      }
+    }
+  }
+
+  /** Passes on the bytes of these groups, which have just entered the backlog. */
+  add(groups: readonly ChangeGroup[], bytes: readonly Buffer[]): void {
+    if (this.feeds.size === 0 && this.early === undefined) return;
+    const { changed } = this;
+    for (const { signed } of groups)
+      for (const one of signed) {
+        if ('name' in one) changed.set(one.name, one.signature);
+        else if (flushes(one))
+          for (const name of changed.keys()) if (flushes(one, dbIn(name))) changed.set(name, NO_RECORD);
+      }
+    const frame = this.frameOf(bytes);
+    changed.clear();
+    this.early?.add(frame, this.host.clock.elapsed());
+    for (const feed of this.feeds.values()) {
+      feed.frames.add(frame, this.host.clock.elapsed());
+      answer(feed);
+    }
+  }
+
+  read(asked: MirrorQuestion, waiting: FeedReply): void {
+    const askedMs = this.host.clock.elapsed();
+    if (asked.read === 0) return this.open(asked, waiting);
+    const feed = this.feeds.get(asked.member);
+    if (feed?.asked.name !== asked.name || asked.read < feed.frames.start)
+      return waiting({ failure: FORGOTTEN });
+    Object.assign(feed, { asked, askedMs, waiting });
+    feed.isAwaited ||= asked.mirrored >= 0 && !isBehind(feed, askedMs - LATE_MS / 2);
+    feed.frames.trim(asked.read, feed.frames.end - asked.read);
+    if (asked.read < feed.frames.end) answer(feed);
+  }
+
+  /**
+   * Stops waiting for late mirrors, after a majority has confirmed that this node led at `ledMs`. Without
+   * that proof, a mirror may be silent because its node has taken over.
+   */
+  passLate(ledMs: number): void {
+    for (const feed of this.feeds.values()) if (isBehind(feed, ledMs - LATE_MS)) feed.isAwaited = false;
+  }
+
+  tick(now: number, patienceMs: number): void {
+    const { early } = this;
+    if (early && (early.end > EARLY_BYTES || now - (early.addedMsAt(0) ?? now) > EARLY_MS))
+      this.early = undefined;
+    const most = this.host.settings.values.clientOutputBufferLimit.slave.hard || Infinity;
+    for (const [member, feed] of this.feeds) {
+      if (isBehind(feed, now - LOST_MS) || feed.frames.end - feed.asked.read > most) this.forget(member);
+      else if (now - feed.askedMs >= patienceMs) answer(feed);
+    }
+  }
+
+  close(): void {
+    for (const member of this.feeds.keys()) this.forget(member);
+  }
+
+  private open(asked: MirrorQuestion, reply: FeedReply): void {
+    const { backlog, state } = this.stream;
+    const askedMs = this.host.clock.elapsed();
+    const early = isSamePlace(asked.from, state.ancestors[0]) ? this.early : undefined;
+    const frames = new ReplicationBacklog();
+    frames.add(early ? [...early.buffers, ...this.frameOf([])] : this.frameOf(backlog.buffers), askedMs);
+    this.forget(asked.member);
+    this.feeds.set(asked.member, { frames, asked, askedMs, waiting: undefined, isAwaited: false });
+    reply(early ? asked.from! : {}, frames.read(0, ANSWER_BYTES));
+  }
+
+  private forget(member: string): void {
+    this.feeds.get(member)?.waiting?.({ failure: FORGOTTEN });
+    this.feeds.delete(member);
+  }
+
+  private frameOf(bytes: readonly Buffer[]): Buffer[] {
+    const frame: Frame = {
+      ...this.stream.state,
+      sentMs: this.host.clock.now(),
+      length: bytes.reduce((sum, { length }) => sum + length, 0),
+      names: [...this.changed.keys()],
+      signatures: [...this.changed.values()],
+    };
+    return [Buffer.from(`${JSON.stringify(frame)}\n`, 'latin1'), ...bytes];
+  }
+}
+
+function isBehind({ frames, asked }: MirrorFeed, ms: number): boolean {
+  return (frames.addedMsAt(asked.read) ?? Infinity) < ms;
+}
+
+function answer(feed: MirrorFeed): void {
+  const { waiting, frames, asked } = feed;
+  feed.waiting = undefined;
+  waiting?.({}, frames.read(asked.read, ANSWER_BYTES));
+}

@@ -1,0 +1,88 @@
+import { randomId } from '../../../../cluster/membership/index.js';
+import { ClusterLevel, ONLY_GROUP } from '../../../../cluster/ring/index.js';
+import type { PeerId } from '../../../../cluster/rpc/index.js';
+import type { PsyncHost } from '../host.js';
+import { askPeer, type MirrorQuestion } from '../wire.js';
+import { isSamePlace } from './frames.js';
+import { type Inheritance, Mirror } from './mirror.js';
+
+/** A mirror is dropped if its source has been silent for so long. */
+const UNFED_MS = 30_000;
+const OPEN_EVERY_MS = 100;
+
+/** Keeps a mirror of the present leader's stream on a follower, while there is such a stream. */
+export class Mirroring {
+  private mirror: Mirror | undefined;
+  private opening: { readonly source: PeerId } | undefined;
+  private openedMs = 0;
+  private isTakingOver = false;
+
+  constructor(private readonly host: PsyncHost) {}
+
+  get isReady(): boolean {
+    return this.mirror?.isReady === true;
+  }
+
+  /** Whether the member is expected to have a mirror. */
+  suits(member: PeerId): boolean {
+    const { topology } = this.host.cluster.node;
+    const { unsharded, clusterLevel, alive, filling } = topology;
+    const isWhole =
+      alive[member] === 1 && filling[member] === 0 && topology.sources(ONLY_GROUP).includes(member);
+    return unsharded && clusterLevel >= ClusterLevel.Mirrors && isWhole;
+  }
+
+  /** Call this only while this node has no stream, because the store has one tap. */
+  tick(now: number): void {
+    const { node, leaderReads } = this.host.cluster;
+    const { leader } = leaderReads.jobs.barrier;
+    const { mirror } = this;
+    const isFollowed = leader !== node.topology.self && node.members.greetings[leader]?.isFollowed === true;
+    if (this.isTakingOver || (mirror === undefined && !isFollowed)) return;
+    mirror?.tick();
+    const isUseless = mirror !== undefined && (mirror.isEnded || now - mirror.heardMs > UNFED_MS);
+    if (isUseless || !this.suits(node.topology.self)) return this.stop();
+    const isFed = (mirror?.source === leader && !mirror.isCut) || this.opening?.source === leader;
+    if (isFollowed && !isFed && now - this.openedMs >= OPEN_EVERY_MS) this.open(leader, now);
+  }
+
+  /** Ends the mirroring. `done` gets the stream that this node can continue as its leader, if any. */
+  takeOver(done: (inheritance: Inheritance | undefined) => void): void {
+    const { mirror } = this;
+    this.opening = undefined;
+    if (mirror === undefined) return done(undefined);
+    this.isTakingOver = true;
+    mirror.bequeath((inheritance) => {
+      this.isTakingOver = false;
+      this.stop();
+      // Otherwise the last leader would keep its replicas waiting, in case it leads again.
+      if (inheritance) askPeer(this.host, mirror.source, { ask: 'end', id: inheritance.state.id }, () => {});
+      done(inheritance);
+    });
+  }
+
+  stop(): void {
+    this.mirror?.end();
+    this.mirror = this.opening = undefined;
+  }
+
+  private open(source: PeerId, now: number): void {
+    const { host } = this;
+    const { members, self } = host.cluster.node.topology;
+    const opening = { source };
+    [this.opening, this.openedMs] = [opening, now];
+    const [member, name] = [members[self].name, randomId(host.random)];
+    const question: MirrorQuestion = { ask: 'mirror', member, name, read: 0, mirrored: -1, isReady: false };
+    askPeer(host, source, { ...question, from: this.mirror?.place }, (state, bytes) => {
+      if (this.opening !== opening) return;
+      this.opening = undefined;
+      // The old mirror is kept until here, because the new leader may fail before it has a stream.
+      if (state.failure !== undefined) return;
+      if (state.id === undefined) {
+        this.mirror?.end();
+        this.mirror = new Mirror(host);
+      } else if (!isSamePlace(state, this.mirror?.place)) return;
+      this.mirror!.follow(source, question, bytes);
+    });
+  }
+}
