@@ -1,3 +1,4 @@
+import { ONLY_GROUP } from '../../../cluster/ring/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import {
@@ -75,7 +76,9 @@ const psync: ServerCommandSpec = {
   run(call) {
     const { argv, client } = call;
     if (client.isReplica) return;
-    if (isOneOfSeveral(call)) return call.reply.error(NO_OWN_STREAM);
+    // A tool that follows every master would apply each write several times.
+    const hasNoSlots = client.isOnClusterPort && call.server.topology()?.coordinates(ONLY_GROUP) === false;
+    if (isOneOfSeveral(call) || hasNoSlots) return call.reply.error(NO_OWN_STREAM);
     if (argv[3]?.toLowerCase() === 'failover')
       return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     const next = parseInt64(argv[2]);
