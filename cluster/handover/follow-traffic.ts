@@ -35,6 +35,8 @@ const AGAIN_BY_PEER_MS = 20;
 const LONGEST_PAUSE_MS = 300_000;
 
 const EFFECT = 'effect';
+/** An answer that is no number cancels the effects of all nodes. */
+const VETO = 'no';
 
 export interface FollowSettings {
   /**
@@ -56,6 +58,8 @@ interface FollowParts extends LeaderCatchUpParts {
  * Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back.
  */
 export class FollowTraffic implements NodePart {
+  /** Whether replicas that follow this node by PSYNC would have to copy anew if the peer took the lead. */
+  costsCopy: (peer: PeerId) => boolean = () => false;
   readonly rests = true;
   readonly handover: Handover;
   readonly succession: Succession;
@@ -91,6 +95,7 @@ export class FollowTraffic implements NodePart {
   answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
     if (question === FOLLOWS) return reply(this.succession.answer(peer));
     if (question !== EFFECT) return this.handover.answer(peer, question, reply);
+    if (this.costsCopy(peer)) return reply(VETO);
     const topology = this.context.topology();
     const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
     reply(`${moved} ${saved}`);

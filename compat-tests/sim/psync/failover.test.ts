@@ -1,6 +1,7 @@
 // The next leader continues the stream from its mirror.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { Feed } from '../../../server/execution/psync/feed.js';
 import { Differences } from '../../../server/execution/psync/mirror/differences.js';
 import { Mirror } from '../../../server/execution/psync/mirror/mirror.js';
 import { MirrorFeeds } from '../../../server/execution/psync/mirror/mirror-feeds.js';
@@ -220,6 +221,27 @@ it('every second around a failover can be restored, with the writes that were ac
   expect(seconds.at(-1)! - seconds[0] + 1).toBe(seconds.length);
   for (const [second, steps] of replica.stepsBySecond)
     expect([0, 1, 2]).toContain(scene.sentBySecond.get(second)! - steps);
+});
+
+it('write traffic moves the lead only after a copy has ended', async () => {
+  const scene = new Scene(1, { handoverMinWrites: 5 });
+  const resume = omit(Feed, 'fetch');
+  await scene.run(6000, () => scene.third).finally(resume);
+  expect(scene.leader.address).toBe(scene.first.address);
+  for (let i = 0; i < 30 && scene.leader !== scene.third; i++) await scene.run(1000, () => scene.third);
+  expect(scene.leader.address).toBe(scene.third.address);
+  expect(await wrongsOf(scene)).toEqual([]);
+});
+
+it('a change of the leader does not prolong the wait for a replica that has gone', async () => {
+  const scene = await followed();
+  scene.replica.cut();
+  scene.world.runFor(70_000);
+  scene.putFirst(scene.second);
+  scene.world.runFor(40_000);
+  expect(scene.second.instance!.store.tap).not.toBeNull();
+  scene.world.runFor(20_000);
+  expect(scene.second.instance!.store.tap).toBeNull();
 });
 
 for (const seed of SEEDS)

@@ -35,6 +35,8 @@ export class ChangeStream {
   readonly mirrors: MirrorFeeds;
   /** For each replica, the oldest offset that it may ask for. */
   needed: readonly number[] = [];
+  /** How much longer the stream is kept if no replica asks for it. */
+  keptMs = 0;
   readonly recorder: Recorder;
   /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
   readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
@@ -85,6 +87,7 @@ export class ChangeStream {
     this.ancestors = [{ id, offset }, ...ancestors].slice(0, MOST_ANCESTORS);
     this.backlog = inheritance.backlog;
     this.needs = new Map(needs);
+    this.keptMs = inheritance.state.keptMs;
     [this.facts, this.needed, this.stampedSecond] = [{ marks, definitions }, needed, stampedSecond];
     for (const group of inheritance.groups) this.take(group);
   }
@@ -97,6 +100,7 @@ export class ChangeStream {
       ancestors,
       stampedSecond,
       needed,
+      keptMs: this.keptMs,
       needs: [...this.needs],
       ...this.facts,
     };

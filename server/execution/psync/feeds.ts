@@ -1,3 +1,4 @@
+import type { PeerId } from '../../../cluster/rpc/index.js';
 import type { Feature } from '../../settings/config/index.js';
 import { ChangeStream } from './change-stream.js';
 import { MissingFeature } from './features.js';
@@ -47,14 +48,18 @@ export class Feeds {
 
   constructor(private readonly host: PsyncHost) {
     this.mirroring = new Mirroring(host);
+    host.cluster.followTraffic.costsCopy = (peer) =>
+      this.stream !== undefined &&
+      (!this.maySucceed(peer) || this.living.some(({ acked }) => acked === undefined));
   }
 
   /** Whether this node leads, and some follower could not continue its stream yet. */
   get lacksSuccessors(): boolean {
     const { stream, mirroring } = this;
     if (!this.mayLead || (stream === undefined && !mirroring.isReady)) return false;
-    const { peers, members } = this.host.cluster.node.topology;
-    return peers.some((peer) => mirroring.suits(peer) && !stream?.mirrors.ready.includes(members[peer].name));
+    return this.host.cluster.node.topology.peers.some(
+      (peer) => mirroring.suits(peer) && !this.maySucceed(peer),
+    );
   }
 
   answer(question: FeedQuestion, reply: FeedReply): void {
@@ -116,6 +121,10 @@ export class Feeds {
   private get mayLead(): boolean {
     const { node, leaderReads, availability } = this.host.cluster;
     return node.ready && leaderReads.jobs.barrier.leader === node.topology.self && !availability.isCutOff;
+  }
+
+  private maySucceed(peer: PeerId): boolean {
+    return this.stream?.mirrors.ready.includes(this.host.cluster.node.topology.members[peer].name) === true;
   }
 
   private tellIfFollowed(now: number): void {
@@ -185,8 +194,8 @@ export class Feeds {
       this.isStarting = false;
       if (inheritance === undefined && this.living.length === 0) return;
       this.stream = new ChangeStream(this.host, term, () => this.passOnNews(), inheritance);
-      const [{ needed }, now] = [this.stream, this.host.clock.elapsed()];
-      this.awaited = { count: needed.length, offset: Math.min(...needed), untilMs: now + KEPT_MS };
+      const [{ needed, keptMs }, now] = [this.stream, this.host.clock.elapsed()];
+      this.awaited = { count: needed.length, offset: Math.min(...needed), untilMs: now + keptMs };
       this.tellIfFollowed(now);
       this.startFeeds();
     });
@@ -209,6 +218,7 @@ export class Feeds {
     const needed = [...this.feeds.values()].flatMap((feed) => feed.neededOf(stream) ?? []);
     for (let i = 0; i < awaited.count && now < awaited.untilMs; i++) needed.push(awaited.offset);
     stream.needed = needed;
+    stream.keptMs = Math.max(awaited.untilMs, ...this.living.map(({ askedMs }) => askedMs + KEPT_MS)) - now;
     if (needed.length === 0) stream.end('no replica follows');
     else stream.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity);
   }

@@ -20,6 +20,7 @@ export function joinBridge(
   );
   const joined = groups.slice(0, Math.max(0, last) + 1);
   // The last leader's final round is often applied only by its successor. Its own time is earlier.
+  // Expiries may be dated too early by this, but a restore drops expired keys anyway.
   let writtenMs = stampedMs;
   for (const { changes, beganMs } of joined)
     for (const one of changes) {

@@ -20,6 +20,7 @@ export interface StreamState extends StreamPlace {
   readonly definitions: string;
   /** For each replica, the oldest offset that it may ask for. */
   readonly needed: readonly number[];
+  readonly keptMs: number;
 }
 
 export interface Frame extends StreamState {
