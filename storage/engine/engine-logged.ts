@@ -185,6 +185,17 @@ export class LoggedEngine implements StorageEngine {
     return new Promise((resolve) => (this.isOpen ? this.backlog.settle(resolve) : resolve(null)));
   }
 
+  /** Calls `run` when the database has synced the batches so far, holds no half of one, and writes none. */
+  betweenBatches<Result>(run: () => Result): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (!this.isOpen) return reject(new Error(CLOSED));
+      this.backlog.settle((refusal) => {
+        const error = refusal ?? errorOf(() => resolve(run()));
+        if (error !== null) reject(error);
+      });
+    });
+  }
+
   batch(): WriteBatch {
     return new LoggedBatch(this, new LogFrame(this.slabs));
   }

@@ -1,6 +1,7 @@
 // A sorted store of byte keys and values, which knows nothing about records. To open one, import the
 // implementation directly: `engine-disk.ts` is RocksDB with a commit log in front of it.
 
+export { type DatabaseFile, isDatabaseFile } from './copy/database-file.js';
 export type { EngineStats } from './engine.js';
 export {
   type Done,

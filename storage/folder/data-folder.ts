@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { hasCommitLog } from '../engine/commit-log-files.js';
 import { isOpenElsewhere } from '../engine/database-lock.js';
 import { makeFolderDurably, renameDurably } from '../engine/durable-names.js';
+import { COPY_FOLDER, settleCopyFolders } from './copy-folders.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
 
 /**
@@ -129,6 +130,9 @@ export interface DataFolder {
    * damaged, or leave them out of date.
    */
   markRows(rows: keyof typeof FORMAT_WITH): Promise<void>;
+  readonly format: number;
+  /** Raises the format to that of a folder whose files this one takes over. Rejects an unknown format. */
+  raiseFormat(format: number): Promise<void>;
   /** True once `markSplitRows` has succeeded, in this or an earlier run. */
   hasSplitRows: boolean;
   /** Raises the folder's format before a long row is first stored in parts. */
@@ -197,6 +201,7 @@ async function openLocked(
       }
     : await firstIdentity(dir, options);
   await writeIdentity(dir, identity);
+  await settleCopyFolders(join(dir, DATABASE));
   return folderOf(dir, identity, options, unlock, found?.cleanShutdown === true);
 }
 
@@ -294,6 +299,10 @@ function folderOf(
     markStamped: () =>
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
     markRows: (rows) => change({ format: Math.max(identity.format, FORMAT_WITH[rows]) }),
+    get format() {
+      return identity.format;
+    },
+    raiseFormat: async (format) => change({ format: Math.max(identity.format, knownFormat(format)) }),
     hasSplitRows: identity.format >= FORMAT_WITH_SPLIT_ROWS,
     async markSplitRows() {
       if (!this.hasSplitRows) await change({ format: Math.max(identity.format, FORMAT_WITH_SPLIT_ROWS) });
@@ -306,6 +315,11 @@ function folderOf(
       await unlock();
     },
   };
+}
+
+function knownFormat(format: number): number {
+  if (!FORMATS.includes(format)) throw new Error(`this program cannot read data of format ${format}`);
+  return format;
 }
 
 function formatAfterStop({ format }: Identity, databasePath: string): number {
@@ -363,7 +377,8 @@ async function makeFolder(dir: string): Promise<void> {
 /** Whether the node reserves this file name in its data folder. Case is ignored, as on some file systems. */
 export function isOwnName(name: string): boolean {
   const lower = name.toLowerCase();
-  return lower === DATABASE || lower === IDENTITY_FILE || IGNORED_NAMES.has(lower) || BROKEN.test(lower);
+  const isDatabase = lower === DATABASE || BROKEN.test(lower) || COPY_FOLDER.test(lower);
+  return isDatabase || lower === IDENTITY_FILE || IGNORED_NAMES.has(lower);
 }
 
 /** Whether every user of the machine has access to the data folder and its database. */

@@ -3,15 +3,13 @@
 //
 //     masked crc32c:u32 of what follows the length | length:u16 | type:u8 | bytes
 import { closeSync, openSync, readSync } from 'node:fs';
-import { crc32c } from './crc32c.js';
+import { maskedCrc32c } from './crc32c.js';
 import { hasBlankSector } from './sectors.js';
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const TYPE_AT = 6;
 const Fragment = { whole: 1, first: 2, middle: 3, last: 4 } as const;
-/** RocksDB rotates a checksum and adds this number before it stores it. */
-const MASK_DELTA = 0xa282ead8;
 
 export interface LogRecord {
   /** The record's offset in its file. */
@@ -107,8 +105,7 @@ function endOf(block: Buffer, at: number): number {
 function fragmentAt(block: Buffer, at: number): Buffer | null {
   const end = endOf(block, at);
   if (end > block.length) return null;
-  const crc = crc32c(block.subarray(at + TYPE_AT, end));
-  const masked = (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
+  const masked = maskedCrc32c(block.subarray(at + TYPE_AT, end));
   return masked === block.readUInt32LE(at) ? block.subarray(at + HEADER_BYTES, end) : null;
 }
 

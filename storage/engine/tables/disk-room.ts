@@ -11,7 +11,7 @@ export const ROOM_TO_OPEN_BYTES = 8 << 20;
  * MB replayed. The logs are this short after a flush.
  */
 const SHORT_LOG_BYTES = 4 << 20;
-const AMPLE_ROOM_BYTES = 256 << 20;
+export const AMPLE_ROOM_BYTES = 256 << 20;
 
 /**
  * Whether the disk has enough space to open the database, which writes its logs out as tables before deleting

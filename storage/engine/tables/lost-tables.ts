@@ -33,6 +33,6 @@ function damage(number: string, state = 'is missing'): string {
   return `Corruption: the table file ${fileOf(number)} ${state}`;
 }
 
-function fileOf(number: string): string {
+export function fileOf(number: string): string {
   return `${number.padStart(6, '0')}.sst`;
 }

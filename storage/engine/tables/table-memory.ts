@@ -1,8 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { ByteCursor, entriesOf, FOOTER_BYTES, MAGIC } from './table-format.js';
 
-// The footer of a table file, as defined in RocksDB's `table/format.h`.
-const FOOTER_BYTES = 53;
-const MAGIC = Buffer.from('f7cff485b741e288', 'hex');
 /** The metadata blocks that are read here take about 1 KB, so a block longer than this is damaged. */
 const MOST_BLOCK_BYTES = 64 * 1024;
 
@@ -37,40 +35,8 @@ function readAt(file: number, position: number, length: number): Buffer {
   return bytes;
 }
 
-/**
- * Reads the entries of an uncompressed block. `handle` starts with the block's offset and length. Each key is
- * stored as a suffix to a prefix of the previous key.
- */
+/** Reads the entries of an uncompressed block. `handle` starts with the block's offset and length. */
 function readBlock(file: number, handle: Buffer): Map<string, Buffer> {
   const place = new ByteCursor(handle);
-  const block = readAt(file, place.varint(), place.varint());
-  const end = block.length - 4 * (1 + block.readUInt32LE(block.length - 4));
-  const entries = new Map<string, Buffer>();
-  const cursor = new ByteCursor(block);
-  for (let name = ''; cursor.at < end; ) {
-    const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
-    name = name.slice(0, shared) + cursor.take(own).latin1Slice();
-    entries.set(name, cursor.take(valueBytes));
-  }
-  return entries;
-}
-
-class ByteCursor {
-  at = 0;
-
-  constructor(private readonly bytes: Buffer) {}
-
-  /** Reads a variable-length integer. Throws if the buffer ends first. */
-  varint(): number {
-    for (let value = 0, factor = 1; ; factor *= 128) {
-      const byte = this.bytes.readUInt8(this.at++);
-      value += (byte & 0x7f) * factor;
-      if (byte < 0x80) return value;
-    }
-  }
-
-  take(length: number): Buffer {
-    this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
-  }
+  return entriesOf(readAt(file, place.varint(), place.varint()));
 }

@@ -1,0 +1,121 @@
+import { type FileHandle, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { putLogged } from '../backlog.js';
+import { makeFolderDurably, renameDurably } from '../durable-names.js';
+import type { Done, StorageEngine } from '../engine.js';
+import { RocksEngine, rocksOptionsFor } from '../engine-rocksdb.js';
+import { SYSTEM_CLOCK } from '../log-clock.js';
+import { readLog } from '../recovery/rocks-log.js';
+import { SplittingEngine } from '../split/engine-split.js';
+import { syncFolder } from '../sync-folder.js';
+import { ROOM_TO_OPEN_BYTES, roomBytes } from '../tables/disk-room.js';
+import { isSoundTable } from '../tables/verify-table.js';
+import type { DatabaseFile } from './database-file.js';
+
+/** This file has a line for each table that belongs to the copy. RocksDB ignores it. */
+const LIST = 'copied-tables';
+const UNFINISHED = '.part';
+/** The copy is opened beside the node's own database, so it gets the buffers of a small node. */
+const OPTIONS = rocksOptionsFor(512 << 20);
+
+/**
+ * Gathers the files of another node's database in a folder. Only one call may be under way at a time.
+ *
+ * Promise: a file has its own name only when it is whole, synced, and matches RocksDB's checksums. These date
+ * from when the source wrote the file, so they cover its disk as well as the network.
+ */
+export class ReceivedFiles {
+  private files: readonly DatabaseFile[] = [];
+  private writing: FileHandle | undefined;
+  /** The previous file is checked and synced while the next one arrives. */
+  private finishing: Promise<void> = Promise.resolve();
+
+  constructor(private readonly folder: string) {}
+
+  /** Begins a copy. Returns for each file whether an earlier copy from the same source has brought it. */
+  async expect(source: string, files: readonly DatabaseFile[]): Promise<boolean[]> {
+    const { folder } = this;
+    await this.close();
+    await makeFolderDurably(folder);
+    const lines = files.map(({ name, bytes, writtenMs }) => `${source} ${name} ${bytes} ${writtenMs};`);
+    const before = new Set((await readFile(join(folder, LIST), 'latin1').catch(() => '')).split('\n'));
+    const others = new Set(await readdir(folder));
+    const has = files.map(({ name }, i) => isTable(name) && before.has(lines[i]) && others.delete(name));
+    others.delete(LIST);
+    for (const name of others) await rm(join(folder, name));
+    // Otherwise a power loss could bring back another table under a name of the new list.
+    await syncFolder(folder);
+    await writeFile(join(folder, LIST), lines.join('\n'), { flush: true });
+    const needed = files.reduce((sum, { bytes }, i) => sum + (has[i] ? 0 : bytes), ROOM_TO_OPEN_BYTES);
+    if (roomBytes(folder) < needed) throw new Error(`the disk has no room for ${needed} more bytes`);
+    this.files = files;
+    return has;
+  }
+
+  /** Takes the pieces in order. Damage is reported by a later call, as a corruption (`isCorruption`). */
+  async write(index: number, at: number, piece: Buffer): Promise<void> {
+    const { name, bytes } = this.files[index];
+    this.writing ??= await open(join(this.folder, name + UNFINISHED), 'w+');
+    for (let from = 0; from < piece.length; )
+      from += (await this.writing.write(piece, from, piece.length - from, at + from)).bytesWritten;
+    if (at + piece.length < bytes) return;
+    await this.finishing;
+    this.finishing = this.finish(name, this.writing);
+    this.finishing.catch(() => {});
+    this.writing = undefined;
+  }
+
+  private async finish(name: string, file: FileHandle): Promise<void> {
+    const path = join(this.folder, name + UNFINISHED);
+    const check = async (): Promise<boolean> =>
+      isTable(name) ? isSoundTable(file) : readLog(path, () => {}) === null;
+    const [, isSound] = await Promise.all([file.sync(), check()]).finally(() => file.close());
+    if (!isSound) throw new Error(`Corruption: the file ${name} does not match its checksums`);
+    await renameDurably(path, join(this.folder, name));
+  }
+
+  /** Makes a database of the files, once all are written. */
+  async complete(): Promise<void> {
+    await this.finishing;
+    const manifest = this.files.find(({ name }) => name.startsWith('MANIFEST'));
+    await writeFile(join(this.folder, 'CURRENT'), `${manifest?.name}\n`, { flush: true });
+  }
+
+  /** Opens the complete database for `change`, and syncs the result. */
+  async edit(change: (copy: StorageEngine, done: Done) => void): Promise<void> {
+    const rocks = new RocksEngine(this.folder, OPTIONS);
+    const copy = new SplittingEngine(rocks, SYSTEM_CLOCK.defer);
+    await copy.open();
+    await new Promise<void>((resolve, reject) => {
+      const loss = rocks.dropped ? new Error(`Corruption: ${rocks.dropped.reason}`) : rocks.findLostTable();
+      if (loss !== null) return reject(loss);
+      change(copy, (error) => {
+        if (error !== null) return reject(error);
+        // The source's commit log is no part of the copy, and a start must not miss it.
+        const batch = copy.batch();
+        putLogged(batch, 0, false);
+        batch.write(true, (failure) => (failure === null ? resolve() : reject(failure)));
+      });
+    }).finally(() => copy.close());
+  }
+
+  /** Leaves only the database in the folder. The copy cannot be resumed afterwards. */
+  seal(): Promise<void> {
+    return rm(join(this.folder, LIST));
+  }
+
+  async discard(): Promise<void> {
+    await this.close();
+    await rm(this.folder, { recursive: true, force: true });
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([this.finishing, this.writing?.close()]);
+    this.finishing = Promise.resolve();
+    this.writing = undefined;
+  }
+}
+
+function isTable(name: string): boolean {
+  return name.endsWith('.sst');
+}

@@ -1,0 +1,38 @@
+// The folders beside `db/` that a copy of table files uses, and the step that puts a copy in its place.
+import { existsSync, lstatSync, statSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { renameDurably } from '../engine/durable-names.js';
+
+export const COPY_FOLDER = /^db\.(links|copy|next)$/;
+const WHOLLY = { recursive: true, force: true };
+
+/** The folder of the hard links that a source keeps for other nodes. */
+export function linksPathOf(databasePath: string): string {
+  return `${databasePath}.links`;
+}
+
+/** The folder in which the files of another node arrive. */
+export function copyPathOf(databasePath: string): string {
+  return `${databasePath}.copy`;
+}
+
+/** False if the database is a symbolic link or a mount point, so that a copy would be on the wrong disk. */
+export function isReplaceable(databasePath: string): boolean {
+  const found = lstatSync(databasePath);
+  return found.isDirectory() && found.dev === statSync(dirname(databasePath)).dev;
+}
+
+/** Replaces the closed database with the synced copy. After the first rename, any start does the rest. */
+export async function replaceWithCopy(databasePath: string): Promise<void> {
+  await renameDurably(copyPathOf(databasePath), `${databasePath}.next`);
+  await settleCopyFolders(databasePath);
+}
+
+/** Completes a replacement that has begun, and deletes the links that an earlier process has left. */
+export async function settleCopyFolders(databasePath: string): Promise<void> {
+  await rm(linksPathOf(databasePath), WHOLLY);
+  if (!existsSync(`${databasePath}.next`)) return;
+  await rm(databasePath, WHOLLY);
+  await renameDurably(`${databasePath}.next`, databasePath);
+}
