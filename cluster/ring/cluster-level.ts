@@ -95,6 +95,8 @@ export const ClusterLevel = {
   ReadChecks: 20,
   /** Followers mirror the stream of changes, so that the next leader can continue it. */
   Mirrors: 21,
+  /** From this level, a new disk of an unsharded cluster is filled with table files (`table-copy/`). */
+  TableFiles: 21,
 } as const;
 
 /**

@@ -94,6 +94,12 @@ export const REPLICATION = {
     'Repair traffic, per second. The default applies only while the node serves clients.',
     mutableBytes,
   ),
+  'table-copy-min-bytes': row(
+    memory(0, 1024 * 1024 * GB),
+    '100mb',
+    'A node of an unsharded cluster that has so many bytes of keys and values lets new and emptied nodes copy its table files. Less data is copied key by key.',
+    mutableBytes,
+  ),
   'gc-grace': row(
     orAuto(integer(1, 31_536_000)),
     'auto',
