@@ -18,6 +18,7 @@ export { OldFolderWitness } from './old-folder-witness.js';
 export { StreamPace, servedBy } from './stream-pace.js';
 export { SweepWrites } from './sweep-writes.js';
 export { FLUSHING_ROW, Sweeper } from './sweeper.js';
+export { TokenBucket } from './token-bucket.js';
 export { TombstoneCollector } from './tombstone-collector.js';
 export { isSettled } from './tombstone-vote.js';
 export { WatchedKeys } from './watched-keys.js';

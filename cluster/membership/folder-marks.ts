@@ -74,6 +74,8 @@ export class FolderMarks {
    * about to end.
    */
   isRefused = false;
+  /** True while copied table files may replace the records. They may hold values that were deleted since. */
+  isProvisional = false;
   mark: number;
   upTo: number;
   private lostAt: number;
@@ -145,6 +147,7 @@ export class FolderMarks {
    */
   advance(done: (error: Error | null, mark: number) => void): void {
     if (this.holdsNode) return done(new Error('the data folder is old'), 0);
+    if (this.isProvisional) return done(new Error('the database is provisional'), 0);
     const mark = this.nextMark(this.mark);
     this.mark = mark;
     this.save(true, (error) => done(error, mark));

@@ -7,6 +7,7 @@ import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
 import type {
+  CopyProgress,
   CrossSlotUse,
   MemberFacts,
   MemberView,
@@ -294,6 +295,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(Number.isInteger(said.clusterClientPort) && { clusterClientPort: said.clusterClientPort }),
+      ...(said.copy && { copy: copyOf(said.copy) }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),
@@ -304,6 +306,10 @@ function parseFacts(text: string): MemberFacts | undefined {
   } catch {
     return undefined;
   }
+}
+
+function copyOf({ bytes, total, secondsLeft }: Record<string, unknown>): CopyProgress {
+  return { bytes: Number(bytes), total: Number(total), secondsLeft: Number(secondsLeft) };
 }
 
 function claimOf({ group, round }: Record<string, unknown>): ScriptClaim {

@@ -67,6 +67,8 @@ export interface Greeting {
    * knows.
    */
   readonly line?: Line;
+  /** The sender's release, if a node with a new disk may copy its table files. */
+  readonly tables?: string | undefined;
   /** The sender's `replica-priority`. It is omitted if it is the default. */
   readonly priority?: number | undefined;
   /** True if the sender's data folder is new, and has Redis files that have yet to be loaded. */

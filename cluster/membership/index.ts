@@ -14,6 +14,7 @@ export { GossipPart } from './gossip-part.js';
 export type { Greeting } from './greeting.js';
 export type { LineNews } from './line-news.js';
 export type {
+  CopyProgress,
   CrossSlotUse,
   MemberFacts,
   MemberView,

@@ -13,6 +13,8 @@ export interface MemberFacts {
   readonly ring?: RingProgress;
   /** True if the member's disk is new and has yet to receive its data. */
   readonly filling?: boolean;
+  /** Set while the member copies the table files of another. */
+  readonly copy?: CopyProgress | undefined;
   /** The member's additional client port for TLS, if it has one. */
   readonly tlsPort?: number | undefined;
   /** The member's port for clients that route by slot, if it has one. */
@@ -76,6 +78,14 @@ export interface CrossSlotUse {
   readonly keys: string;
   /** The `slot-prefixes` pattern that would put these keys into one slot; empty if no pattern would. */
   readonly prefix: string;
+}
+
+/** A member's progress with a copy of table files. */
+export interface CopyProgress {
+  readonly bytes: number;
+  readonly total: number;
+  /** An estimate, or -1 if there is none. */
+  readonly secondsLeft: number;
 }
 
 /** A member's progress with its part of a ring change. */

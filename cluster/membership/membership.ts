@@ -69,9 +69,10 @@ export class Membership {
   private settling = false;
   private stopping = false;
   private readonly isNew: boolean;
-  /** This and the next three fields are copied into this node's `Greeting`, which explains them. */
+  /** This and the next five fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
+  tables: Greeting['tables'];
   isFollowed = false;
   line: Line = NO_LINE;
   priority = DEFAULT_PRIORITY;
@@ -277,6 +278,7 @@ export class Membership {
       ...(this.preferred ? { preferred: true } : {}),
       ...(this.isFollowed && { isFollowed: true }),
       ...(this.lacks && { lacks: this.lacks }),
+      ...(this.tables !== undefined && { tables: this.tables }),
       ...(this.line === NO_LINE ? {} : { line: this.line }),
       ...(this.priority !== DEFAULT_PRIORITY && { priority: this.priority }),
       ...(this.ringNow?.replicas && { hasReplicas: true }),

@@ -61,7 +61,10 @@ export interface SlowMembersOptions extends NodeContext {
       readonly reads: Waiting & { peerSlow(peer: PeerId): void };
       readonly shipments: Waiting;
     };
-    readonly replica: { readonly bases: { readonly copies: { isBehind(): boolean } } };
+    readonly replica: {
+      readonly isProvisional?: boolean;
+      readonly bases: { readonly copies: { isBehind(): boolean } };
+    };
     readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
@@ -105,7 +108,8 @@ interface Sign {
  * for comparison.
  *
  * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
- * copying a huge collection, where commands would wait for minutes, and one that is unfit to lead shards.
+ * copying table files or a huge collection, where commands would wait for minutes, and one that is unfit to
+ * lead shards.
  */
 export class SlowMembers implements NodePart {
   readonly rests = true;
@@ -151,7 +155,7 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    return this.hasDiskTrouble || this.isCopying || this.isUnfit
+    return this.hasDiskTrouble || this.isCopying || this.isUnfit || this.options.node.replica.isProvisional
       ? [this.options.topology().self, ...this.found]
       : this.found;
   }

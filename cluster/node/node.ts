@@ -318,11 +318,13 @@ export class Node {
     if (!this.forwarder.hold(waiter)) request.finish(Failure.parse(NOT_REPLICA));
   }
 
-  private mayCoordinate({ keys, serial }: Request): boolean {
+  private mayCoordinate({ keys, serial, isWrite }: Request): boolean {
     const { topology } = this;
     for (let i = 0; i < keys.count; i++) {
       const { slot } = keys.at(i);
       if (serial ? topology.isReplica[slot] === 0 : !topology.holds(slot)) return false;
+      // The write would end the copy of table files, of which the sender has yet to hear.
+      if (isWrite && !serial && this.replica.isProvisional && !topology.coordinates(slot)) return false;
     }
     return true;
   }

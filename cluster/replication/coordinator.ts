@@ -63,6 +63,8 @@ export class Coordinator extends Versioning {
   begun = 0;
   /** Takes over a read that the leader of a shard can answer alone, or returns false. */
   readLeased: (request: Request) => boolean = () => false;
+  /** Called before a plain write runs. It may begin a `pause`, which then holds that write too. */
+  beforePlainWrite: (() => void) | null = null;
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
   readonly flow: WriteFlow;
@@ -264,6 +266,7 @@ export class Coordinator extends Versioning {
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
+    if (operation.isWrite) this.beforePlainWrite?.();
     if (this.pause.isOn && this.isPaused(operation)) return;
     if (this.sweepWaits.delays(operation, this) || this.replyRoom.delays(operation)) return;
     if (operation.suspension?.thaw() && operation.isWrite) operation.endSuspension();

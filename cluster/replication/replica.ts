@@ -46,6 +46,8 @@ export class Replica {
    * read repairs are not counted, but write-backs are.
    */
   written = 0;
+  /** True while copied table files may replace the records. Senders then keep their writes as hints. */
+  isProvisional = false;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
   readonly borrowed: BorrowedRecords;
@@ -306,6 +308,7 @@ export class Replica {
    * shipment. A refused shipment is sent again later, or arrives as hints.
    */
   private turnsAway(shipment: IncomingShipment | undefined): boolean {
+    if (this.isProvisional) return true;
     if (shipment === undefined) return this.backlog.isFull;
     if (shipment.received === 1) shipment.isTurnedAway = this.backlog.isFull;
     return shipment.isTurnedAway;

@@ -20,6 +20,10 @@ export interface VoteRecoveryOptions extends TakeOverWorld {
   /** This node's id, as 32 hex digits. */
   readonly nodeId: string;
   readonly saved: SavedRegisters;
+  /** Whether the rows of this node are about to be replaced, so that it must not take over votes yet. */
+  readonly isProvisional?: () => boolean;
+  /** `VoteRecovery.waitsSinceMs` of the node that this process has just stopped on the same folder. */
+  readonly waitsSinceMs?: number | undefined;
   /** Synchronizes the data rows of this node and the peer. `failure` is null on success. */
   readonly repairWith: (peer: number, done: (failure: string | null) => void) => void;
 }
@@ -91,6 +95,12 @@ export class VoteRecovery {
   constructor(private readonly options: VoteRecoveryOptions) {
     this.whole = options.saved.whole;
     this.unsure = new Set(options.saved.damaged);
+    if (options.saved.blank) this.startedMs = options.waitsSinceMs;
+  }
+
+  /** When the wait for the rounds of the lost disk began, by `Clock.elapsed`. */
+  get waitsSinceMs(): number | undefined {
+    return this.startedMs;
   }
 
   mayVote(slot: number): boolean {
@@ -126,7 +136,7 @@ export class VoteRecovery {
 
   tick(_: number, elapsedMs: number): void {
     this.startedMs ??= elapsedMs;
-    if (!this.mayTakeOver && elapsedMs - this.startedMs > WAIT_MS) {
+    if (!this.mayTakeOver && elapsedMs - this.startedMs > WAIT_MS && !this.options.isProvisional?.()) {
       this.mayTakeOver = true;
       // Discard earlier requests: their replies may show the state from before the old rounds ended.
       for (const teller of this.tellers.values()) teller.askAnew();
