@@ -34,6 +34,7 @@ import {
   shrinkHeap,
   systemClock,
   systemRandom,
+  TableFiles,
   unloadedNote,
 } from './process/index.js';
 import { infoSections } from './services/info/index.js';
@@ -47,6 +48,14 @@ const SYNC_EVERY_MS = 1000;
 /** A resting node checks its database only this often, because that wakes RocksDB's thread. */
 const RESTING_CHECK_SECONDS = 5;
 
+/** A node that restarts on copied table files passes this on to its next run in the same process. */
+export interface AfterCopy {
+  /** See `VoteRecovery`. */
+  readonly waitsSinceMs: number | undefined;
+}
+
+export type Restart = (reason: string, afterCopy?: AfterCopy) => void;
+
 /**
  * The resources and saved state that `startServer` opens, reads and checks before it builds the server's
  * parts.
@@ -56,7 +65,8 @@ export interface Opened {
   readonly log: Log;
   /** Stops the node and ends the process with this exit code. */
   readonly exit: (code: number, reason: string) => void;
-  readonly restart: (reason: string) => void;
+  readonly restart: Restart;
+  readonly afterCopy: AfterCopy | undefined;
   readonly database: OpenDatabase;
   readonly saved: SavedRows;
   readonly tls: ReturnType<typeof openCertificates>;
@@ -72,6 +82,7 @@ export class ServerAssembly {
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
   private readonly garbage: Garbage;
+  private readonly tableFiles: TableFiles;
   private tlsTimer: NodeJS.Timeout | undefined;
   private readonly ports: ClientPorts;
   private readonly monitor: Monitor | undefined;
@@ -88,6 +99,7 @@ export class ServerAssembly {
     this.clientPort = settings.values.port;
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.garbage = new Garbage(memoryLimitOf(opened.settings.values));
+    this.tableFiles = this.makeTableFiles();
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
@@ -182,7 +194,7 @@ export class ServerAssembly {
   /** Shuts down gracefully: finishes the requests in progress, syncs the data, and closes the database. */
   async stop(): Promise<void> {
     const { cluster, opened, monitor } = this;
-    const { folder, engine } = opened.database;
+    const { folder } = opened.database;
     const { node, store } = cluster;
     this.firstLoad?.stop();
     const patienceMs = opened.settings.values.shutdownTimeout * 1000;
@@ -219,7 +231,7 @@ export class ServerAssembly {
     await new Promise<void>((resolve, reject) => {
       cluster.saveFacts((error) => (error ? reject(error) : resolve()));
     });
-    await engine.close();
+    await this.tableFiles.closeDatabase(cluster.tableCopy?.isComplete === true);
     await this.markFormat();
     if (store.count(isUnwritten) === 0) await folder.markClean();
     await folder.close();
@@ -228,6 +240,15 @@ export class ServerAssembly {
   private async markFormat(): Promise<void> {
     const { node } = this.cluster;
     if (node.ready && writesStamps(node.topology)) await this.opened.database.folder.markStamped();
+  }
+
+  private makeTableFiles(): TableFiles {
+    const { database, log, saved, settings, restart } = this.opened;
+    const useCopy = (): void =>
+      restart('the table files are copied, and the node opens them; no action is needed', {
+        waitsSinceMs: this.cluster.voteRecovery.waitsSinceMs,
+      });
+    return new TableFiles(database, log, saved.tableCopy, () => settings.values.tableCopyMinBytes, useCopy);
   }
 
   private makeCluster(): Assembly {
@@ -277,6 +298,8 @@ export class ServerAssembly {
         sentinel: this.sentinel?.monitor.facts,
       }),
       saved: saved.facts,
+      tableDisk: this.tableFiles,
+      waitsSinceMs: this.opened.afterCopy?.waitsSinceMs,
       markRows: (format, done) => void folder.markRows(format).then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {

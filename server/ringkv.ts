@@ -11,7 +11,7 @@ import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
 import { DamagedRow } from '../storage/records/index.js';
 import { boundExpiredFields } from '../storage/values/index.js';
-import { ServerAssembly } from './assembly.js';
+import { type AfterCopy, type Restart, ServerAssembly } from './assembly.js';
 import { commandTable, wrongRenames } from './commands/index.js';
 import { clientsThatFit } from './connections/net/index.js';
 import { readRows } from './execution/node/index.js';
@@ -45,7 +45,8 @@ export async function startServer(
   settings: Settings,
   log: Logger,
   exit: (code: number, reason: string) => void,
-  restart: (reason: string) => void,
+  restart: Restart,
+  afterCopy?: AfterCopy,
 ): Promise<RunningServer> {
   const { values } = settings;
   const beganAt = performance.now();
@@ -64,7 +65,15 @@ export async function startServer(
   const database = await openDatabase(settings, log);
   const { folder, engine } = database;
   try {
-    return await assemble(settings, new BackoffLog(log, systemClock), exit, restart, database, beganAt);
+    return await assemble(
+      settings,
+      new BackoffLog(log, systemClock),
+      exit,
+      restart,
+      afterCopy,
+      database,
+      beganAt,
+    );
   } catch (error) {
     const isLost = error instanceof LostClock;
     const isDamaged = error instanceof DamagedRow && !isLost;
@@ -88,7 +97,8 @@ async function assemble(
   settings: Settings,
   log: Log,
   exit: (code: number, reason: string) => void,
-  restart: (reason: string) => void,
+  restart: Restart,
+  afterCopy: AfterCopy | undefined,
   database: OpenDatabase,
   beganAt: number,
 ): Promise<RunningServer> {
@@ -113,7 +123,7 @@ async function assemble(
   const policyWatch = new PolicyWatch([settings.print('conflict-policy'), ...modules], log);
   const bus = await openBus(values, log, tls?.nodes, database.folder.nodeId, saved.facts);
   const server = new ServerAssembly({
-    ...{ settings, log, exit, restart, database, saved, tls, policies, policyWatch, bus },
+    ...{ settings, log, exit, restart, afterCopy, database, saved, tls, policies, policyWatch, bus },
   });
   const port = await server.start();
   return {

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
+import type { AfterCopy } from './assembly.js';
 import {
   crashOnBugs,
   EXIT_FAILED,
@@ -83,16 +84,16 @@ export async function runServer(
   // As with Redis: it says that a terminal was closed, or comes from who rotates logs or renews certificates,
   // and would end the process at once.
   process.on('SIGHUP', () => {});
-  const restart = (reason: string): void => {
+  const restart = (reason: string, afterCopy?: AfterCopy): void => {
     const old = running;
     if (stopping || old === undefined) return;
     running = undefined;
-    log.error(`starting again: ${reason}`);
+    log[afterCopy === undefined ? 'error' : 'info'](`starting again: ${reason}`);
     ending = old.stop();
-    ending.then(() => (stopping ? undefined : start())).catch(fail);
+    ending.then(() => (stopping ? undefined : start(afterCopy))).catch(fail);
   };
-  const start = async (): Promise<void> => {
-    running = await startServer(settings, log, (code, reason) => stop(reason, code), restart);
+  const start = async (afterCopy?: AfterCopy): Promise<void> => {
+    running = await startServer(settings, log, (code, reason) => stop(reason, code), restart, afterCopy);
     greet(log, settings, running);
     const { port, loaded } = running;
     // A member of a cluster cannot load before the others are started.

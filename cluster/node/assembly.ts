@@ -52,6 +52,7 @@ import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { ClusterLevel } from '../ring/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { Snapshots } from '../snapshot/index.js';
+import type { TableCopy } from '../table-copy/index.js';
 import { type OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
 import { addClockParts, makeSweeper } from './clock-parts.js';
@@ -65,6 +66,7 @@ import { answerQuery } from './queries.js';
 import { ReadParts } from './read-parts.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
+import { TableParts } from './table-parts.js';
 
 /** Creates and connects the protocol parts of one node. The server and the simulator both use it. */
 export class Assembly {
@@ -113,6 +115,7 @@ export class Assembly {
   readonly users: VotedFact;
   readonly searchIndexes: VotedFact;
   readonly leaderReads: LeaderReads;
+  readonly tableCopy: TableCopy | undefined;
   private readonly forgetting: ForgettingParts;
 
   constructor(private readonly inputs: NodeInputs) {
@@ -191,6 +194,11 @@ export class Assembly {
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
     this.deliveries = this.add(new Deliveries(this.context, this));
     this.loads = new Loads(this.node, counts, engine, this.inputs.folderCreatedMs);
+    this.tableCopy = inputs.tableDisk && new TableParts(inputs, this.context, this, inputs.tableDisk).copy;
+  }
+
+  private get isProvisional(): boolean {
+    return this.tableCopy?.isProvisional === true;
   }
 
   private add<Part extends NodePart>(part: Part): Part {
@@ -259,6 +267,7 @@ export class Assembly {
         release: settings.release,
         ring: this.migrationTasks.facts(),
         filling: this.filling.isFilling || undefined,
+        copy: this.tableCopy?.progress,
         ...this.inputs.ports?.(),
         crossSlot: this.crossSlotUses.all.length > 0 ? this.crossSlotUses.all : undefined,
         ...this.slowMembers.facts,
@@ -295,6 +304,8 @@ export class Assembly {
       acceptor: () => this.registers.acceptor,
       nodeId: this.inputs.nodeId,
       saved: this.inputs.saved.registers,
+      isProvisional: () => this.isProvisional,
+      waitsSinceMs: this.inputs.waitsSinceMs,
       repairWith: (peer, done) => {
         const compared: typeof done = (failure) => {
           if (failure === null) this.filling.compared(peer);
@@ -343,7 +354,7 @@ export class Assembly {
       ping: (peer, done) => this.node.calls.ping(peer, done),
       tenureVersion: (group) => this.node.absences.tenureVersion(group),
       pause: this.node.coordinator.pause,
-      mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
+      mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead && !this.isProvisional,
       doubt: (slot) => this.voteRecovery.doubt(slot),
     });
   }
@@ -377,7 +388,7 @@ export class Assembly {
     const { repairInterval, repairThrottle } = this.inputs.settings;
     const { topology } = this.context;
     return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
-      ready: () => this.records.recounter.known,
+      ready: () => this.records.recounter.known && !this.isProvisional,
       exact: () => this.records.isUnharmed,
       hasFlushedValues: () => this.sweeper.hasFlushedValues,
       handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,

@@ -2,6 +2,7 @@
 
 export { Assembly } from './assembly.js';
 export type { Availability } from './availability.js';
+export { CopiedRows } from './copied-rows.js';
 export type { Deliveries } from './deliveries.js';
 export { type Survivor, survivorOf, writeNewCluster } from './new-cluster.js';
 export { Node } from './node.js';

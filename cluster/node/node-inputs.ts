@@ -5,6 +5,7 @@ import type { ShownByPolicy } from '../keyspace/index.js';
 import type { MemberFacts, Outlived } from '../membership/index.js';
 import type { Transport } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
+import type { TableDisk } from '../table-copy/index.js';
 import type { Turn } from '../turn.js';
 import type { SavedFacts } from './saved-facts.js';
 
@@ -75,4 +76,8 @@ export interface NodeInputs {
    */
   readonly hasFilesToLoad?: () => boolean;
   readonly shownByPolicy?: ShownByPolicy;
+  /** A node without it neither offers nor copies table files. */
+  readonly tableDisk?: TableDisk | undefined;
+  /** See `VoteRecoveryOptions`. */
+  readonly waitsSinceMs?: number | undefined;
 }

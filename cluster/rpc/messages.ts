@@ -356,4 +356,16 @@ export const Message = {
   ReadCheck: 111,
   /** request:u32 index:u32... -- Lists the keys of that request for which the leader cannot confirm this. */
   ReadChecked: 112,
+  /** request:u32 '' -- Asks a replica to keep its table files for the sender (`table-copy/`). */
+  TablesAsk: 113,
+  /** request:u32 json -- Lists these files. */
+  TablesListed: 114,
+  /** request:u32 file:u32 offset:f64 -- Asks for a piece of a listed file. */
+  TableRead: 115,
+  /** The same fields, and the bytes -- Answers a `TableRead`. */
+  TablePiece: 116,
+  /** request:u32 reason -- Says that the sender does not keep its files, or does so no longer. */
+  TablesRefused: 117,
+  /** request:u32 damage -- Releases the files. The text is empty unless one of them was damaged. */
+  TablesEnd: 118,
 } as const;

@@ -16,3 +16,4 @@ export { type OpenDatabase, openDatabase } from './open-database.js';
 export { Rest } from './rest.js';
 export { Sampler } from './sampler.js';
 export { systemClock, systemRandom } from './system.js';
+export { TableFiles } from './table-files.js';

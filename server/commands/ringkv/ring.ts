@@ -165,6 +165,7 @@ function writeMember(
   // The rack and weight come from the ring, and may differ from the settings that the node was started with.
   const { rack, weight } = everybody(topology.ring).find(({ name }) => name === member.name)!;
   const { slots, toGet, toClear } = slotCounts(topology, number);
+  const copy = view.facts?.copy;
   const said = view.facts?.ring;
   const progress = said?.epoch === topology.epoch ? said : undefined;
   writeMap(reply, {
@@ -190,6 +191,11 @@ function writeMember(
     done: progress?.done === true || topology.ring.phase === 'stable' ? 1 : 0,
     'ringkv-version': toWire(view.facts?.release ?? ''),
     ...(withVotes && { 'folder-created': load?.folderCreatedMs ?? -1 }),
+    ...(copy && {
+      'copy-bytes': copy.bytes,
+      'copy-total': copy.total,
+      'copy-seconds-left': copy.secondsLeft,
+    }),
   });
 }
 

@@ -1,4 +1,5 @@
 import { readFacts, type SavedFacts } from '../../../cluster/node/index.js';
+import { COPY_ROW } from '../../../cluster/table-copy/index.js';
 import type { StorageEngine } from '../../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../../storage/records/index.js';
 import {
@@ -34,6 +35,8 @@ export interface SavedRows {
    * config then counts as unedited.
    */
   readonly config: SavedConfig | undefined;
+  /** The value of `COPY_ROW`. */
+  readonly tableCopy?: string | undefined;
 }
 
 /**
@@ -43,8 +46,8 @@ export interface SavedRows {
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
     engine.getMany(
-      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW, EVENTS_ROW],
-      (error, [databases, libraries, known, originRow, importRow, events]) => {
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW, EVENTS_ROW, COPY_ROW],
+      (error, [databases, libraries, known, originRow, importRow, events, copy]) => {
         if (error) return reject(error);
         readFacts(engine, latestMark, (failure, facts) => {
           if (facts === undefined) return reject(failure);
@@ -66,6 +69,7 @@ export function readRows(engine: StorageEngine, latestMark: number): Promise<Sav
               config,
               origin,
               followed,
+              tableCopy: copy?.latin1Slice(),
               events: events && (parseJsonRow(events) as EventsSetting | undefined),
             });
         });

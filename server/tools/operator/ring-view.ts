@@ -19,6 +19,8 @@ export interface MemberRow {
   readonly clockOffBy: number;
   /** True if the member has a new disk and is still copying its data from other nodes. */
   readonly filling: boolean;
+  /** Set while the member copies table files. `secondsLeft` is -1 if there is no estimate. */
+  readonly copy?: { readonly bytes: number; readonly total: number; readonly secondsLeft: number };
   /** False if the member cannot vote in Paxos, as when its new or restored disk has not caught up. */
   readonly votes?: boolean;
   /** The number of shards that the member leads. Undefined if the queried node is too old to report it. */
@@ -144,6 +146,13 @@ function memberRow(reply: Reply, voteless: readonly string[], led: ReadonlyMap<s
     state: text('state'),
     clockOffBy: Number(fields.get('clock-off-by') ?? 0),
     filling: number('filling') === 1,
+    ...(fields.has('copy-total') && {
+      copy: {
+        bytes: number('copy-bytes'),
+        total: number('copy-total'),
+        secondsLeft: number('copy-seconds-left'),
+      },
+    }),
     votes: !voteless.includes(text('bus')),
     ...(led.has(text('bus')) && { shardsLed: Number(led.get(text('bus'))) }),
     role: text('role'),

@@ -44,6 +44,7 @@ export function statusText(view: RingView): string {
     ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
     ...copiesLines(view),
     ...serviceLines(view),
+    ...tableCopyLines(view.members.filter(({ slotsToGet }) => slotsToGet === 0)),
     ...(view.members.length > 1 && view.replicas !== 1 ? [`writes at QUORUM: ${promisesText(view)}`] : []),
     ...shardAdvice(view),
     '',
@@ -58,6 +59,15 @@ function copiesLines({ replicas, members }: RingView): string[] {
   if (replicas === undefined) return [];
   const copies = Math.min(replicas, members.filter(({ slots }) => slots > 0).length);
   return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
+}
+
+function tableCopyLines(members: readonly MemberRow[]): string[] {
+  return members.flatMap(({ address, state, copy }) => {
+    if (copy === undefined || state !== 'up') return [];
+    const { bytes, total, secondsLeft } = copy;
+    const rest = secondsLeft < 0 ? '' : `, about ${time(secondsLeft)} left`;
+    return `${bar(bytes / total)} ${address} copies table files: ${size(bytes)} of ${size(total)}${rest}`;
+  });
 }
 
 function serviceLines(view: RingView): string[] {
@@ -149,6 +159,8 @@ export function toleranceText(replicas: number, members: number): string {
 export function progressLine(view: RingView): string {
   const step = PHASES.indexOf(view.phase) + 1;
   if (step === 0) return `ring ${view.epoch} (${view.phase})`;
+  const [ofFiles] = tableCopyLines(view.members.filter(({ slotsToGet }) => slotsToGet > 0));
+  if (ofFiles !== undefined) return ofFiles;
   const { slotsLeft, slotsTotal } = view;
   const share = slotsTotal === 0 ? (view.waitingFor.length === 0 ? 1 : 0) : 1 - slotsLeft / slotsTotal;
   const rate = view.bytesPerSecond === 0 ? '' : `, ${size(view.bytesPerSecond)}/s`;

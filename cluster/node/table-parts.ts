@@ -1,0 +1,93 @@
+import { type StreamPace, type Throttle, TokenBucket } from '../healing/index.js';
+import type { GossipPart, SlowMembers } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { DEFAULT, ONLY_GROUP } from '../ring/index.js';
+import { TableCopy, type TableDisk, TableSource } from '../table-copy/index.js';
+import type { LocalStore } from './local-store.js';
+import type { Node } from './node.js';
+import type { NodeInputs } from './node-inputs.js';
+
+const PAUSE = 'table copy';
+const DEFAULT_WRITE = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
+
+interface OtherParts {
+  readonly node: Node;
+  readonly records: LocalStore;
+  readonly gossip: GossipPart;
+  readonly slowMembers: SlowMembers;
+  readonly pace: StreamPace;
+  readonly filling: { readonly isFilling: boolean };
+  readonly voteRecovery: { readonly complete: boolean };
+}
+
+/** Builds the parts that send and receive table files. */
+export class TableParts {
+  readonly copy: TableCopy;
+  private readonly release: string;
+
+  constructor(
+    private readonly inputs: NodeInputs,
+    private readonly context: NodeContext,
+    private readonly others: OtherParts,
+    disk: TableDisk,
+  ) {
+    const { node, pace, voteRecovery } = others;
+    this.release = inputs.settings.release ?? '';
+    const repairs = new TokenBucket(() => inputs.settings.repairThrottle(pace.isIdle));
+    // A refill counts as a repair, and a join as slots that move.
+    const throttleFor = (newcomer: number): Throttle =>
+      node.topology.sources(ONLY_GROUP).includes(newcomer) ? repairs : pace;
+    this.copy = new TableCopy({
+      ...{ ...context, disk, throttleFor },
+      isBlank: inputs.saved.ring === undefined,
+      offers: (peer) => this.offers(peer),
+      idOf: (peer) => node.members.greetings[peer]?.nodeId,
+      isNeeded: () => voteRecovery.complete || node.coordinator.aboveMajority(DEFAULT_WRITE) > 0,
+      setProvisional: (isProvisional) => this.setProvisional(isProvisional),
+    });
+    node.addPart(this.copy);
+    node.addPart(this.makeSource(disk, throttleFor));
+  }
+
+  /** Another release may have rows of which this one cannot tell whether they describe the data. */
+  private offers(peer: number): boolean {
+    return this.others.node.members.greetings[peer]?.tables === this.release;
+  }
+
+  private makeSource(disk: TableDisk, throttleFor: (newcomer: number) => Throttle): TableSource {
+    const { node, records, filling, voteRecovery } = this.others;
+    const { membership } = node;
+    const source = new TableSource({
+      ...{ ...this.context, disk, throttleFor },
+      isSound: () => voteRecovery.complete && !filling.isFilling && records.isUnharmed,
+      liveBytes: () => records.counts.bytes,
+      offer: (isOffered) => {
+        if (isOffered === (membership.tables !== undefined)) return;
+        membership.tables = isOffered ? this.release : undefined;
+        node.members.tellAll();
+      },
+    });
+    if (source.isOffered) membership.tables = this.release;
+    return source;
+  }
+
+  /** Repair and votes ask `TableCopy.isProvisional` themselves. */
+  private setProvisional(isProvisional: boolean): void {
+    const { node, records, slowMembers, gossip } = this.others;
+    const { clock } = this.context;
+    node.replica.isProvisional = isProvisional;
+    records.folderMarks.isProvisional = isProvisional;
+    node.coordinator.beforePlainWrite = isProvisional ? () => this.makeWayForWrite() : null;
+    // The node names itself as slow. That must take effect before its first client writes.
+    slowMembers.tick(clock.now(), clock.elapsed());
+    gossip.spread();
+    if (!isProvisional) node.coordinator.pause.end(PAUSE);
+  }
+
+  /** Any side of a split takes writes below a majority, even this node alone. That costs it the copy. */
+  private makeWayForWrite(): void {
+    const { pause } = this.others.node.coordinator;
+    if (!pause.has(PAUSE)) pause.begin(PAUSE, this.inputs.settings.requestTimeout());
+    this.copy.giveUp('this node has to store a write, because no other replica can coordinate it');
+  }
+}

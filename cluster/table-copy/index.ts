@@ -1,0 +1,5 @@
+// Fills the new disk of an unsharded cluster with the table files of another replica.
+
+export { COPY_ROW, TableCopy } from './table-copy.js';
+export type { LinkedTables, Listing, TableDisk, Told } from './table-disk.js';
+export { TableSource } from './table-source.js';
