@@ -7,6 +7,7 @@ import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { shortReadMutants } from '../short-reads/mutants.js';
+import { tableCopyMutants } from '../table-copy/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -67,6 +68,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     groupMutants,
     leaseMutants,
     shortReadMutants,
+    tableCopyMutants,
     growthMutants,
     shardMutants,
     roundMutants,

@@ -9,6 +9,7 @@ import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { shortReadMutants } from '../short-reads/mutants.js';
+import { tableCopyMutants } from '../table-copy/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -105,6 +106,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...groupMutants,
       ...leaseMutants,
       ...shortReadMutants,
+      ...tableCopyMutants,
       ...growthMutants,
       ...shardMutants,
       ...roundMutants,

@@ -1,3 +1,6 @@
+import type { TableDisk } from '../../../cluster/table-copy/index.js';
+import type { StorageEngine } from '../../../storage/engine/index.js';
+
 /** The configuration that the operator gives one machine. */
 export interface Setup {
   readonly seeds: readonly string[];
@@ -12,4 +15,6 @@ export interface Setup {
   readonly weight: number;
   /** The address of the dead node that this one replaces, or '' for none. */
   readonly replaces: string;
+  /** Gives each process of the machine its table files. Without them, data is copied key by key. */
+  readonly tableDisk?: (engine: StorageEngine) => TableDisk;
 }

@@ -184,6 +184,7 @@ export class SimInstance {
       ...parts,
       seeds: parts.setup.seeds,
       replaces: parts.setup.replaces,
+      tableDisk: parts.setup.tableDisk?.(parts.engine),
       settings: {
         replicas: parts.setup.replicas ?? settings.replicas,
         vnodes: settings.vnodes,

@@ -1,0 +1,88 @@
+import { FolderMarks } from '../../../cluster/membership/index.js';
+import { CopiedRows } from '../../../cluster/node/index.js';
+import { TableParts } from '../../../cluster/node/table-parts.js';
+import { Replica } from '../../../cluster/replication/index.js';
+import { TableCopy, TableSource } from '../../../cluster/table-copy/index.js';
+import type { Done } from '../../../storage/engine/index.js';
+import { around, inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import {
+  damagedSource,
+  deleteDuringCopy,
+  flushDuringCopy,
+  fullSources,
+  otherRelease,
+  powerLosses,
+  sourceIsBehind,
+  writeToAllDuringCopy,
+  writeWhileCutOff,
+} from './scenes.js';
+
+function always(prototype: object, name: string, result?: unknown): () => Undo {
+  return () => replace(prototype, name, () => () => result);
+}
+
+/** Mistakes in the copy of table files. */
+export const tableCopyMutants: readonly Mutant[] = [
+  inScene('tables: votes inherited', "the copy keeps the source's own rows", sourceIsBehind, () =>
+    replace(CopiedRows.prototype, 'dropForeign', () => (done: Done) => done(null)),
+  ),
+  inScene(
+    'tables: tombstones forgotten',
+    'a copying node agrees to forget tombstones',
+    deleteDuringCopy,
+    () =>
+      around<FolderMarks, [Done]>(FolderMarks.prototype, 'advance', (marks, advance, done) => {
+        marks.isProvisional = false;
+        advance(done);
+      }),
+  ),
+  inScene('tables: flush undone', "the copy keeps the source's flush marks", flushDuringCopy, () =>
+    replace(CopiedRows.prototype, 'addFlushes', () => (_: unknown, done: Done) => done(null)),
+  ),
+  inScene(
+    'tables: write confirmed',
+    'a copying node confirms writes',
+    writeToAllDuringCopy,
+    always(Replica.prototype, 'turnsAway', false),
+  ),
+  inScene(
+    'tables: own write replaced',
+    'the copy goes on after the node has coordinated a write',
+    writeWhileCutOff,
+    always(TableParts.prototype, 'makeWayForWrite'),
+  ),
+  inScene(
+    'tables: no resume',
+    'a restart forgets that a copy has begun',
+    powerLosses,
+    always(TableCopy.prototype, 'noteSource'),
+  ),
+  inScene(
+    'tables: links kept',
+    'a source keeps its links for a dead node',
+    powerLosses,
+    always(TableSource.prototype, 'linkDown'),
+  ),
+  inScene(
+    'tables: full source',
+    'a source keeps its links on a nearly full disk',
+    fullSources,
+    always(TableSource.prototype, 'objection', null),
+  ),
+  inScene(
+    'tables: damaged source asked again',
+    'a node stays with a source whose files are damaged',
+    damagedSource,
+    () =>
+      around(TableCopy.prototype, 'candidates', (copy: { failed: Set<number> }, candidates) => {
+        copy.failed.clear();
+        return candidates();
+      }),
+  ),
+  inScene(
+    'tables: any release',
+    'files are taken from another release',
+    otherRelease,
+    always(TableParts.prototype, 'offers', true),
+  ),
+];
