@@ -32,6 +32,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'Memory',
     'Large requests',
   ],
+  'table-copy.test.ts has the data for it': ['A node copies table files'],
   'other programs take the steps of Upgrading, Growing and Shrinking': [
     'Under a supervisor',
     'Containers',

@@ -18,6 +18,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'a container may forbid mounts and namespaces': [
     /faults\/full-disk\.test.*may not mount/,
+    /\/table-copy\.test.*fills up/,
     /\/bgsave\.test.*would fill the disk/,
     /\/process-one\.test.*as process 1/,
   ],
