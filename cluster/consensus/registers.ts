@@ -290,6 +290,14 @@ export class Registers implements SerialOperations {
     for (const { proposal, open } of this.held.of(slot)) if (open) this.options.names.orphaned(proposal.keys);
   }
 
+  /** Whether this node still counts votes on a prepare or a proposal that began at or before this time. */
+  hasRoundFrom(elapsedMs: number): boolean {
+    return [...this.leaders.values()].some(
+      ({ round, preparePhase }) =>
+        (round !== null && round.time.startedMs <= elapsedMs) || preparePhase.hasAskFrom(elapsedMs),
+    );
+  }
+
   peerUp(peer: number): void {
     this.abandoned.peerUp(peer);
   }

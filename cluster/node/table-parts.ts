@@ -1,8 +1,9 @@
+import type { Registers, VoteRecovery } from '../consensus/index.js';
 import { type StreamPace, type Throttle, TokenBucket } from '../healing/index.js';
 import type { GossipPart, SlowMembers } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { DEFAULT, ONLY_GROUP } from '../ring/index.js';
-import { TableCopy, type TableDisk, TableSource } from '../table-copy/index.js';
+import { OldRounds, TableCopy, type TableDisk, TableSource } from '../table-copy/index.js';
 import type { LocalStore } from './local-store.js';
 import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
@@ -17,7 +18,8 @@ interface OtherParts {
   readonly slowMembers: SlowMembers;
   readonly pace: StreamPace;
   readonly filling: { readonly isFilling: boolean };
-  readonly voteRecovery: { readonly complete: boolean };
+  readonly voteRecovery: VoteRecovery;
+  readonly registers: Registers;
 }
 
 /** Builds the parts that send and receive table files. */
@@ -47,6 +49,14 @@ export class TableParts {
     });
     node.addPart(this.copy);
     node.addPart(this.makeSource(disk, throttleFor));
+    node.addPart(
+      new OldRounds({
+        ...context,
+        isCopying: () => this.copy.isProvisional,
+        hasRoundFrom: (elapsedMs) => others.registers.hasRoundFrom(elapsedMs),
+        areOver: () => voteRecovery.endWait(),
+      }),
+    );
   }
 
   /** Another release may have rows of which this one cannot tell whether they describe the data. */

@@ -368,4 +368,6 @@ export const Message = {
   TablesRefused: 117,
   /** request:u32 damage -- Releases the files. The text is empty unless one of them was damaged. */
   TablesEnd: 118,
+  /** epoch:u32 isAnswer:u8 -- Asks, or confirms, that the rounds from before this connection have ended. */
+  OldRounds: 119,
 } as const;

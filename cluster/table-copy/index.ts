@@ -1,5 +1,6 @@
 // Fills the new disk of an unsharded cluster with the table files of another replica.
 
+export { OldRounds } from './old-rounds.js';
 export { COPY_ROW, TableCopy } from './table-copy.js';
 export type { LinkedTables, Listing, TableDisk, Told } from './table-disk.js';
 export { TableSource } from './table-source.js';

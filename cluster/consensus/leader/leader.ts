@@ -78,7 +78,7 @@ export abstract class Leader {
   readonly commitNotifier: CommitNotifier;
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
-  protected round: LeaderRound | null = null;
+  round: LeaderRound | null = null;
   /**
    * Whether the next batch has already waited for plain writes of large collections to be sent to the
    * replicas. It waits only once; under load there are always more.

@@ -147,6 +147,10 @@ export class PreparePhase implements Question {
     if (this.ask?.id === id) this.take(this.ask, peer, answer);
   }
 
+  hasAskFrom(elapsedMs: number): boolean {
+    return this.ask !== null && this.ask.time.startedMs <= elapsedMs;
+  }
+
   peerDown(peer: number): void {
     if (this.ask?.time.peerDown(peer)) this.mayEnd(this.ask);
   }

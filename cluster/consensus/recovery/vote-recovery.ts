@@ -103,6 +103,11 @@ export class VoteRecovery {
     return this.startedMs;
   }
 
+  /** Ends that wait, because all members have said that those rounds are over. */
+  endWait(): void {
+    this.startedMs = Number.NEGATIVE_INFINITY;
+  }
+
   mayVote(slot: number): boolean {
     if (this.whole && !this.unsure.has(slot)) return true;
     return this.regained?.[slot] === 1;

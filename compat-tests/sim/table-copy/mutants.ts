@@ -1,3 +1,4 @@
+import { Registers } from '../../../cluster/consensus/index.js';
 import { FolderMarks } from '../../../cluster/membership/index.js';
 import { CopiedRows } from '../../../cluster/node/index.js';
 import { TableParts } from '../../../cluster/node/table-parts.js';
@@ -13,6 +14,7 @@ import {
   otherRelease,
   powerLosses,
   sourceIsBehind,
+  voteInOpenRound,
   writeToAllDuringCopy,
   writeWhileCutOff,
 } from './scenes.js';
@@ -84,5 +86,11 @@ export const tableCopyMutants: readonly Mutant[] = [
     'files are taken from another release',
     otherRelease,
     always(TableParts.prototype, 'offers', true),
+  ),
+  inScene(
+    'tables: open round ignored',
+    'a leader denies a round that counts a lost vote',
+    voteInOpenRound,
+    always(Registers.prototype, 'hasRoundFrom', false),
   ),
 ];

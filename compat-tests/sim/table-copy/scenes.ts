@@ -175,3 +175,26 @@ export function otherRelease(seed: number): readonly string[] {
   scene.third.start();
   return scene.end(0);
 }
+
+/** The lost disk has voted in a round that stays open, because the other two disks are slow. */
+export function voteInOpenRound(seed: number): readonly string[] {
+  const scene = new CopyScene(seed).begin();
+  const { world, first, second, third } = scene;
+  const waits = (): boolean => Number.isFinite(third.instance?.assembly.voteRecovery.waitsSinceMs ?? 0);
+  scene.end(1);
+  world.runFor(NOTICED_MS);
+  const { delay } = first.disk;
+  for (const { disk } of [first, second]) disk.delay = () => 1500;
+  const write = scene.send(first, 'SET k0 new');
+  world.runFor(20);
+  for (const { disk } of [first, second]) disk.delay = delay;
+  third.crash();
+  third.loseDisk();
+  third.start();
+  world.runFor(600);
+  scene.expect('it waits for the round', String(waits()), 'true');
+  scene.expect('the write', write(), 'OK');
+  world.runFor(1000);
+  scene.expect('it waits after the round', String(waits()), 'false');
+  return scene.end(2);
+}
