@@ -38,10 +38,14 @@ for (const changes of [3, 10])
     const queue = new Queue('jobs', { connection });
     let done = 0;
     // Each job adds the next, so the load never pauses.
-    const worker = new Worker('jobs', () => queue.add('job', { number: ++done }, { removeOnComplete: 200 }), {
-      connection,
-      concurrency: 4,
-    });
+    const worker = new Worker(
+      'jobs',
+      () => queue.add('job', { number: ++done }, { removeOnComplete: 200 }).then(() => 0),
+      {
+        connection,
+        concurrency: 4,
+      },
+    );
     for (const end of [queue, worker]) end.on('error', () => {});
     onTestFinished(async () => void (await Promise.all([worker.close(true), queue.disconnect()])));
 
@@ -56,7 +60,7 @@ for (const changes of [3, 10])
       await CHANGES[change % CHANGES.length](await agreedPrimary(nodes));
       await until(() => resumptions() > before).catch(() => expect.fail(redis.process.output));
     }
-    await worker.close();
+    await worker.close(false);
     await followed.mustBeEqual('the jobs');
     expect(redis.process.output.match(/Full resync/g)).toHaveLength(1);
   });

@@ -143,7 +143,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
         Mirror.prototype,
         'awaitSweeps',
         (original) =>
-          function (this: Mirror, _: number) {
+          function (this: unknown) {
             original.call(this, 0);
           },
       ),
@@ -173,8 +173,9 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
         Differences.prototype,
         'compareFlushes',
         (original) =>
-          function (this: { marks(): unknown }) {
-            original.call(Object.assign(this, { streamedMarks: this.marks() }));
+          function (this: unknown) {
+            const differences = this as { marks(): unknown };
+            original.call(Object.assign(differences, { streamedMarks: differences.marks() }));
           },
       ),
   ],
