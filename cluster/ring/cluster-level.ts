@@ -97,6 +97,8 @@ export const ClusterLevel = {
   Mirrors: 21,
   /** From this level, a new disk of an unsharded cluster is filled with table files (`table-copy/`). */
   TableFiles: 21,
+  /** From this level, members agree to drop expired keys without tombstones (`healing/expiry/`). */
+  BulkExpiry: 21,
 } as const;
 
 /**

@@ -135,6 +135,10 @@ export const Message = {
    * with nodeId mark:f64.
    */
   TombstoneAnswer: 31,
+  /** As `TombstoneAsk`, then from:f64 until:f64 -- Lists keys that have expired between these times. */
+  ExpiryAsk: 120,
+  /** As `TombstoneAnswer` -- Answers an `ExpiryAsk`. A refusal of the whole round has no mark. */
+  ExpiryAnswer: 121,
   /**
    * request:u32 epoch:u32 slot:u16 ballot count:u32, then for each key db:u8 key a:u32 b:u32 -- Paxos prepare
    * for the slot's register. The receiver promises the ballot (round:f64 proposer) and reports its records of
