@@ -13,8 +13,9 @@ export function applyRecord(
   incoming: KeyRecord,
   encoded?: Buffer,
 ): boolean {
-  const admitted = store.admit(entry.db, incoming);
-  if (admitted === null || store.forgotten.coversAll(entry, admitted)) return false;
+  const unflushed = store.admit(entry.db, incoming);
+  const admitted = unflushed && store.forgotten.admit(entry, unflushed);
+  if (admitted === null) return false;
   const own = entry.record ?? null;
   const merged = own === null ? admitted : merge(own, admitted, store.writers);
   if (own !== null && sameRecord(own, merged)) return false;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fnv1a, WriterTable } from '../values/index.js';
+import { fnv1a, SingleRecord, STRING, WriterTable } from '../values/index.js';
 import { ForgottenDots } from './forgotten-dots.js';
 
 it('keeps the dots of a table that has filled up for a whole interval', () => {
@@ -14,4 +14,16 @@ it('keeps the dots of a table that has filled up for a whole interval', () => {
   expect(dots.covers(key, writer, 7)).toBe(true);
   dots.tick(119_000);
   expect(dots.covers(key, writer, 7)).toBe(false);
+});
+
+it('rejects a forgotten value, but keeps the dot of a proposal that has read it since', () => {
+  const writers = new WriterTable();
+  const writer = writers.indexAt(Buffer.alloc(64, 1), 0);
+  const dots = new ForgottenDots(writers);
+  const key = { db: 0, hash: fnv1a('expired'), key: 'expired' };
+  const record = new SingleRecord(writer, 7, STRING, 1000, 'value');
+  dots.add(dots.namesOf(key, record));
+  expect(dots.admit(key, record)).toBeNull();
+  const read = { context: [writer, 8], siblings: record.siblings };
+  expect(dots.admit(key, read)).toMatchObject({ context: [writer, 8], siblings: [] });
 });

@@ -1,4 +1,4 @@
-import { fnv1a, isGone, type KeyRecord, type WriterTable } from '../values/index.js';
+import { fnv1a, isGone, type KeyRecord, makeRecord, type WriterTable } from '../values/index.js';
 import type { DataKey } from './key-layout.js';
 
 /**
@@ -16,9 +16,9 @@ const OPEN_MS = 60_000;
 type Key = Pick<DataKey, 'db' | 'hash' | 'key'>;
 
 /**
- * Remembers, in memory, the contexts of tombstones that were recently dropped. A deleted value may still be
- * in a peer's queue or on the wire, and must be rejected when it arrives. A restart may lose these contexts,
- * because no message outlives its connection.
+ * Remembers, in memory, the contexts of tombstones and expired keys that were recently dropped. Such a value
+ * may still be in a peer's queue or on the wire, and must be rejected when it arrives. A restart may lose
+ * these contexts, because no message outlives its connection.
  *
  * Each pair of key and writer is identified by a 53-bit hash, its *name*, which is the same on all nodes.
  */
@@ -52,11 +52,21 @@ export class ForgottenDots {
     return hlc <= this.open.readingOf(name) || hlc <= this.closed.readingOf(name);
   }
 
+  /** Returns an incoming record, unless its value was deleted and forgotten. Null if nothing is left. */
+  admit(key: Key, record: KeyRecord): KeyRecord | null {
+    if (!this.coversAll(key, record)) return record;
+    const { context } = record;
+    // A proposal may have read an expired key that its leader has yet to drop. The dot that it has added to
+    // the context must stay, because it shows that the proposal was chosen.
+    const hasNewDot = context.some((writer, i) => i % 2 === 0 && !this.covers(key, writer, context[i + 1]));
+    return hasNewDot ? makeRecord(context, []) : null;
+  }
+
   /**
    * Whether the record holds a value, and dropped tombstones had deleted all its versions. Returns false for
    * a tombstone, which is harmless and is dropped again.
    */
-  coversAll(key: Key, record: KeyRecord): boolean {
+  private coversAll(key: Key, record: KeyRecord): boolean {
     if (this.open.highest === 0 && this.closed.highest === 0) return false;
     return record.siblings.every(({ writer, hlc }) => this.covers(key, writer, hlc)) && !isGone(record);
   }
