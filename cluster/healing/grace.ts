@@ -56,6 +56,11 @@ export class Grace {
     return this.isHurried ? this.shortestMs : Math.max(USUAL_GRACE_MS, this.shortestMs);
   }
 
+  /** The grace period at a high rate of deletes or expiries. */
+  get leastMs(): number {
+    return this.isShort ? this.shortestMs : this.longMs;
+  }
+
   /**
    * The configured grace period, or three days with `gc-grace auto`. It is at least twice the allowed clock
    * drift, so every clock has passed the tombstone and any later write is newer on all nodes.
@@ -84,6 +89,6 @@ export class Grace {
       this.indexed = 0;
     }
     if (++this.indexed >= (this.settings.hurryAt ?? HURRY_AT)) this.hurriedUntil = elapsed + USUAL_GRACE_MS;
-    return tombstoneSince(timeScale.hybridMs(this.clock.now()), this.isShort ? this.shortestMs : this.longMs);
+    return tombstoneSince(timeScale.hybridMs(this.clock.now()), this.leastMs);
   }
 }

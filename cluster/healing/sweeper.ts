@@ -22,6 +22,7 @@ import {
   encodedBytes,
   expiriesOf,
   firstFieldExpiry,
+  isGone,
   type KeyRecord,
   makeRecord,
   SLOTS,
@@ -31,12 +32,13 @@ import {
 } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { stateOf } from '../versions/index.js';
+import { SweepDelays } from './expiry/sweep-delays.js';
 
 /**
  * A version is swept no sooner than this many ms after it expires, so that a replica with a fast clock does
  * not remove a value that is still alive.
  */
-const EXPIRY_GRACE_MS = 1000;
+export const EXPIRY_GRACE_MS = 1000;
 const SWEEP_EVERY_MS = 250;
 /**
  * After a sweep that found nothing, the next one looks this many ms ahead. The index is then left alone until
@@ -70,9 +72,11 @@ const AHEAD_BYTES = 8 * 1024;
 /**
  * Removes in the background the data that readers can no longer see. Expired versions, found through the
  * expiry index, lose their payload and become tombstones with the same dot. Flushed records are deleted.
+ * Where many keys expire, `ExpiryCollector` comes first, and the sweeper takes what that has left.
  */
 export class Sweeper {
   readonly counters = { expired: 0, flushed: 0 };
+  readonly delays: SweepDelays;
   /** Called after this node has swept an expired version of a client's key. */
   onExpired: (entry: RecordEntry) => void = () => {};
   /**
@@ -128,7 +132,9 @@ export class Sweeper {
      * alive.
      */
     private readonly spares: (entry: RecordEntry) => boolean,
-  ) {}
+  ) {
+    this.delays = new SweepDelays(clock);
+  }
 
   /**
    * Starts the periodic sweeps. `flushing` lists the databases that still had flushed records when the node
@@ -155,6 +161,28 @@ export class Sweeper {
   get unsweptFrom(): number {
     if (this.isHeld()) return Number.POSITIVE_INFINITY;
     return this.expiring ? Math.min(this.sweepingFrom, this.nothingBefore) : this.nothingBefore;
+  }
+
+  get mayExpire(): boolean {
+    return this.isClockRight() && !this.isHeld();
+  }
+
+  /** Removes a client's key whose only version has expired, and leaves no tombstone. */
+  drop(entry: RecordEntry): void {
+    const { store } = this;
+    const record = entry.record!;
+    const isNews = !isGone(record);
+    // The listener knows an expiry by its tombstone, which the next put keeps from the disk.
+    if (isNews && store.listener.changed !== null)
+      store.put(entry, makeRecord(record.context, record.siblings.map(swept)));
+    store.put(entry, null);
+    entry.passing = true;
+    if (isNews) this.report(entry);
+  }
+
+  private report(entry: RecordEntry): void {
+    this.counters.expired++;
+    this.onExpired(entry);
   }
 
   stop(): void {
@@ -193,7 +221,7 @@ export class Sweeper {
     this.planSweep();
     if (this.store.writeError !== null) this.probe();
     if (this.store.writeError !== null) return;
-    if (!this.expiring && this.isClockRight() && !this.isHeld()) this.sweepExpired();
+    if (!this.expiring && this.mayExpire) this.sweepExpired();
     if (!this.flushing && this.flushFrom !== null) this.sweepFlushed();
   };
 
@@ -206,9 +234,10 @@ export class Sweeper {
 
   private sweepExpired(): void {
     if (this.sweeps++ % SWEEPS_PER_WHOLE_INDEX === 0) this.nothingBefore = 0;
-    const until = this.clock.now() - EXPIRY_GRACE_MS;
-    if (until < this.nothingBefore) return;
-    const horizon = this.foundExpired ? until : until + LOOK_AHEAD_MS;
+    const delayedFrom = this.delays.from;
+    const until = Math.min(this.clock.now() - EXPIRY_GRACE_MS, delayedFrom - 1);
+    if (until < this.nothingBefore || delayedFrom - 1 === this.nothingBefore) return;
+    const horizon = this.foundExpired || Number.isFinite(delayedFrom) ? until : until + LOOK_AHEAD_MS;
     const { from, to } = expiryRange(horizon, this.nothingBefore);
     this.sweepingFrom = this.nothingBefore;
     // `expects` lowers this again for new writes with an earlier expiry, and for rows that this sweep has to
@@ -233,7 +262,8 @@ export class Sweeper {
           return this.endExpiring(null);
         }
         const all = rows.map(({ key }) => parseExpiryKey(key));
-        const due = all.filter(({ expireAt }) => expireAt <= until);
+        const delayedFrom = this.delays.from;
+        const due = all.filter(({ expireAt }) => expireAt <= until && expireAt < delayedFrom);
         const isAhead = due.length < all.length;
         if (isAhead) this.expects(all[due.length].expireAt);
         if (due.length === 0) return this.endExpiring(null);
@@ -279,10 +309,7 @@ export class Sweeper {
     if (left !== undefined) {
       this.beforeExpiry();
       this.store.put(entry, left);
-      if (entry.db !== INTERNAL_DB) {
-        this.counters.expired++;
-        this.onExpired(entry);
-      }
+      if (entry.db !== INTERNAL_DB) this.report(entry);
     }
     // Keep the index row of an unreadable record for a retry, unless the record is lost for good.
     if (record !== undefined || entry.lost) this.store.reindex(entry, row);

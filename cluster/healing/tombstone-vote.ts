@@ -1,3 +1,4 @@
+import type { Done } from '../../storage/engine/index.js';
 import { type RecordEntry, type RecordStore, visitRecords } from '../../storage/records/index.js';
 import { afterCollecting, isCollectable } from '../../storage/values/index.js';
 import { type FolderMarks, parseForgotten } from '../membership/index.js';
@@ -49,8 +50,11 @@ export function isSettled(store: RecordStore, entry: RecordEntry): boolean {
  * brings one back. Either it is a replica and has synced the same record, or it holds nothing of the key.
  */
 export class TombstoneVote {
+  readonly askType: number = Message.TombstoneAsk;
+  readonly answerType: number = Message.TombstoneAnswer;
+
   constructor(
-    private readonly context: NodeContext,
+    protected readonly context: NodeContext,
     private readonly options: VoteOptions,
   ) {}
 
@@ -65,8 +69,15 @@ export class TombstoneVote {
       asked.push({ db: body.u8(), slot: body.u16(), key: body.latin1(), a: body.u32(), b: body.u32() });
     const drop = (how & DROP) !== 0;
     if (drop && !this.takeNote(body)) return false;
+    const isWilling = this.readTerms(peer, body, drop);
     if (!body.finished) return false;
-    this.judge(peer, request, drop, asked);
+    if (isWilling) this.judge(peer, request, drop, asked);
+    else this.answer(peer, request, Array(count).fill(false), false, undefined);
+    return true;
+  }
+
+  /** Reads what `Collector.writeTerms` wrote. Returns false to refuse all records of the round. */
+  protected readTerms(_peer: number, _body: FrameReader, _isAgreed: boolean): boolean {
     return true;
   }
 
@@ -89,32 +100,47 @@ export class TombstoneVote {
     const { store } = this.context;
     const isInUse = drop ? () => false : this.options.keysInUse();
     const verdicts: boolean[] = [];
+    const { failedSeq } = store;
     const visit = (entry: RecordEntry, i: number): boolean => {
       // Refuse if another operation has pinned the entry, since it may still store an older record of the
       // key.
       const isFree = !isInUse(entry.key) && (drop || entry.pins === 1);
       verdicts[i] = isFree && this.agrees(entry, asked[i]);
-      if (drop && verdicts[i] && entry.record != null) store.put(entry, afterCollecting(entry.record));
+      if (drop && verdicts[i] && entry.record != null) this.collect(entry);
       return true;
     };
     const answer = (error: Error | null, mark?: number): void =>
-      this.answer(peer, request, verdicts, error === null, mark);
+      this.answer(peer, request, verdicts, error === null && store.failedSeq === failedSeq, mark);
     const visited = (): void => {
       // After dropping tombstones, answer once that is logged. Before agreeing to drop them, sync the disk
       // (`advance` does): a tombstone may have only just arrived, and must survive a power loss.
-      if (drop) store.whenSettled(answer);
+      if (drop) this.whenDropped(answer);
       else this.options.marks.advance(answer);
     };
     visitRecords(store, asked, visit, visited, false, LOADS_AT_ONCE);
   }
 
+  /** Whether such a record, or its absence, suits a round. */
+  protected isGarbage({ record }: RecordEntry): boolean {
+    return record == null || isCollectable(record);
+  }
+
+  protected collect(entry: RecordEntry): void {
+    this.context.store.put(entry, afterCollecting(entry.record!));
+  }
+
+  protected whenDropped(done: Done): void {
+    this.context.store.whenSettled(done);
+  }
+
   private agrees(entry: RecordEntry, { a, b }: Asked): boolean {
     const { store } = this.context;
     if (!isSettled(store, entry) || this.context.topology().ring.phase !== 'stable') return false;
+    if (!this.isGarbage(entry)) return false;
     const record = entry.record ?? null;
     // A node without a record of the key cannot bring an old value back.
     if (record === null) return true;
-    if (this.context.topology().isReplica[entry.slot] === 0 || !isCollectable(record)) return false;
+    if (this.context.topology().isReplica[entry.slot] === 0) return false;
     return digestA(record, store.writers) === a && digestB(record, store.writers) === b;
   }
 
@@ -128,7 +154,7 @@ export class TombstoneVote {
     const out = this.context.transport.writer(peer);
     if (out === undefined) return;
     out.begin();
-    out.u8(Message.TombstoneAnswer);
+    out.u8(this.answerType);
     out.u32(request);
     out.u16(verdicts.length);
     for (const yes of verdicts) out.u8(yes && valid ? 1 : 0);

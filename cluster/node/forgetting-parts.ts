@@ -1,4 +1,13 @@
-import { type Filling, OldFolder, OldFolderWitness, TombstoneCollector } from '../healing/index.js';
+import {
+  ExpiryCollector,
+  type Filling,
+  OldFolder,
+  OldFolderWitness,
+  type Sweeper,
+  SweepWrites,
+  TombstoneCollector,
+  UnfinishedDrops,
+} from '../healing/index.js';
 import type { Outlived } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { forgetMemory } from '../rebalance/index.js';
@@ -11,14 +20,16 @@ interface OtherParts {
   readonly records: LocalStore;
   readonly isClockRight: () => boolean;
   readonly filling: Filling;
+  readonly sweeper: Sweeper;
 }
 
 /**
- * Builds the parts that purge tombstones, and those that detect a data folder older than the state that peers
- * have seen.
+ * Builds the parts that purge tombstones and expired keys, and those that detect a data folder older than the
+ * state that peers have seen.
  */
 export class ForgettingParts {
   readonly collector: TombstoneCollector;
+  readonly expiries: ExpiryCollector;
   private isOutlived = false;
 
   constructor(
@@ -26,18 +37,24 @@ export class ForgettingParts {
     context: NodeContext,
     private readonly others: OtherParts,
   ) {
-    const { settings, clock } = inputs;
-    const { node, records, isClockRight, filling } = others;
-    const { grace, folderMarks: marks, hlc } = records;
-    this.collector = new TombstoneCollector(context, {
+    const { settings, clock, saved } = inputs;
+    const { node, records, isClockRight, filling, sweeper } = others;
+    const { grace, folderMarks: marks, hlc, counts } = records;
+    const options = {
       ...{ grace, marks, isClockRight },
       requestTimeout: settings.requestTimeout,
       keysInUse: () => {
         const read = node.coordinator.reads.keysRead();
-        return (key) => node.watched.has(key) || read.has(key);
+        return (key: string) => node.watched.has(key) || read.has(key);
       },
-    });
+    };
+    this.collector = new TombstoneCollector(context, options);
     node.addPart(this.collector);
+    const writes = new SweepWrites(clock, node.coordinator);
+    const unfinished = new UnfinishedDrops(context, sweeper, writes, saved.unfinishedDrops);
+    const { bulkAt } = settings;
+    this.expiries = new ExpiryCollector(context, { ...options, sweeper, unfinished, counts, bulkAt });
+    node.addPart(this.expiries);
     node.addPart(new OldFolder({ ...context, marks, settings, members: node.members }));
     const witness = new OldFolderWitness({
       ...{ ...context, marks },

@@ -16,7 +16,7 @@ import {
 import type { Slew } from '../../storage/values/index.js';
 import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
-import { FLUSHING_ROW, SWEPT_ROW } from '../healing/index.js';
+import { DROPS_ROW, type Drop, FLUSHING_ROW, parseDrops, SWEPT_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
 import {
   type CrossSlotUse,
@@ -64,6 +64,7 @@ export interface SavedFacts {
   readonly slew: Slew | undefined;
   /** When the node last swept an expired key, in Unix ms by its clock of that time. */
   readonly sweptAtMs: number;
+  readonly unfinishedDrops: readonly Drop[];
   readonly marks: readonly number[] | undefined;
   /** The databases whose flushed records are not all deleted yet. */
   readonly flushing: readonly number[];
@@ -109,6 +110,7 @@ export function readFacts(
     ...[USERS, SEARCH_INDEXES].flatMap(({ row, caughtUpRow }) => [row, caughtUpRow]),
     SCRUB_ROW,
     NEWEST_ROW,
+    DROPS_ROW,
     CLOCK_ROW,
     FLUSH_ROW,
     MEMBERS_ROW,
@@ -125,7 +127,7 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, ...own] = values;
+    const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, drops, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew, swept] =
       own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
@@ -161,6 +163,7 @@ export function readFacts(
           stored: (stored && (parseJsonRow(stored) as number | undefined)) ?? 0,
           slew: slew && (parseJsonRow(slew) as Slew | undefined),
           sweptAtMs: (swept && (parseJsonRow(swept) as number | undefined)) ?? 0,
+          unfinishedDrops: parseDrops(drops),
           marks: marks && readMarks(marks, latestMark),
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
           ring: members && readRing(members),

@@ -179,7 +179,7 @@ function timedKey(prefix: number, time: number, dataKeyBytes: Buffer): Buffer {
   const out = Buffer.allocUnsafe(9 + dataKeyBytes.length);
   out[0] = prefix;
   out.writeDoubleBE(time, 1);
-  dataKeyBytes.copy(out, 9);
+  out.set(dataKeyBytes, 9);
   return out;
 }
 

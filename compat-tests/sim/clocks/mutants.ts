@@ -1,5 +1,5 @@
+import { Collector } from '../../../cluster/healing/collector.js';
 import { EarlySweeps } from '../../../cluster/healing/early-sweeps.js';
-import { TombstoneCollector } from '../../../cluster/healing/tombstone-collector.js';
 import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
 import { ClockSlews } from '../../../cluster/node/clock-slews.js';
 import { HybridClock } from '../../../cluster/versions/hlc.js';
@@ -19,7 +19,7 @@ export const clockMutants: readonly Mutant[] = [
     'grace by the wrong clock',
     'the age of a tombstone is read from its timestamp, although that is ahead',
     scenes.tombstonesGo,
-    () => replaceGetter(TombstoneCollector.prototype, 'timeScale', () => new TimeScale()),
+    () => replaceGetter(Collector.prototype, 'timeScale', () => new TimeScale()),
   ),
   inScene(
     'reply log expired early',

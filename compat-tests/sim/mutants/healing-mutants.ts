@@ -1,8 +1,8 @@
 import type { Clock } from '../../../cluster/environment.js';
 import { Intake } from '../../../cluster/healing/anti-entropy/intake.js';
+import { Collector } from '../../../cluster/healing/collector.js';
 import { Handoff } from '../../../cluster/healing/handoff.js';
 import { Sweeper } from '../../../cluster/healing/sweeper.js';
-import { TombstoneCollector } from '../../../cluster/healing/tombstone-collector.js';
 import { TombstoneVote } from '../../../cluster/healing/tombstone-vote.js';
 import type { NodeContext } from '../../../cluster/node-part.js';
 import { SlotTrees } from '../../../storage/indexes/slot-trees.js';
@@ -51,9 +51,9 @@ export const healingMutants: readonly Mutant[] = [
     faults: ['crash', 'partition'],
     plan: { settings: { ...FORGETFUL, maxHintsBytes: 0, repairIntervalSeconds: 0 } },
     make: () => {
-      const alive = replaceGetter(TombstoneCollector.prototype, 'mayCollect', () => true);
+      const alive = replaceGetter(Collector.prototype, 'mayCollect', () => true);
       const ask = replace<Forgetful, [boolean, readonly Candidate[]], void>(
-        TombstoneCollector.prototype,
+        Collector.prototype,
         'ask',
         () =>
           function (_drop, candidates) {
@@ -61,8 +61,8 @@ export const healingMutants: readonly Mutant[] = [
             for (const { entry, row } of candidates) {
               this.context.store.put(entry, null);
               this.context.store.putRow(row, null);
+              this.context.store.unpin(entry);
             }
-            this.release(candidates);
           },
       );
       return () => {
@@ -150,5 +150,4 @@ interface Candidate {
 
 interface Forgetful {
   readonly context: NodeContext;
-  release(candidates: readonly Candidate[]): void;
 }

@@ -1,0 +1,209 @@
+import type { Entry } from '../../../storage/engine/index.js';
+import type { LiveCounts } from '../../../storage/indexes/index.js';
+import {
+  behindRow,
+  dataKey,
+  expiryKey,
+  expiryRange,
+  parseExpiryKey,
+  type RecordEntry,
+  visitRecords,
+} from '../../../storage/records/index.js';
+import type { NodeContext } from '../../node-part.js';
+import { ClusterLevel } from '../../ring/index.js';
+import type { FrameWriter } from '../../rpc/index.js';
+import { type Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from '../collector.js';
+import type { Grace } from '../grace.js';
+import type { Sweeper } from '../sweeper.js';
+import { isSettled, LOADS_AT_ONCE } from '../tombstone-vote.js';
+import { ExpiryVote } from './expiry-vote.js';
+import { loneExpiry } from './lone-expiry.js';
+import { MOST_BEHIND_MS } from './sweep-delays.js';
+import type { UnfinishedDrops } from './unfinished-drops.js';
+
+interface ExpiryCollectorOptions extends CollectorOptions {
+  readonly grace: Grace;
+  readonly sweeper: Sweeper;
+  readonly unfinished: UnfinishedDrops;
+  readonly counts: LiveCounts;
+  /** See `ClusterSettings`. */
+  readonly bulkAt: number | undefined;
+}
+
+/**
+ * A pass begins every `PASS_EVERY_MS`, and takes the keys that expired at least `BEHIND_MS` ago, which allows
+ * for the usual differences between clocks. So it comes before the sweepers, which wait for a second.
+ */
+const PASS_EVERY_MS = 500;
+const BEHIND_MS = 150;
+/** After a round that has dropped nothing, expired keys get tombstones for this many ms. */
+const PAUSE_MS = 5000;
+/** A round costs each member a sync. With fewer keys than this for each member, tombstones are cheaper. */
+const LEAST_KEYS_PER_MEMBER = 16;
+/**
+ * A round reads this many rows of the index, and a replica drops their keys in one turn. RocksDB's binding
+ * reads a thousand at a time, if they fit into `AHEAD_BYTES`.
+ */
+const ROWS_PER_ROUND = 2000;
+const AHEAD_BYTES = 256 * 1024;
+
+/**
+ * Drops expired keys in bulk, without tombstones. A tombstone only has to suppress older versions, and a
+ * round shows that no member has one.
+ *
+ * Each row of the expiry index gets one chance. The sweeper follows, and makes tombstones of whatever is
+ * left: keys in use, keys on which the replicas differ, and all keys while a member is away.
+ */
+export class ExpiryCollector extends Collector<Candidate> {
+  readonly counters = { dropped: 0, rounds: 0 };
+  declare protected readonly options: ExpiryCollectorOptions;
+  /** The index row at which the current pass continues; null between passes. */
+  private cursor: Buffer | null = null;
+  /** The time of the expiry index at which the latest pass ends. */
+  private until = 0;
+  private nextPassAt = 0;
+  /** The first and the last expiry of the latest round. */
+  private range = { from: 0, until: 0 };
+  private hasDropped = false;
+
+  constructor(context: NodeContext, options: ExpiryCollectorOptions) {
+    super(context, options, new ExpiryVote(context, options, options.sweeper));
+  }
+
+  protected lookForWork(): void {
+    if (this.walking) return;
+    const { sweeper, unfinished, counts } = this.options;
+    unfinished.finish();
+    if (this.elapsedMs < this.nextPassAt) return;
+    this.nextPassAt = this.elapsedMs + PASS_EVERY_MS;
+    const from = Math.max(this.until, sweeper.unsweptFrom, this.nowMs - MOST_BEHIND_MS);
+    this.until = this.nowMs - BEHIND_MS;
+    if (from > this.until || counts.ofClients('withExpiry') < this.leastKeys) return;
+    this.cursor = expiryRange(this.until, from).from;
+    this.walk();
+  }
+
+  private get leastKeys(): number {
+    return this.options.bulkAt ?? LEAST_KEYS_PER_MEMBER * (1 + this.context.topology().peers.length);
+  }
+
+  private get mayDrop(): boolean {
+    const { alone, clusterLevel, firstLive, self } = this.context.topology();
+    const { sweeper, unfinished } = this.options;
+    // A single node needs no agreement to leave out tombstones.
+    if (alone || clusterLevel < ClusterLevel.BulkExpiry || !firstLive.includes(self)) return false;
+    if (this.stopped || this.context.store.writeError !== null) return false;
+    return this.mayCollect && sweeper.mayExpire && !unfinished.isFull;
+  }
+
+  private walk(): void {
+    const { cursor: from } = this;
+    this.cursor = null;
+    if (from === null || !this.mayDrop) return;
+    this.walking = true;
+    const { to } = expiryRange(this.until);
+    const iterator = this.context.store.iterate({ from, to, keysOnly: true, aheadBytes: AHEAD_BYTES });
+    iterator.next(ROWS_PER_ROUND, (error, rows, areLast) =>
+      iterator.close(() => {
+        if (error !== null || this.stopped) this.walking = false;
+        else this.pickCandidates(rows, areLast);
+      }),
+    );
+  }
+
+  private pickCandidates(rows: readonly Entry[], areLast: boolean): void {
+    const { store, topology } = this.context;
+    const { firstLive, self } = topology();
+    const due = rows
+      .map(({ key }) => parseExpiryKey(key))
+      .filter(({ data }) => firstLive[data.slot] === self);
+    if (!areLast) this.cursor = behindRow(rows.at(-1)!.key);
+    // Keys that are this far behind belong to the sweeper, and the next pass begins ahead of them.
+    if (due.length > 0 && due.at(-1)!.expireAt < this.nowMs - MOST_BEHIND_MS) this.cursor = null;
+    if (due.length < this.leastKeys) return this.skip([]);
+    const isInUse = this.options.keysInUse();
+    const { leastMs } = this.options.grace;
+    const candidates: Candidate[] = [];
+    let bytes = 0;
+    const visit = (entry: RecordEntry, i: number): boolean => {
+      if (!this.isDue(entry, due[i].expireAt, leastMs) || isInUse(entry.key)) return true;
+      entry.pins++;
+      candidates.push({ entry, record: entry.record!, agreed: true });
+      bytes += entry.bytes;
+      return bytes < ROUND_BYTES;
+    };
+    const visited = (count: number): void => {
+      if (count < due.length) {
+        const { expireAt, data } = due[count];
+        this.cursor = expiryKey(expireAt, dataKey(data.slot, data.db, data.hash, data.key));
+      }
+      if (candidates.length < this.leastKeys || this.stopped) this.skip(candidates);
+      else this.beginRound(candidates, due[0].expireAt, due[count - 1].expireAt);
+    };
+    const keys = due.map(({ data }) => data);
+    visitRecords(store, keys, visit, visited, false, LOADS_AT_ONCE);
+  }
+
+  /**
+   * A row may be earlier than its key's expiry. The grace period counts from the write, because that is what
+   * has replaced the older versions.
+   */
+  private isDue(entry: RecordEntry, rowTime: number, graceMs: number): boolean {
+    if (loneExpiry(entry) !== rowTime || !isSettled(this.context.store, entry)) return false;
+    return this.ageOf(entry.record!) >= graceMs;
+  }
+
+  private skip(candidates: readonly Candidate[]): void {
+    for (const { entry } of candidates) this.context.store.unpin(entry);
+    this.walking = false;
+    this.walk();
+  }
+
+  private beginRound(candidates: readonly Candidate[], from: number, until: number): void {
+    this.counters.rounds++;
+    this.range = { from, until };
+    this.hasDropped = false;
+    this.delaySweeper();
+    this.options.unfinished.save(candidates);
+    this.prepare(candidates);
+  }
+
+  /** Each phase of a round renews the delay, because a busy node may take long for it. */
+  private delaySweeper(): void {
+    this.options.sweeper.delays.note(this.context.topology().self, this.range.from);
+  }
+
+  protected override writeTerms(out: FrameWriter): void {
+    this.delaySweeper();
+    out.f64(this.range.from);
+    out.f64(this.range.until);
+  }
+
+  protected removesKey(): boolean {
+    return true;
+  }
+
+  protected collect(candidate: Candidate): void {
+    // An operation that has the key in hand may be extending its life, by a time from before the expiry.
+    if (candidate.entry.pins > 1) return this.options.unfinished.add(candidate);
+    this.counters.dropped++;
+    this.hasDropped = true;
+    this.options.sweeper.drop(candidate.entry);
+  }
+
+  protected keep(candidate: Candidate, { mayBeDropped }: Setback): void {
+    if (mayBeDropped) this.options.unfinished.add(candidate);
+  }
+
+  protected roundEnded(): void {
+    if (this.stopped) return;
+    this.options.unfinished.save();
+    if (!this.hasDropped) {
+      this.cursor = null;
+      this.nextPassAt = this.elapsedMs + PAUSE_MS;
+    } else if (this.cursor !== null) {
+      this.delaySweeper();
+      this.walk();
+    }
+  }
+}

@@ -1,0 +1,52 @@
+import type { Done } from '../../../storage/engine/index.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
+import type { NodeContext } from '../../node-part.js';
+import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
+import type { Sweeper } from '../sweeper.js';
+import { TombstoneVote, type VoteOptions } from '../tombstone-vote.js';
+import { loneExpiry } from './lone-expiry.js';
+
+/**
+ * Answers a coordinator that asks whether expired keys may be dropped without tombstones.
+ *
+ * Promise: after a yes, the keys have expired by this node's clock too, and its next writes are later.
+ */
+export class ExpiryVote extends TombstoneVote {
+  override readonly askType = Message.ExpiryAsk;
+  override readonly answerType = Message.ExpiryAnswer;
+
+  constructor(
+    context: NodeContext,
+    options: VoteOptions,
+    private readonly sweeper: Sweeper,
+  ) {
+    super(context, options);
+  }
+
+  protected override readTerms(peer: PeerId, body: FrameReader, isAgreed: boolean): boolean {
+    const [from, until] = [body.f64(), body.f64()];
+    if (!isAgreed && !this.hasPassed(until)) return false;
+    if (from <= until) this.sweeper.delays.note(peer, from);
+    return true;
+  }
+
+  private hasPassed(time: number): boolean {
+    return this.sweeper.mayExpire && time < this.context.clock.now();
+  }
+
+  protected override isGarbage(entry: RecordEntry): boolean {
+    // A replica that lacks the key may be about to get it, and would then report its expiry again.
+    if (entry.record === null) return this.context.topology().isReplica[entry.slot] === 0;
+    return Number.isFinite(loneExpiry(entry));
+  }
+
+  protected override collect(entry: RecordEntry): void {
+    this.sweeper.drop(entry);
+  }
+
+  /** A power loss would bring back a value instead of a tombstone, so the drop has to be synced. */
+  protected override whenDropped(done: Done): void {
+    const { store } = this.context;
+    store.whenSettled((error) => (error === null ? store.sync(done) : done(error)));
+  }
+}

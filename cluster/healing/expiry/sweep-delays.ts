@@ -1,0 +1,32 @@
+import type { Clock } from '../../environment.js';
+import type { PeerId } from '../../rpc/index.js';
+
+/** The sweeper waits this many ms for a coordinator's next message, and then makes tombstones after all. */
+const SILENCE_MS = 2000;
+/** Keys that expired this many ms ago get tombstones, so that a slow member causes no endless backlog. */
+export const MOST_BEHIND_MS = 30_000;
+
+/**
+ * Keeps the sweeper behind the coordinators that are dropping expired keys. This only saves work: a swept
+ * version has the same digest as a whole one, so a round drops either.
+ */
+export class SweepDelays {
+  private readonly delays = new Map<PeerId, { readonly from: number; readonly endsAt: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Notes that the coordinator has reached this time of its expiry index. */
+  note(coordinator: PeerId, from: number): void {
+    this.delays.set(coordinator, { from, endsAt: this.clock.elapsed() + SILENCE_MS });
+  }
+
+  /** The time of the expiry index from which on the sweeper leaves the rows alone. It may be infinite. */
+  get from(): number {
+    let earliest = Number.POSITIVE_INFINITY;
+    for (const [coordinator, { from, endsAt }] of this.delays) {
+      if (this.clock.elapsed() < endsAt) earliest = Math.min(earliest, from);
+      else this.delays.delete(coordinator);
+    }
+    return Math.max(earliest, this.clock.now() - MOST_BEHIND_MS);
+  }
+}

@@ -1,0 +1,86 @@
+import { firstVersion, NEVER_WRITTEN, TOMBSTONE } from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import type { Operation } from '../../replication/index.js';
+import type { Candidate } from '../collector.js';
+import type { SweepWrites } from '../sweep-writes.js';
+import { EXPIRY_GRACE_MS, type Sweeper } from '../sweeper.js';
+import { DROPS_ROW, type Drop, encodeDrops } from './drops-row.js';
+
+/** No round begins while more drops than this are unfinished, because each round saves them all. */
+const MOST_OPEN = 4096;
+const RETRY_MS = 1000;
+
+/**
+ * Remembers, also across a crash, the expired versions that this coordinator still holds although other
+ * replicas may have dropped them. Normally the sweeper ends them a moment later. But if the clocks were ahead
+ * and are set back first, they would live again, and no tombstone tells `EarlySweeps` of them. They are then
+ * deleted on all replicas.
+ */
+export class UnfinishedDrops {
+  private readonly open: Set<Drop>;
+  private underWay = 0;
+  private retryAt = 0;
+  private hasRow: boolean;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'clock'>,
+    private readonly sweeper: Sweeper,
+    private readonly writes: SweepWrites,
+    saved: readonly Drop[],
+  ) {
+    this.open = new Set(saved);
+    this.hasRow = saved.length > 0;
+  }
+
+  get isFull(): boolean {
+    return this.open.size > MOST_OPEN;
+  }
+
+  add(candidate: Candidate): void {
+    this.open.add(dropOf(candidate));
+  }
+
+  /** Saves the unfinished drops, with those of the round that begins, ahead of the round's first sync. */
+  save(round: readonly Candidate[] = []): void {
+    const drops = [...this.open, ...round.map(dropOf)];
+    this.hasRow = drops.length > 0;
+    this.context.store.putRow(DROPS_ROW, this.hasRow ? encodeDrops(drops) : null);
+  }
+
+  /** Call it between rounds, because it may save the row. */
+  finish(): void {
+    const { open, sweeper } = this;
+    const { clock } = this.context;
+    if (!this.hasRow || this.underWay > 0 || clock.elapsed() < this.retryAt || !sweeper.mayExpire) return;
+    const now = clock.now();
+    const sweptUpTo = Math.min(now, sweeper.unsweptFrom);
+    for (const drop of open) {
+      const { expireAt } = drop;
+      if (expireAt < sweptUpTo) open.delete(drop);
+      else if (expireAt > now + EXPIRY_GRACE_MS && !this.delete(drop)) break;
+    }
+    if (open.size === 0) this.save();
+  }
+
+  private delete(drop: Drop): boolean {
+    const { hlc, expireAt } = drop;
+    const write = (operation: Operation): void => {
+      const siblings = operation.record(0)?.siblings ?? [];
+      // This kind of tombstone hides no concurrent write, such as one that takes the expired lock.
+      if (siblings.length === 1 && siblings[0].hlc === hlc && siblings[0].expireAt === expireAt)
+        this.writes.coordinator.write(operation, 0, TOMBSTONE, NEVER_WRITTEN, 0);
+    };
+    const isBegun = this.writes.begin(drop, write, (isDone) => {
+      this.underWay--;
+      if (isDone) this.open.delete(drop);
+      else this.retryAt = this.context.clock.elapsed() + RETRY_MS;
+    });
+    if (isBegun) this.underWay++;
+    return isBegun;
+  }
+}
+
+function dropOf({ entry: { db, slot, key }, record }: Candidate): Drop {
+  const { hlc, expireAt } = firstVersion(record)!;
+  return { db, slot, hlc, expireAt, key };
+}
