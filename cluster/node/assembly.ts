@@ -17,6 +17,7 @@ import {
   AntiEntropy,
   type AskOthers,
   DamagedRecords,
+  type ExpiryCollector,
   FieldSweeper,
   Filling,
   Handoff,
@@ -87,6 +88,7 @@ export class Assembly {
   readonly sweeper: Sweeper;
   readonly fieldSweeper: FieldSweeper;
   readonly tombstoneCollector: TombstoneCollector;
+  readonly expiryCollector: ExpiryCollector;
   readonly pace: StreamPace;
   readonly repair: AntiEntropy;
   readonly keyspace: ClusterKeyspace;
@@ -175,6 +177,7 @@ export class Assembly {
     this.sweeper = makeSweeper(this.context, inputs, this, this.ownClock, sweepWrites);
     this.forgetting = this.makeForgetting();
     this.tombstoneCollector = this.forgetting.collector;
+    this.expiryCollector = this.forgetting.expiries;
     this.add(this.damaged);
     const tick = (): void =>
       this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0);
@@ -369,7 +372,7 @@ export class Assembly {
 
   private makeForgetting(): ForgettingParts {
     return new ForgettingParts(this.inputs, this.context, {
-      ...{ node: this.node, records: this.records },
+      ...{ node: this.node, records: this.records, sweeper: this.sweeper },
       isClockRight: () => this.ownClock.isRight,
       filling: this.filling,
     });

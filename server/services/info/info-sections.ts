@@ -3,6 +3,7 @@ import type { Handover } from '../../../cluster/handover/index.js';
 import type {
   AntiEntropy,
   DamagedRecords,
+  ExpiryCollector,
   Handoff,
   StreamPace,
   Sweeper,
@@ -39,6 +40,7 @@ export interface InfoSources {
   readonly handoff: Handoff;
   readonly handover: Handover;
   readonly tombstoneCollector: TombstoneCollector;
+  readonly expiryCollector: ExpiryCollector;
   readonly damaged: DamagedRecords;
   readonly repair: AntiEntropy;
   readonly pace: StreamPace;
@@ -290,6 +292,7 @@ function ringkv({
   handoff,
   handover,
   tombstoneCollector,
+  expiryCollector,
   damaged,
   repair,
   registers,
@@ -337,6 +340,7 @@ function ringkv({
     registers_memory_complete: voteRecovery.complete ? 1 : 0,
     contexts_pruned: pruned,
     ...prefixed('tombstones', tombstones),
+    ...prefixed('bulk_expiry', expiryCollector.counters),
     ...(node.ready ? prefixed('repair', repair.totals()) : {}),
     ...prefixed('bus', transport),
   };
