@@ -56,6 +56,7 @@ interface Options {
   readonly steps?: true;
   readonly service?: true;
   readonly search?: true;
+  readonly expiries?: true;
   readonly leases?: true;
   readonly growth?: true;
   readonly shards?: true;
@@ -88,7 +89,10 @@ const options = new Command('simulate')
   .option('--unlogged', 'they never do')
   .option('--unsharded', 'clusters are unsharded, and clients take steps over slots and databases')
   .option('--sharded', 'they never are')
-  .option('--forgetting', 'tombstones always go within seconds, and old folders return')
+  .option(
+    '--forgetting',
+    'tombstones always go within seconds, expired keys leave none, and old folders return',
+  )
   .option('--serial', 'clients that compare and swap, and count and pay at SERIAL: judged to be linearizable')
   .option('--contexts', 'clients that put and delete with the context of what they have read')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')
@@ -104,6 +108,7 @@ const options = new Command('simulate')
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
   .option('--search', 'only clients that write documents, search them and change indexes: cheap seeds')
+  .option('--expiries', 'only keys that expire in waves, in each kind of cluster, while replicas are absent')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
   .option(

@@ -1,3 +1,4 @@
+import { Waves } from './expiry/waves.js';
 import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
@@ -42,6 +43,8 @@ export interface RunOptions extends SwarmOptions {
   readonly power?: true;
   /** The same for `Growth`. */
   readonly refills?: true;
+  /** The same for `Waves`. */
+  readonly expiries?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -56,6 +59,7 @@ export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
   if (options.leases) return runTakeovers(seed);
   if (options.refills) return runGrowth(seed);
+  if (options.expiries) return runWaves(seed);
   const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
   const { report } = first;
@@ -108,6 +112,18 @@ function runGrowth(seed: number): SeedResult {
     simulatedMinutes: world.queue.now / 60_000,
     acknowledged,
     struck: Object.fromEntries(world.struck),
+  };
+}
+
+function runWaves(seed: number): SeedResult {
+  const { scene, acknowledged, reads, dropped } = new Waves(seed);
+  return {
+    ...emptyResult(seed, scene.violations),
+    simulatedMinutes: scene.world.queue.now / 60_000,
+    acknowledged,
+    reads,
+    struck: Object.fromEntries(scene.world.struck),
+    most: { 'keys dropped in bulk': dropped },
   };
 }
 

@@ -98,6 +98,7 @@ function clientsPlan(given: SwarmOptions): Plan {
   let plan = withVersions(plainPlan(options), new SimRandom(`versions ${options.seed}`));
   const forgetsBySeed = given.mixed === true && new SimRandom(`grace ${options.seed}`).chance(0.4);
   if (options.forgetting ?? forgetsBySeed) plan = withAutoGrace(plan);
+  if (options.forgetting) plan = { ...plan, settings: { ...plan.settings, bulkAt: 1 } };
   plan = withCollections(plan, new SimRandom(`collections ${options.seed}`));
   plan = withSickness(plan, new SimRandom(`sickness ${options.seed}`));
   plan = withLog(plan, new SimRandom(`log ${options.seed}`), options.logged);

@@ -1,5 +1,6 @@
 import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
+import { expiryMutants } from '../expiry/mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
@@ -53,6 +54,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     valueMutants,
     pageTroubleMutants,
     forgettingMutants,
+    expiryMutants,
     healingMutants,
     registerMutants,
     ringMutants,

@@ -72,6 +72,7 @@ export interface SimSettings {
   readonly gcGraceMs: number;
   /** See `ClusterSettings`. */
   readonly hurryAt?: number;
+  readonly bulkAt?: number;
   readonly hintThrottle: number;
   readonly hintWindowSeconds: number;
   readonly maxHintsBytes: number;
@@ -211,6 +212,7 @@ export class SimInstance {
         turnWriteBytes: () => settings.turnWriteBytes,
         gcGrace: () => (settings.gcGraceMs === AUTO_GRACE ? 'auto' : settings.gcGraceMs),
         hurryAt: settings.hurryAt ?? 3,
+        bulkAt: settings.bulkAt,
         hintThrottle: () => settings.hintThrottle,
         hintWindow: () => settings.hintWindowSeconds,
         maxQuarantineBytes: () => QUARANTINE_BYTES,

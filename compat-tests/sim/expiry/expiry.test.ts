@@ -1,0 +1,86 @@
+import { setImmediate as realTurn } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { hunt } from '../mutants/hunt.js';
+import type { SimNode } from '../world/sim-node.js';
+import { CALM_MS, Expiring } from './expiring.js';
+import { expiryMutants } from './mutants.js';
+import { KEYS, manyExpire } from './scenes.js';
+import { Waves } from './waves.js';
+
+it.each(expiryMutants)('$name is found, in a scene that passes without it', ({ name }) => {
+  expect(hunt(name, 10)).toMatchObject({ seed: expect.any(Number), without: '' });
+});
+
+it.each(['shards', 'Dynamo'] as const)('expired keys leave no rows, and one event each: %s', (layout) => {
+  expect(manyExpire(1, layout)).toEqual([]);
+});
+
+for (let seed = 1; seed <= 12; seed++)
+  it(`no key comes back or is lost while replicas are absent: seed ${seed}`, {
+    tags: seed === 1 ? [] : ['long'],
+  }, () => {
+    expect(new Waves(seed).scene.violations).toEqual([]);
+  });
+
+/** Sends inline commands. `text` gathers all that the node has sent since. */
+function connect(node: SimNode, ...lines: string[]): { text: string; send(line: string): void } {
+  const socket = node.instance!.server!.connect((bytes) => {
+    link.text += bytes.latin1Slice();
+  });
+  const link = {
+    text: '',
+    send: (line: string) => node.clock!.defer(() => socket.emit('data', Buffer.from(`${line}\r\n`))),
+  };
+  link.send(lines.join('\r\n'));
+  return link;
+}
+
+function expireKeys(scene: Expiring): void {
+  scene.sendEach(scene.world.nodes[0], KEYS, `SET $ value PX ${CALM_MS}`);
+  scene.world.runFor(CALM_MS + 2000);
+}
+
+it('the stream of changes and a tracking client each hear of a dropped key once', async () => {
+  const scene = new Expiring(1);
+  const [first, second] = scene.world.replicasOf(KEYS[0]);
+  scene.sendEach(first, KEYS, `SET $ value PX ${CALM_MS}`);
+  const replica = connect(first, 'REPLCONF capa eof', 'PSYNC ? -1');
+  const tracker = connect(second, 'HELLO 3', 'CLIENT TRACKING ON BCAST');
+  for (let passed = 0; passed < 2 * CALM_MS; passed += 100) {
+    scene.world.runFor(100);
+    // Snapshots are written by promises, which need turns of the real event loop.
+    await realTurn();
+    replica.send('REPLCONF ACK 0');
+  }
+  expect(scene.dropped).toBe(KEYS.length);
+  expect(replica.text.match(/(?<=(DEL|UNLINK)\r\n\$\d+\r\n)\S+/g)?.sort()).toEqual(KEYS.toSorted());
+  expect(tracker.text.match(/\{k\}\d+/g)?.sort()).toEqual(KEYS.toSorted());
+});
+
+it('expired keys get tombstones while a member may run an older version', () => {
+  const { BulkExpiry } = ClusterLevel;
+  Object.assign(ClusterLevel, { BulkExpiry: Number.POSITIVE_INFINITY });
+  onTestFinished(() => void Object.assign(ClusterLevel, { BulkExpiry }));
+  const scene = new Expiring(1);
+  expireKeys(scene);
+  expect([scene.dropped, scene.rows(KEYS)]).toEqual([0, 3 * KEYS.length]);
+});
+
+it.each([
+  [CALM_MS / 2, KEYS.length],
+  [CALM_MS * 2, 0],
+])('a gc-grace of %i ms counts from the write of an expired key', (gcGraceMs, dropped) => {
+  const scene = new Expiring(1, 'unsharded', { gcGraceMs });
+  expireKeys(scene);
+  expect(scene.dropped).toBe(dropped);
+});
+
+it('a follower whose writes are paused keeps its expired keys', () => {
+  const scene = new Expiring(1);
+  const [first, , third] = scene.world.replicasOf(KEYS[0]);
+  scene.sendEach(first, KEYS, `SET $ value PX ${CALM_MS}`);
+  scene.send(third, `CLIENT PAUSE ${2 * CALM_MS} WRITE`);
+  scene.world.runFor(CALM_MS + 4000);
+  expect(third.instance!.assembly.sweeper.counters.expired).toBe(0);
+});
