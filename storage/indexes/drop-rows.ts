@@ -4,6 +4,7 @@ import {
   dataKeyFrom,
   expiryKey,
   loadAll,
+  type Outline,
   type RecordEntry,
   type RecordStore,
 } from '../records/index.js';
@@ -14,20 +15,30 @@ import type { SlotTrees } from './slot-trees.js';
 /** The most rows that one call of `dropRows` deletes. `BYTES_AT_ONCE` limits their approximate size. */
 const ROWS_AT_ONCE = 256;
 const BYTES_AT_ONCE = 256 * 1024;
+/** A long batch is this many times as large. Each batch costs a disk scan and a commit of its own. */
+const LONG_TIMES = 16;
 /** The approximate size of a row in addition to its key and payload, in bytes. */
 const ROW_OVERHEAD = 60;
 
 /** The result of one call of `dropRows`. */
 export interface Dropped {
   /** The key at which the next call continues, or null if no rows are left. */
-  readonly next: Buffer | null;
+  next: Buffer | null;
   /**
    * The slot of each row that was kept, because `mayGo` refused it or it failed to load. A slot appears once
    * per row.
    */
-  readonly kept: readonly number[];
-  readonly dropped: number;
-  readonly bytes: number;
+  readonly kept: number[];
+  dropped: number;
+  bytes: number;
+}
+
+/** Lets `dropRows` delete the rows of uncached keys without decoding them. */
+export interface RawDrops {
+  readonly isLongBatch: boolean;
+  /** The number of live keys in a slot. */
+  keysIn(slot: number): number;
+  mayGo(row: DataKey, outline: Outline): boolean;
 }
 
 /**
@@ -47,63 +58,108 @@ export function dropRows(
   from: Buffer | null,
   mayGo: (entry: RecordEntry) => boolean,
   done: (error: Error | null, dropped: Dropped) => void,
+  raw?: RawDrops,
 ): void {
   const none = { next: from, kept: [], dropped: 0, bytes: 0 };
+  const times = raw?.isLongBatch ? LONG_TIMES : 1;
+  const [mostRows, mostBytes] = [times * ROWS_AT_ONCE, times * BYTES_AT_ONCE];
+  const stateOf = (slot: number): SlotState => ({
+    a: trees.slotA(slot),
+    b: trees.slotB(slot),
+    keys: raw?.keysIn(slot),
+  });
   store.whenSettled((failure) => {
     if (failure !== null) return done(failure, none);
-    const sums = new Map(slots.map((slot) => [slot, { a: trees.slotA(slot), b: trees.slotB(slot) }]));
+    const before = new Map(slots.map((slot) => [slot, stateOf(slot)]));
+    const unlogged = new Set(slots.filter((slot) => store.raw.isUnlogged(slot)));
+    const isUnchanged = (slot: number): boolean =>
+      !unlogged.has(slot) && isSame(before.get(slot)!, stateOf(slot));
     const entries: RecordEntry[] = [];
+    const outlined: (readonly [row: DataKey, outline: Outline])[] = [];
+    const result: Dropped = { next: null, kept: [], dropped: 0, bytes: 0 };
     let bytes = 0;
-    let next: Buffer | null = null;
     const visit = (row: DataKey, value: Buffer): boolean => {
       const { slot, db, hash, key } = row;
-      const then = sums.get(slot);
-      if (then === undefined) return true;
-      if (entries.length === ROWS_AT_ONCE || bytes > BYTES_AT_ONCE) {
-        next = dataKey(slot, db, hash, key);
+      if (!before.has(slot)) return true;
+      if (entries.length + outlined.length === mostRows || bytes > mostBytes) {
+        result.next = dataKey(slot, db, hash, key);
         return false;
       }
       bytes += value.length;
+      const outline = raw && store.raw.allows(row) ? store.raw.outlineOf(row, value) : undefined;
+      if (outline !== undefined) {
+        outlined.push([row, outline]);
+        return true;
+      }
       const entry = store.pin(db, slot, key);
       entries.push(entry);
-      // If the slot's Merkle sums are unchanged, nothing was written since the scan began, so the row can be
-      // cached as read.
-      if (trees.slotA(slot) === then.a && trees.slotB(slot) === then.b) {
+      if (entry.record === undefined && isUnchanged(slot)) {
         store.found(entry, value);
-        // A large collection still has to be loaded, so it ends this batch.
+        // A large collection still has to be loaded, so a batch takes few of them.
         if (entry.record === undefined) bytes += BYTES_AT_ONCE;
       }
       return true;
     };
+    const walked = (error: Error | null): void => {
+      if (error !== null) {
+        for (const entry of entries) store.unpin(entry);
+        return done(error, none);
+      }
+      // Ask first, because the drops change the slots too.
+      const unchanged = new Set(slots.filter(isUnchanged));
+      for (const [row, outline] of outlined) {
+        if (!unchanged.has(row.slot) || !store.raw.allows(row))
+          entries.push(store.pin(row.db, row.slot, row.key));
+        else if (!raw!.mayGo(row, outline)) result.kept.push(row.slot);
+        else {
+          count(result, row, outline);
+          store.raw.drop(row, outline);
+        }
+      }
+      loadAll(store, entries, () => {
+        dropEntries(store, entries, mayGo, result);
+        store.whenSettled((refusal) => done(refusal, result));
+      });
+    };
     const range = { from: from ?? dataKeyFrom(slots[0]), to: dataKeyFrom(slots[slots.length - 1] + 1) };
-    walkRows(store, range, visit, (error) => {
-      if (error === null) return loadAll(store, entries, () => drop(store, entries, next, mayGo, done));
-      for (const entry of entries) store.unpin(entry);
-      done(error, none);
-    });
+    walkRows(store, range, visit, walked, undefined, mostRows + 1);
   });
 }
 
-function drop(
+/**
+ * While this stays the same, the rows that a scan has read are current. The sweep of an expired key keeps the
+ * Merkle sums, and shows only in the number of keys.
+ */
+interface SlotState {
+  readonly a: number;
+  readonly b: number;
+  readonly keys: number | undefined;
+}
+
+function isSame(x: SlotState, y: SlotState): boolean {
+  return x.a === y.a && x.b === y.b && x.keys === y.keys;
+}
+
+function count(result: Dropped, { key }: DataKey, record: RecordEntry['record']): void {
+  result.dropped++;
+  result.bytes += ROW_OVERHEAD + key.length + (record == null ? 0 : payloadBytes(record));
+}
+
+function dropEntries(
   store: RecordStore,
   entries: readonly RecordEntry[],
-  next: Buffer | null,
   mayGo: (entry: RecordEntry) => boolean,
-  done: (error: Error | null, dropped: Dropped) => void,
+  result: Dropped,
 ): void {
-  const kept: number[] = [];
-  let bytes = 0;
   for (const entry of entries) {
     // Keep a record that failed to load, because a later attempt may succeed.
-    if (entry.loadError !== null || !mayGo(entry)) kept.push(entry.slot);
+    if (entry.loadError !== null || !mayGo(entry)) result.kept.push(entry.slot);
     else {
-      bytes += ROW_OVERHEAD + entry.key.length + (entry.record == null ? 0 : payloadBytes(entry.record));
+      count(result, entry, entry.record);
       dropOne(store, entry);
     }
     store.unpin(entry);
   }
-  const dropped = entries.length - kept.length;
-  store.whenSettled((error) => done(error, { next, kept, dropped, bytes }));
 }
 
 function dropOne(store: RecordStore, entry: RecordEntry): void {

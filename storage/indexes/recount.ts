@@ -4,8 +4,8 @@ import {
   type DataKey,
   dataKeyFrom,
   isPartlyFlushed,
-  type RecordEntry,
   type RecordStore,
+  type UnloggedRecord,
 } from '../records/index.js';
 import { bytesByHead, headOf, SLOTS } from '../values/index.js';
 import { BodyWalk } from './live-bytes.js';
@@ -186,7 +186,7 @@ export class Recounter {
     });
   }
 
-  private count(ahead: readonly RecordEntry[], now: number, withBodies: boolean): void {
+  private count(ahead: readonly UnloggedRecord[], now: number, withBodies: boolean): void {
     const { uncached } = this.store;
     const { counts } = this.summaries;
     const rectified = [...this.summaries.rectified];
@@ -194,6 +194,7 @@ export class Recounter {
     this.doubts.clear();
     this.store.counters.recounts++;
     uncached.begin();
+    this.store.raw.recountBegins();
     // Clear `mayBeTooHigh` before the scan, so that a damaged record which is replaced during the scan sets
     // it again.
     counts.measureIfInDoubt();

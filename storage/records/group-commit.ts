@@ -17,7 +17,7 @@ import type { Bodies } from './bodies.js';
 import { isProlonged, neverExpires } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
 import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
-import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
+import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
 
@@ -37,6 +37,8 @@ interface Commit {
   /** Whether this commit syncs the log regardless of `syncMode`. */
   synced: boolean;
 }
+
+type IndexedKey = DataKey & Partial<Pick<RecordEntry, 'indexed'>>;
 
 interface Row {
   readonly key: Buffer;
@@ -223,6 +225,14 @@ export class GroupCommit {
       this.gatheringBatch ??= this.engine.batch();
       this.putRows(this.gatheringBatch, entry, entry.record!, encoded!);
     }
+    this.added();
+  }
+
+  /** Adds an encoded record that has no entry, with its index rows. See `RawRows`. */
+  addRaw(row: DataKey, outline: KeyRecord, bytes: Buffer): void {
+    this.gatheringBytes += row.key.length + bytes.length;
+    this.gatheringBatch ??= this.engine.batch();
+    this.putRows(this.gatheringBatch, row, outline, bytes);
     this.added();
   }
 
@@ -454,7 +464,7 @@ export class GroupCommit {
     return bytes;
   }
 
-  private putRows(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, bytes: Buffer): void {
+  private putRows(batch: WriteBatch, entry: IndexedKey, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
     this.usesModules ||= hasKind(record);
@@ -473,7 +483,7 @@ export class GroupCommit {
     }
   }
 
-  private keyOf({ slot, db, hash, key }: RecordEntry): Buffer {
+  private keyOf({ slot, db, hash, key }: DataKey): Buffer {
     return this.keys.write(slot, db, hash, key);
   }
 

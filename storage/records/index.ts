@@ -11,6 +11,8 @@ export {
   parseJsonRow,
   verifiedContent,
 } from './checked-row.js';
+export type { Outline } from './commit/outline.js';
+export type { UnloggedRecord } from './commit/raw-rows.js';
 export type { CommitJournal, RowFormat, SyncMode } from './commit-host.js';
 export {
   behindAll,

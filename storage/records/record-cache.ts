@@ -248,7 +248,7 @@ export class RecordCache {
   );
 
   constructor(
-    private readonly limit: () => number,
+    readonly limit: () => number,
     private readonly uncached: Uncached,
     private readonly rows: RowCache,
     /** Removes flushed versions from a record. Returns null if nothing is left. */

@@ -1,6 +1,7 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
 import { CHUNKS, CORRUPT, decodeRecord, headOf, type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type Bodies, unreadBodies } from './bodies.js';
+import type { RawRows } from './commit/raw-rows.js';
 import { dataKey } from './key-layout.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
 
@@ -12,6 +13,7 @@ const LOADS_PER_BATCH = { least: 64, most: 512 };
 
 /** The part of the record store that `RecordLoads` needs. */
 export interface LoadHost {
+  readonly raw: Pick<RawRows, 'isUnlogged' | 'whenLogged'>;
   readonly counters: { loads: number; loadBatches: number; loadsInVain: number };
   cacheBytes(): number;
   /** Asks for `flush` to be called at the end of this event-loop turn. */
@@ -76,12 +78,19 @@ export class RecordLoads {
     }
     entry.waiters = [waiter];
     entry.pins++;
+    // One wait is enough, because a key that has an entry gets no further raw row.
+    if (this.host.raw.isUnlogged(entry.slot)) this.host.raw.whenLogged(() => this.queue(entry));
+    else this.queue(entry);
+  }
+
+  private queue(entry: RecordEntry): void {
     this.misses.push(entry);
     this.host.plan();
   }
 
   /** See `RecordStore.loadNow`. Damage and errors are left for `load` to find again, and to report. */
   loadNow(entry: RecordEntry): void {
+    if (this.host.raw.isUnlogged(entry.slot)) return;
     let value: Buffer | undefined;
     try {
       [value] = this.engine.getManyNow([dataKey(entry.slot, entry.db, entry.hash, entry.key)]);

@@ -11,6 +11,7 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
+import { RawRows, type UnloggedRecord } from './commit/raw-rows.js';
 import type { CommitHost } from './commit-host.js';
 import { DerivedRows } from './derived/derived-rows.js';
 import { ForgottenDots } from './forgotten-dots.js';
@@ -40,6 +41,7 @@ export class StoreCounters {
   commits = 0;
   committedRecords = 0;
   removedRecords = 0;
+  rawRows = 0;
   corrupt = 0;
   failedCommits = 0;
   /** The walks over all records that `Recounter` has begun. */
@@ -68,6 +70,7 @@ export class RecordStore implements CommitHost {
   readonly bodies: Bodies;
   readonly upkeep: BodyUpkeep;
   readonly derived: DerivedRows;
+  readonly raw: RawRows;
   private readonly loads: RecordLoads;
   private flushPlanned = false;
   /**
@@ -96,7 +99,11 @@ export class RecordStore implements CommitHost {
     this.upkeep = new BodyUpkeep(this.cache, this, options.cacheBytes, (entry) => this.commits.add(entry));
     const reclaimer = new Reclaimer(engine, this);
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
+    this.derived = new DerivedRows(this, options.newBody);
+    this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
+    this.raw = new RawRows(this, this.commits, observer);
     this.loads = new RecordLoads(engine, this.bodies, {
+      raw: this.raw,
       counters: this.counters,
       cacheBytes: options.cacheBytes,
       plan: () => this.plan(),
@@ -108,8 +115,6 @@ export class RecordStore implements CommitHost {
       corrupt: (entry) => this.corrupt(entry, null),
       unpin: (entry) => this.unpin(entry),
     });
-    this.derived = new DerivedRows(this, options.newBody);
-    this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
   }
 
   /** Registers some of the listener's callbacks. Each part of the node registers its own. */
@@ -246,7 +251,7 @@ export class RecordStore implements CommitHost {
    * that the row is current.
    */
   found(entry: RecordEntry, value: Buffer): void {
-    if (entry.record !== undefined || entry.waiters !== null) return;
+    if (entry.record !== undefined || entry.waiters !== null || this.raw.isUnlogged(entry.slot)) return;
     const record = decodeRecord(entry.hash, this.writers, value, 0, value.length, true);
     // Skip large values, whose bodies need a real load.
     if (record === CORRUPT || headOf(record) === undefined) this.install(entry, record, value);
@@ -367,14 +372,14 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * The entries whose cached records are newer than what `iterate` would find. Undefined while that is
+   * The keys whose records are newer than what `iterate` would find. Undefined while that is
    * unknown: a commit is being written, the last one failed, or the records of a failed one are being
    * reloaded.
    */
-  get aheadOfDisk(): readonly RecordEntry[] | undefined {
+  get aheadOfDisk(): readonly UnloggedRecord[] | undefined {
     return this.commits.busy || this.reloading > 0 || this.writeError !== null
       ? undefined
-      : this.commits.gathering;
+      : this.raw.unloggedWith(this.commits.gathering);
   }
 
   /** Iterates over a snapshot of the engine's rows. Use `whenSettled` first to include recent puts. */
@@ -543,6 +548,7 @@ export class RecordStore implements CommitHost {
   /** Called by `GroupCommit` when a commit is in the log or has failed. */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     this.derived.commitEnds(error);
+    this.raw.commitEnds(seq, error);
     for (const entry of entries) {
       if (error) this.names.drop(entry.db);
       // A record whose write failed must not be served, so reload it from disk.

@@ -12,6 +12,8 @@ interface Entry {
   readonly passing?: boolean;
 }
 
+type Key = Pick<Entry, 'db' | 'key' | 'hash'>;
+
 /** The size of a segment. When the cache is full, it evicts one whole segment at a time. */
 const SEGMENT_BYTES = 1 << 20;
 /** Records whose key or value has more bytes than this are not kept in the row cache. */
@@ -102,10 +104,20 @@ export class RowCache {
     const place = this.placeOf(entry);
     if (place !== NOWHERE) {
       if (entry.inRows && place > (this.oldest + this.next) / 2) return;
-      this.segmentOf(place).words[((place % SEGMENT_BYTES) >> 2) + KIND] = GONE;
+      this.invalidate(place);
     }
     if (isShort(entry) && (place !== NOWHERE || !entry.passing))
       this.append(entry, entry.record as SingleRecord);
+  }
+
+  /** Invalidates the row of a key that changes without an entry. */
+  forget(key: Key): void {
+    const place = this.placeOf(key);
+    if (place !== NOWHERE) this.invalidate(place);
+  }
+
+  private invalidate(place: number): void {
+    this.segmentOf(place).words[((place % SEGMENT_BYTES) >> 2) + KIND] = GONE;
   }
 
   private append({ db, key, hash }: Entry, record: SingleRecord): void {
@@ -166,7 +178,7 @@ export class RowCache {
     this.chains.set(chains, chains.length);
   }
 
-  private placeOf({ db, key, hash }: Entry): number {
+  private placeOf({ db, key, hash }: Key): number {
     let place = this.chains[this.chainOf(hash)];
     while (place >= this.oldest) {
       const { bytes, words, numbers } = this.segmentOf(place);

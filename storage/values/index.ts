@@ -198,6 +198,7 @@ export {
   encodedBytes,
   encodeRecord,
   hasKind,
+  MOST_OUTLINED_BYTES,
   makeRecord,
   NewRecord,
   payloadBytes,

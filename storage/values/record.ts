@@ -195,7 +195,7 @@ function writeVersion(version: Version, place: number, out: Buffer, start: numbe
 /**
  * Decodes the record in `bytes[start, end)`, or returns CORRUPT. Payloads are copied, so the caller may reuse
  * `bytes`. Set `isOwn` if the bytes are a stored row, from this node's disk or from a snapshot. Only then may
- * the record contain heads of large values.
+ * the record contain heads of large values. Only `readOutline` sets `isOutline`.
  */
 export function decodeRecord(
   keyHash: number,
@@ -204,6 +204,7 @@ export function decodeRecord(
   start: number,
   end: number,
   isOwn = false,
+  isOutline = false,
 ): KeyRecord | typeof CORRUPT {
   if (end - start < HEADER_BYTES + 4 || bytes[start] !== FORMAT) return CORRUPT;
   if (bytes.readUInt32BE(start + 1) !== checksum(bytes, start + HEADER_BYTES, end, keyHash)) return CORRUPT;
@@ -213,7 +214,7 @@ export function decodeRecord(
   at += 4;
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
   if (contextCount === 1 && siblingCount === 1 && (bytes[at + CONTEXT_ENTRY_BYTES + 2] & FORMS) === 0)
-    return decodeSingle(writers, bytes, at, end, isOwn);
+    return decodeSingle(writers, bytes, at, end, isOwn, isOutline);
   // Allocate exact lengths: V8 gives a pushed-to array room for 17 items, and these arrays stay in the cache.
   const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
@@ -238,7 +239,7 @@ export function decodeRecord(
       hlc: bytes.readDoubleBE(at + 3),
       type,
       expireAt: bytes.readDoubleBE(at + 11),
-      payload: bytes.latin1Slice(at + SIBLING_BYTES, stampsAt),
+      payload: payloadOf(bytes, at + SIBLING_BYTES, stampsAt, isOutline && type === STRING && form === 0),
       stamps: next === stampsAt ? undefined : readStamps(bytes, stampsAt),
     };
     if (form === CHUNKED) siblings[i] = decodeChunks(version, writers);
@@ -248,6 +249,15 @@ export function decodeRecord(
   return at === end ? makeRecord(context, siblings) : CORRUPT;
 }
 
+/** Longer rows have no outline, and are decoded. */
+export const MOST_OUTLINED_BYTES = 256 * 1024;
+/** A slice of a string shares its memory, so a blank payload costs the same at any length. */
+const BLANK = ' '.repeat(MOST_OUTLINED_BYTES);
+
+function payloadOf(bytes: Buffer, start: number, end: number, isBlank: boolean): string {
+  return isBlank ? BLANK.slice(0, end - start) : bytes.latin1Slice(start, end);
+}
+
 /** Fast path that decodes a record with one writer and one version, starting at offset `at`. */
 function decodeSingle(
   writers: WriterTable,
@@ -255,6 +265,7 @@ function decodeSingle(
   at: number,
   end: number,
   isOwn: boolean,
+  isOutline: boolean,
 ): KeyRecord | typeof CORRUPT {
   const writer = writers.indexAt(bytes, at);
   const upTo = bytes.readDoubleBE(at + WRITER_BYTES);
@@ -267,7 +278,7 @@ function decodeSingle(
   if (!hasForm || !isReadable(type, stampsAt - payload, bytes[payload], isOwn)) return CORRUPT;
   const hlc = bytes.readDoubleBE(version + 3);
   const expireAt = bytes.readDoubleBE(version + 11);
-  const text = bytes.latin1Slice(payload, stampsAt);
+  const text = payloadOf(bytes, payload, stampsAt, isOutline && type === STRING);
   const stamps = stampsAt === end ? undefined : readStamps(bytes, stampsAt);
   if (hlc === upTo) return new SingleRecord(writer, hlc, type, expireAt, text, stamps);
   return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text, stamps }]);
