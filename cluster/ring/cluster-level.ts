@@ -99,6 +99,10 @@ export const ClusterLevel = {
   TableFiles: 21,
   /** From this level, members agree to drop expired keys without tombstones (`healing/expiry/`). */
   BulkExpiry: 21,
+  /** From this level, repair answers with batches of rows as they are stored (`Message.RepairRows`). */
+  RawRows: 21,
+  /** From this level, a node that copies asks the members how slow their clients are (`healing/pace/`). */
+  Slowdowns: 21,
 } as const;
 
 /**

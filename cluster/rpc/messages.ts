@@ -374,4 +374,10 @@ export const Message = {
   TablesEnd: 118,
   /** epoch:u32 isAnswer:u8 -- Asks, or confirms, that the rounds from before this connection have ended. */
   OldRounds: 119,
+  /** request:u32 (key length:u32 record)... -- Answers a `RangeAsk` with rows as they are stored. */
+  RepairRows: 124,
+  /** bytesPerSecond:f64 -- The sender copies data within this limit, and asks for a `Slowdown`. */
+  SlowdownAsk: 125,
+  /** times:f64 -- The latency of the sender's clients as a multiple of the usual one; 0 if it is unknown. */
+  Slowdown: 126,
 } as const;
