@@ -1,8 +1,7 @@
 /**
  * The measured costs of a request, a key and a node, on which the capacity planner is based. The CPU times
  * are totals over all nodes, from `npm run bench -- work` on three nodes and from `npm run bench -- growth`.
- * A test keeps them, and the rate of a join, within 25 % of `bench/RESULTS.md`. `docs/planning.md` names the
- * exceptions.
+ * A test keeps them within 25 % of `bench/RESULTS.md`. `docs/planning.md` names the exceptions.
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
@@ -24,10 +23,12 @@ export const MEASURED = {
   nodeBytes: 450 * 1024 ** 2,
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
-  /** The keys a second that a new node receives, from `npm run bench -- scale`. */
-  fillKeysPerSecond: 20_000,
-  /** The default of `stream-throttle`, which bounds that rate for long values. */
-  fillBytesPerSecond: 24 * 1024 ** 2,
+  /** The keys a second that a node of a sharded cluster receives as rows, from `npm run bench -- bulk`. */
+  fillKeysPerSecond: 40_000,
+  /** The bytes a second that bound this rate for long values. */
+  fillBytesPerSecond: 40 * 1024 ** 2,
+  /** The bytes a second that a node of an unsharded cluster receives as table files. */
+  tableBytesPerSecond: 60 * 1024 ** 2,
   /** The largest number of nodes for which a placement has been computed. No such cluster has run. */
   nodes: 1000,
 } as const;

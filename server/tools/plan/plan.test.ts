@@ -88,7 +88,6 @@ describe('the plan', () => {
       [six.read, cell('plain `GET`: µs of all nodes', 3)],
       [six.write, cell('plain `SET`: µs of all nodes', 3)],
       [twelve.write, cell('plain `SET`: µs of all nodes', 4)],
-      [MEASURED.fillKeysPerSecond, 2_000_000 / cell('RingKV, 2,000,000', 2)],
     ])
       expect(Math.abs(assumed / measured - 1), `${assumed} against ${measured}`).toBeLessThan(0.25);
   });
@@ -104,9 +103,12 @@ it('an unsharded plan has one machine for each copy, or names what is too small'
   );
 });
 
-it('the number of keys bounds the replacement of a machine with short values', () => {
+it('with short values, keys bound the replacement of a sharded machine, and bytes that of an unsharded one', () => {
   const answers = { keys: '300M', 'value-size': '10', reads: '0', writes: '0' };
   expect(planned(answers, true)).toMatchObject({
+    plan: { repair: { refillSeconds: expect.closeTo(3e10 / MEASURED.tableBytesPerSecond) } },
+  });
+  expect(planned(answers)).toMatchObject({
     plan: { repair: { refillSeconds: expect.closeTo(3e8 / MEASURED.fillKeysPerSecond) } },
   });
 });

@@ -118,7 +118,9 @@ function described(work: Work, machine: Machine, machines: number): Plan {
   )[0];
   const nodesEach = nodesOn(work, machine, Math.max(1, machines - 1));
   const disk = loads.disk * machine.disk;
-  const fillRate = Math.min(MEASURED.fillBytesPerSecond, MEASURED.fillKeysPerSecond * recordBytes(work));
+  const fillRate = work.unsharded
+    ? MEASURED.tableBytesPerSecond
+    : Math.min(MEASURED.fillBytesPerSecond, MEASURED.fillKeysPerSecond * recordBytes(work));
   return {
     ...{ machines, nodesEach, loads, oneDown, oneLess },
     boundBy: oneLess === null ? 'copies' : tightest,
