@@ -4,6 +4,7 @@ export const BENCHMARKS: Programs = {
   main: ['bench/run.ts', 'throughput, latency, CPU and memory beside redis-server'],
   backup: ['bench/moving/backup.ts', 'a backup of a million keys beside SAVE, and clients meanwhile'],
   builds: ['bench/builds.ts', 'the same loads on this build and on other checkouts'],
+  bulk: ['bench/bulk/run.ts', 'a refill, joins and the end of expired keys, on this build and on others'],
   cache: ['bench/cache/run.ts', 'eviction: hit rates beside Redis, speed, and the size of the folder'],
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
   elastic: ['bench/elastic/run.ts', 'clients while nodes join, leave, restart and are replaced'],
