@@ -82,9 +82,11 @@ export interface ClusterSettings {
   /** The interval between automatic repairs, in seconds; 0 disables them. */
   readonly repairInterval: () => number;
   /** The bandwidth limit for repair, in bytes per second. */
-  readonly repairThrottle: (isIdle?: boolean) => number;
+  readonly repairThrottle: () => number;
   /** The bandwidth limit for moving slots between nodes, in bytes per second. */
-  readonly streamThrottle: (isIdle?: boolean) => number;
+  readonly streamThrottle: () => number;
+  /** Whether the operator has left the setting alone. A throttle then follows the clients' latency. */
+  readonly isDefault: (name: 'repair-throttle' | 'stream-throttle' | 'stream-share') => boolean;
   /**
    * A node takes over the coordination of more slots only if that saves forwarding at least this many writes
    * per second; 0 disables such handovers.

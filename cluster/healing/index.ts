@@ -18,6 +18,8 @@ export type { ScanPlace } from './local-scan.js';
 export { ENOUGH_BYTES, type IsThere, mostExamined, scanLocal } from './local-scan.js';
 export { OldFolder } from './old-folder.js';
 export { OldFolderWitness } from './old-folder-witness.js';
+export { LatencyLimit } from './pace/latency-limit.js';
+export { LatencyMeter } from './pace/latency-meter.js';
 export { StreamPace, servedBy } from './stream-pace.js';
 export { SweepWrites } from './sweep-writes.js';
 export { FLUSHING_ROW, Sweeper } from './sweeper.js';

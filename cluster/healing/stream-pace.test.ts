@@ -31,8 +31,13 @@ class Bench {
   private done = 0;
   private askedMs = 0;
   readonly pace = new StreamPace({
-    throttle: () => this.throttle,
-    share: () => this.share,
+    settings: {
+      streamThrottle: () => this.throttle,
+      repairThrottle: () => this.throttle,
+      streamShare: () => this.share,
+      isDefault: () => false,
+    },
+    limit: { bytesPerSecond: undefined, copied: () => {} },
     served: () => this.served,
     busy: () => this.busy(),
   });

@@ -1,5 +1,8 @@
 import type { Coordinator, Replica } from '../replication/index.js';
+import type { ClusterSettings } from '../settings.js';
 import type { Throttle } from './anti-entropy/worker.js';
+import { ByteThrottle } from './pace/byte-throttle.js';
+import type { LatencyLimit } from './pace/latency-limit.js';
 import { TokenBucket } from './token-bucket.js';
 
 /** Interval at which the rate for moving slots is adjusted, in ms. */
@@ -25,7 +28,7 @@ const MOVED_PER_SERVED = 4;
  * If a node serves clients fewer records per second than this, only `stream-throttle` limits moving slots.
  */
 const FEW_SERVED = 200;
-/** Below this rate the node is idle, and a throttle applies only if the operator has set it. */
+/** Below this rate the node is idle. */
 const IDLE_SERVED = 20;
 /**
  * Records move in bursts of this many seconds' worth, so that many small slots are read, sent and written
@@ -36,10 +39,8 @@ const PORTION_SECONDS = 0.1;
 const LATEST = 0.25;
 
 export interface PaceOptions {
-  /** Upper limit for moving slots in bytes per second. */
-  readonly throttle: () => number;
-  /** Share of a saturated node's work that moving slots may use, in percent. */
-  readonly share: () => number;
+  readonly settings: Pick<ClusterSettings, 'streamThrottle' | 'repairThrottle' | 'streamShare' | 'isDefault'>;
+  readonly limit: Pick<LatencyLimit, 'bytesPerSecond' | 'copied'>;
   /** Total records read and written for clients so far, as coordinator and as replica. */
   readonly served: () => number;
   /**
@@ -52,12 +53,15 @@ export interface PaceOptions {
  * Controls how fast slots move between nodes. With few clients, only `stream-throttle` limits the rate. Under
  * client load the rate starts low and grows by up to a factor of e^0.85 per second, until the node is 85 %
  * busy. If clients alone make the node busier than that, the rate settles at the configured share of the
- * work. So every ring change finishes, and clients keep the rest.
+ * work. So every ring change finishes, and clients keep the rest. The bytes have a limit of their own, which
+ * follows the clients' latency (`pace/`).
  */
 export class StreamPace implements Throttle {
   readonly rests = true;
   private isResting = false;
-  private readonly bytes: TokenBucket;
+  /** The throttle of repairs and refills. */
+  readonly repairs: ByteThrottle;
+  readonly bytes: ByteThrottle;
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
   /** The current limit for moving slots, in records per second. */
   private perSecond = FASTEST;
@@ -69,7 +73,26 @@ export class StreamPace implements Throttle {
   private taken = 0;
 
   constructor(private readonly options: PaceOptions) {
-    this.bytes = new TokenBucket(options.throttle);
+    const { settings, limit } = options;
+    const { streamThrottle, repairThrottle, isDefault } = settings;
+    const isIdle = (): boolean => this.isIdle;
+    const ofRepairs = { bytesPerSecond: repairThrottle, isDefault: () => isDefault('repair-throttle') };
+    const ofStreams = {
+      bytesPerSecond: streamThrottle,
+      isDefault: () => isDefault('stream-throttle'),
+      hasShare: () => !isDefault('stream-share'),
+    };
+    this.repairs = new ByteThrottle(ofRepairs, limit, isIdle);
+    this.bytes = new ByteThrottle(ofStreams, limit, isIdle);
+  }
+
+  get isAutomatic(): boolean {
+    return this.options.settings.isDefault('stream-throttle');
+  }
+
+  /** Whether no client is known to wait behind a long batch, here or on another member. */
+  get allowsLongBatches(): boolean {
+    return this.isIdle && this.options.limit.bytesPerSecond === undefined;
   }
 
   /**
@@ -114,7 +137,7 @@ export class StreamPace implements Throttle {
   }
 
   private next(busy: number, servedNow: number, takenNow: number): number {
-    const share = this.options.share() / 100;
+    const share = this.options.settings.streamShare() / 100;
     if (share === 1 || servedNow < FEW_SERVED) return FASTEST;
     const least = Math.max(SLOWEST, (MOVED_PER_SERVED * this.servedPerSecond * share) / (1 - share));
     const now = Math.min(this.perSecond, Math.max(least, 2 * takenNow));

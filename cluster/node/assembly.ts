@@ -21,6 +21,7 @@ import {
   FieldSweeper,
   Filling,
   Handoff,
+  LatencyLimit,
   StreamPace,
   type Sweeper,
   SweepWrites,
@@ -380,15 +381,15 @@ export class Assembly {
 
   private makePace(): StreamPace {
     return new StreamPace({
-      throttle: () => this.inputs.settings.streamThrottle(this.pace.isIdle),
-      share: this.inputs.settings.streamShare,
+      settings: this.inputs.settings,
+      limit: this.add(new LatencyLimit(this.context, this.node.latency)),
       served: () => servedBy(this.node.coordinator, this.node.replica) + this.registers.held.taken,
       busy: this.inputs.busy,
     });
   }
 
   private makeRepair(): AntiEntropy {
-    const { repairInterval, repairThrottle } = this.inputs.settings;
+    const { repairInterval } = this.inputs.settings;
     const { topology } = this.context;
     return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
       ready: () => this.records.recounter.known && !this.isProvisional,
@@ -396,7 +397,7 @@ export class Assembly {
       hasFlushedValues: () => this.sweeper.hasFlushedValues,
       handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,
       interval: repairInterval,
-      throttle: () => repairThrottle(this.pace.isIdle),
+      throttle: this.pace.repairs,
       pace: this.pace,
       complete: (peer, entry, done, pace) => this.node.replica.bases.ask(peer, entry, done, pace),
     });
@@ -435,6 +436,7 @@ export class Assembly {
       writeQuorum,
       requestTimeout,
       pace: this.pace,
+      tell: () => this.gossip.spread(),
       forgot: (record) => {
         own.forgot(record);
         // If the slot comes back, this node's next versions must not claim to have seen the dropped record.

@@ -1,6 +1,6 @@
 import { BEAT_MS, type Vitals } from '../environment.js';
 import { Traffic } from '../handover/index.js';
-import { WatchedKeys } from '../healing/index.js';
+import { LatencyMeter, WatchedKeys } from '../healing/index.js';
 import {
   type ClockGuard,
   type FolderMarks,
@@ -99,6 +99,7 @@ export class Node {
   readonly progress: Progress;
   readonly traffic = new Traffic();
   readonly watched = new WatchedKeys();
+  readonly latency = new LatencyMeter();
   private readonly readAnswers: AnswerDispatch;
   private topologyNow: Topology | undefined;
   private readonly reader = new FrameReader();

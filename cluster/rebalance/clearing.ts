@@ -222,15 +222,22 @@ export class Clearing implements MigrationTask {
     const isAble = (replica: number): boolean =>
       topology.alive[replica] === 1 && this.backoff.isOver(replica, this.elapsedMs);
     // Choose the replica by slot number, so that the replicas share the work.
-    const peerOf = (slot: number): number | undefined => {
-      const able = topology.replicas(slot).filter(isAble).sort();
-      return able[Math.floor(slot / TOGETHER) % able.length];
+    const choices = new Map<Uint16Array, (readonly number[])[]>();
+    const peersOf = (slot: number): readonly number[] => {
+      const replicas = topology.replicas(slot);
+      // The slots of a shard share their list of replicas, so it is sorted once.
+      if (!choices.has(replicas))
+        choices.set(
+          replicas,
+          Array.from(replicas.filter(isAble).sort(), (one) => [one]),
+        );
+      const able = choices.get(replicas)!;
+      return able[Math.floor(slot / TOGETHER) % able.length] ?? [];
     };
-    const peersOf = (slot: number): number[] => [peerOf(slot)].filter((peer) => peer !== undefined);
     const isDoubtful = ({ isSafe }: Foreign): boolean => !isSafe;
     const peer = peerWithMostSlots(this.due(isDoubtful), peersOf, () => true);
     if (peer === undefined) return;
-    const some = nextBatch(this.due(isDoubtful), (slot) => peerOf(slot) === peer);
+    const some = nextBatch(this.due(isDoubtful), (slot) => peersOf(slot)[0] === peer);
     for (const slot of some) this.recordSums(slot);
     this.comparing = this.world.streams.streamWith(peer, some, 'push', (end) =>
       this.compared(peer, some, end),

@@ -139,7 +139,7 @@ describe('a copy that was interrupted', () => {
   function counting(ring: MigrationRing): { records: number } {
     const count = { records: 0 };
     ring.lost = (_from, to, type) => {
-      if (to === 3 && type === Message.RepairRecord) count.records++;
+      if (to === 3 && type === Message.RepairRows) count.records++;
       return false;
     };
     return count;

@@ -1,5 +1,6 @@
 import { type Dropped, dropRows, neighbours } from '../../storage/indexes/index.js';
-import type { RecordEntry } from '../../storage/records/index.js';
+import type { DataKey, RecordEntry } from '../../storage/records/index.js';
+import type { KeyRecord } from '../../storage/values/index.js';
 import { isSettled, Worker } from '../healing/index.js';
 import { recall } from '../replication/index.js';
 import { stateOf } from '../versions/index.js';
@@ -77,20 +78,28 @@ export class Dropping {
     from: Buffer | null,
     done: (bytes: number, records: number) => void,
   ): void {
-    const { store, trees, hints, forgot } = this.world;
-    const mayGo = (entry: RecordEntry): boolean => {
-      const pass = passes.get(entry.slot)!;
-      const isHinted = hints.isHinted(entry);
+    const { store, trees, hints, forgot, rowsIn, pace } = this.world;
+    const mayGo = (row: DataKey, record: KeyRecord | null, entry?: RecordEntry): boolean => {
+      const pass = passes.get(row.slot)!;
+      const isHinted = hints.isHinted(row);
       if (isHinted) pass.hinted++;
-      if (isHinted || !this.isFree(entry)) return false;
+      // Nothing can be using a row that has no entry.
+      if (isHinted || !(entry === undefined ? this.isValid : this.isFree(entry))) return false;
       pass.dropped++;
-      forgot(entry.record ?? null);
+      forgot(record);
       return true;
     };
-    dropRows(store, trees, [...passes.keys()], from, mayGo, (error, dropped) => {
+    const ended = (error: Error | null, dropped: Dropped): void => {
       done(dropped.bytes, dropped.dropped * DROPPED);
       this.continueOrFinish(passes, error, dropped);
-    });
+    };
+    const mayEntryGo = (entry: RecordEntry): boolean => mayGo(entry, entry.record ?? null, entry);
+    const raw = {
+      isLongBatch: pace.allowsLongBatches === true && pace.isAutomatic === true,
+      keysIn: rowsIn,
+      mayGo,
+    };
+    dropRows(store, trees, [...passes.keys()], from, mayEntryGo, ended, raw);
   }
 
   /**

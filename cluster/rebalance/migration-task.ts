@@ -53,6 +53,8 @@ export interface MigrationWorld {
    * record is damaged.
    */
   readonly forgot: (record: KeyRecord | null) => void;
+  /** Gossips this node's progress to all members at once. */
+  readonly tell?: () => void;
   readonly log: Log;
 }
 

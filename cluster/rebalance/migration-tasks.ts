@@ -21,6 +21,9 @@ export class MigrationTasks {
   private said: RingProgress | undefined;
   private sayAtMs = 0;
 
+  /** False while the members wait to hear that this node has finished moving slots in the current epoch. */
+  private hasToldEnd = false;
+
   constructor(private readonly world: MigrationWorld) {}
 
   formed(): void {
@@ -35,9 +38,14 @@ export class MigrationTasks {
     this.migrationTask.tick(elapsedMs);
     if (this.migrationTask !== this.clearing) this.clearing?.tick(elapsedMs);
     const isNews = this.said === undefined || this.said.done !== this.migrationTask.done;
-    if (!isNews && elapsedMs < this.sayAtMs) return;
-    this.sayAtMs = elapsedMs + SAY_EVERY_MS;
-    this.said = this.progress();
+    if (isNews || elapsedMs >= this.sayAtMs) {
+      this.sayAtMs = elapsedMs + SAY_EVERY_MS;
+      this.said = this.progress();
+    }
+    if (this.hasToldEnd || !this.migrationTask.done) return;
+    // The next phase waits for this news, which rounds of gossip would take a second or two to spread.
+    this.hasToldEnd = true;
+    this.world.tell?.();
   }
 
   /** Returns the progress that this node gossips, or undefined before there is a ring. */
@@ -50,6 +58,7 @@ export class MigrationTasks {
     const { ring, epoch } = world.topology();
     const { sent, received } = world.streams.streamed;
     this.before = { sent, received };
+    this.hasToldEnd = ring.phase === 'stable' || ring.regrouping === true;
     this.clearing = new Clearing(world);
     if (ring.regrouping) this.migrationTask = world.regrouping;
     else if (ring.phase === 'copying') this.migrationTask = new Copying(world);

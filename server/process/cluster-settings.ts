@@ -4,9 +4,6 @@ import { hotDocuments } from '../services/json/index.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
-/** The bytes a second that a node without clients may copy, unless a throttle is set. */
-const IDLE_THROTTLE = 1 << 30;
-
 /** Extracts the settings that the cluster layer needs. `policies` identifies the node's conflict policies. */
 export function clusterSettings(
   settings: Settings,
@@ -49,10 +46,9 @@ export function clusterSettings(
     maxHintsBytes: () => values.maxHintsBytes,
     maxSiblings: () => values.maxSiblings,
     repairInterval: () => values.repairInterval,
-    repairThrottle: (isIdle) =>
-      isIdle && settings.isDefault('repair-throttle') ? IDLE_THROTTLE : values.repairThrottle,
-    streamThrottle: (isIdle) =>
-      isIdle && settings.isDefault('stream-throttle') ? IDLE_THROTTLE : values.streamThrottle,
+    repairThrottle: () => values.repairThrottle,
+    streamThrottle: () => values.streamThrottle,
+    isDefault: (name) => settings.isDefault(name),
     readLease: () => values.readLease,
     replicaPriority: () => values.replicaPriority,
     handoverMinWrites: () => values.handoverMinWrites,

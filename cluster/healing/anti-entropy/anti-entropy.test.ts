@@ -54,7 +54,7 @@ class Bench {
       exact: () => this.exact,
       handedOver: () => true,
       interval: () => 0,
-      throttle: () => 1 << 20,
+      throttle: new TokenBucket(() => 1 << 20),
       pace: new TokenBucket(() => this.streamThrottle),
       complete: () => {},
     });
@@ -135,6 +135,7 @@ describe('an invalid repair message closes the connection', () => {
       Message.RepairRecord,
       (out) => [out.u8(1), out.u8(0), out.u16(bench.shared), out.latin1('key'), out.u32(0)],
     ],
+    ['a row that is cut short', Message.RepairRows, (out) => [out.latin1('key'), out.u32(9), out.u8(1)]],
     ['an end that does not exist', Message.RepairEnd, (out) => [out.u8(9), out.u32(1), out.u32(0)]],
   ])('%s', (_, type, write) => {
     expect(bench.hear(type, write)).toBe(false);

@@ -2,9 +2,9 @@ import type { Summaries } from '../../../storage/indexes/index.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { Pace, Resume } from '../../replication/index.js';
+import { ClusterLevel } from '../../ring/index.js';
 import { type FrameReader, Message, type PeerId, PeerTime } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
-import { TokenBucket } from '../token-bucket.js';
 import { Intake } from './intake.js';
 import { leads, PeerRepair, type RepairFigures } from './peer-repair.js';
 import { repairRange } from './range-repair.js';
@@ -12,7 +12,7 @@ import { Responder, type StreamedKeys } from './responder.js';
 import { RepairSession, type SessionPlan, type Way } from './session.js';
 import { SharedSlots, type Sum } from './shared-slots.js';
 import { TreeSnapshots } from './tree-snapshots.js';
-import { End, readList, Wire } from './wire.js';
+import { End, readList, readRows, Wire } from './wire.js';
 import { type Throttle, Worker } from './worker.js';
 
 export interface AntiEntropyOptions {
@@ -36,12 +36,11 @@ export interface AntiEntropyOptions {
   /** Seconds between two automatic repair rounds with a peer. 0 turns automatic rounds off. */
   readonly interval: () => number;
   /**
-   * Limit on the repair data that this node sends to all peers together, in bytes per second. Moving slots
-   * have their own limit.
+   * Limit on the repair data that this node sends to all peers together. Moving slots have their own limit.
    */
-  readonly throttle: () => number;
+  readonly throttle: Throttle;
   /** Throttles the data of moving slots, sent and received, for all peers together. */
-  readonly pace: Throttle & { readonly isIdle?: boolean };
+  readonly pace: Throttle;
   /** Fetches from a peer the parts of a large collection that this node lacks (see `MissingBases`). */
   readonly complete: (peer: PeerId, entry: RecordEntry, done: Resume, pace: Pace) => void;
 }
@@ -117,6 +116,7 @@ export class AntiEntropy {
     Message.RangeList,
     Message.RepairRecord,
     Message.RepairOffer,
+    Message.RepairRows,
     Message.RepairEnd,
   ];
   private readonly peers: PeerRepair[] = [];
@@ -142,7 +142,7 @@ export class AntiEntropy {
     this.wire = new Wire(transport, store.writers);
     this.peerTime = new PeerTime(transport);
     const elapsed = () => clock.elapsed();
-    this.worker = new Worker(new TokenBucket(options.throttle), elapsed, 1);
+    this.worker = new Worker(options.throttle, elapsed, 1);
     this.streamer = new Worker(options.pace, elapsed, STREAM_WALKS);
     this.ground = {
       store,
@@ -157,7 +157,9 @@ export class AntiEntropy {
       elapsed,
       peerTime: this.peerTime,
       ready: options.ready,
-      isIdle: () => options.pace.isIdle === true,
+      isIdle: () => options.pace.allowsLongBatches === true,
+      asksAhead: () => options.pace.isAutomatic === true && topology().clusterLevel >= ClusterLevel.RawRows,
+      sendsRows: () => topology().clusterLevel >= ClusterLevel.RawRows,
       exact: () => options.ready() && options.exact() && options.hasFlushedValues?.() !== true,
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),
       shared: (peer: PeerId) => this.shared(peer),
@@ -335,6 +337,10 @@ export class AntiEntropy {
         const list = readList(body);
         return list !== undefined && (session?.onList(request, list) ?? true);
       }
+      case Message.RepairRows: {
+        const rows = readRows(body);
+        return rows !== undefined && (session?.onRows(request, rows, bytes) ?? true);
+      }
       case Message.RepairRecord:
       case Message.RepairOffer: {
         const sent = this.wire.readRecord(type, request, body);
@@ -355,7 +361,7 @@ export class AntiEntropy {
     const what = body.u8();
     const records = body.u32();
     const number = body.u32();
-    if (!body.finished || what > End.Cannot) return false;
+    if (!body.finished || what > End.Later) return false;
     if (what === End.Pushed) return this.responder.onPushEnd(peer, request, records);
     return session?.onEnd(request, what as End, records, number) ?? true;
   }

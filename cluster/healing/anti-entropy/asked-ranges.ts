@@ -1,5 +1,10 @@
 import { type HashRange, neighbours } from '../../../storage/indexes/index.js';
 
+/**
+ * A peer may ask for hundreds of ranges of unknown size. At most about this much is sent ahead of its disk.
+ */
+const AHEAD_BYTES = 8 << 20;
+
 /** A hash range whose records a peer has requested and not yet received. */
 export interface AskedRange {
   readonly request: number;
@@ -14,6 +19,8 @@ export interface AskedRange {
 export class AskedRanges {
   /** True while a disk scan for these ranges is running or scheduled. */
   isBusy = false;
+  /** The bytes that were sent since the queue was last empty. */
+  private sentBytes = 0;
   private waiting: AskedRange[] = [];
 
   constructor(private readonly rowsIn: (slot: number) => number) {}
@@ -25,7 +32,7 @@ export class AskedRanges {
    */
   add(asked: AskedRange): readonly AskedRange[] {
     const old = this.waiting.filter(({ range }) => overlap(range, asked.range));
-    this.waiting = this.waiting.filter((one) => !old.includes(one));
+    if (old.length > 0) this.waiting = this.waiting.filter((one) => !old.includes(one));
     this.waiting.push(asked);
     return old;
   }
@@ -33,6 +40,16 @@ export class AskedRanges {
   /** Queues again the ranges that `take` returned but that were not answered. */
   putBack(asked: readonly AskedRange[]): void {
     this.waiting.push(...asked);
+  }
+
+  /**
+   * Notes the size of an answer. Removes and returns all queued ranges once too much has been sent in a row.
+   */
+  takeExcess(bytes: number): readonly AskedRange[] {
+    this.sentBytes += bytes;
+    const excess = this.sentBytes >= AHEAD_BYTES ? this.waiting.splice(0) : [];
+    if (this.isEmpty) this.sentBytes = 0;
+    return excess;
   }
 
   get isEmpty(): boolean {

@@ -3,7 +3,8 @@ import { type HashRange, leafOf, type SlotTrees } from '../../../storage/indexes
 /**
  * Tracks whether a range that was empty on this node still holds only the records fetched for it from a peer.
  * If so, an incoming key has no row here, and the disk lookup, the most expensive part of storing it, can be
- * skipped. The test is that the sums of the key's Merkle leaf have not changed since the last fetched record.
+ * skipped, and a raw row is stored as it came. The test is that the sums of the key's Merkle leaf have not
+ * changed since the last fetched record.
  *
  * Records arrive in hash order, so only one leaf is tracked at a time.
  */

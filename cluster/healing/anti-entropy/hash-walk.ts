@@ -6,6 +6,8 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 export interface Found {
   readonly key: string;
   readonly record: KeyRecord;
+  /** The row, if it may travel as it is. `record` is then only its outline. */
+  readonly value?: Buffer | undefined;
 }
 
 /** A set of key hashes that selects the records to read. */
@@ -22,7 +24,7 @@ export function walkHashes(
   wanted: Hashes | null,
   visit: (range: number, hash: number, found: readonly Found[]) => boolean,
   done: (error: Error | null) => void,
-  expectedRows?: number,
+  { expectedRows, isRaw }: { readonly expectedRows?: number; readonly isRaw?: boolean } = {},
 ): void {
   let at = 0;
   let hash = -1;
@@ -46,8 +48,10 @@ export function walkHashes(
         }
         if (enough) return false;
         const isWanted = isOf(ranges[at], row) && hash >= ranges[at].from && (wanted?.has(hash) ?? true);
-        const record = isWanted ? store.readRow(row, value) : null;
-        if (record !== null) found.push({ key: row.key, record });
+        if (!isWanted) return true;
+        const outline = isRaw ? store.raw.outlineOf(row, value) : undefined;
+        const record = outline ?? store.readRow(row, value);
+        if (record !== null) found.push({ key: row.key, record, value: outline && value });
         return true;
       },
       (error) => {

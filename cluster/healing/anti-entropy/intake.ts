@@ -1,11 +1,11 @@
 import { leafOf, type SlotTrees } from '../../../storage/indexes/index.js';
-import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { DataKey, RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { Clock, Log } from '../../environment.js';
 import { applyRecord, type CollectionChange } from '../../replication/index.js';
 import type { PeerId } from '../../rpc/index.js';
 import { type HybridClock, hasAllOf, NO_DOTS } from '../../versions/index.js';
-import { isOffer, type Offer, type SentRecord } from './wire.js';
+import { isOffer, type KeyedRecord, type Offer } from './wire.js';
 
 /**
  * The outcome of merging a received record. `added` means that the key had no record here. `failed` means
@@ -28,6 +28,9 @@ type Done = (taken: Taken, seq: number) => void;
 /** Of the records that are copied into empty ranges, only so many stay in the cache. */
 const CACHED_COPIES = 10_000;
 
+/** Raw rows are decoded and cached too, until they have taken this share of the cache. */
+const CACHED_SHARE = 1 / 64;
+
 /** Merges records received through repair into the local store. */
 export class Intake {
   readonly counters = { driftRefused: 0 };
@@ -37,6 +40,7 @@ export class Intake {
    */
   private readonly fetching = new Map<RecordEntry, (() => void)[]>();
   private copied = 0;
+  private rawBytes = 0;
 
   constructor(
     private readonly store: RecordStore,
@@ -51,7 +55,7 @@ export class Intake {
    * Merges one received record or offer. `done` may be called before this returns. `isAbsent` means that the
    * key is known not to be on disk.
    */
-  take(peer: PeerId, sent: SentRecord | Offer, done: Done, isAbsent = false): void {
+  take(peer: PeerId, sent: KeyedRecord | Offer, done: Done, isAbsent = false): void {
     const { db, slot, key } = sent;
     if (!this.admitClock(sent.record)) return done('failed', 0);
     const entry = this.store.pin(db, slot, key);
@@ -69,6 +73,23 @@ export class Intake {
       this.apply(entry, sent.record, done, sent.encoded);
     } else if (entry.record !== undefined) loaded();
     else this.store.loadWhole(entry, { loaded });
+  }
+
+  /**
+   * Stores the row of a key that is known not to be on disk, without decoding it. Returns undefined if the
+   * row needs `take` instead.
+   */
+  takeRaw(row: DataKey, value: Buffer): Taken | undefined {
+    const { raw, cache, forgotten } = this.store;
+    this.rawBytes += value.length;
+    if (this.rawBytes <= cache.limit() * CACHED_SHARE || !raw.allows(row)) return undefined;
+    const outline = raw.outlineOf(row, value);
+    if (outline === undefined) return undefined;
+    // The key may have been deleted, and its tombstone collected, while the row was on its way.
+    if (forgotten.covers(row, outline.writer, outline.hlc)) return undefined;
+    if (!this.admitClock(outline)) return 'failed';
+    raw.add(row, outline, value);
+    return 'added';
   }
 
   private fetchMissing(peer: PeerId, entry: RecordEntry, offer: CollectionChange, done: Done): void {

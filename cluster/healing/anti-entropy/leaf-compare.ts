@@ -13,6 +13,11 @@ export interface DifferingRange extends HashRange {
   readonly theirs: Sum;
 }
 
+type OpenRange = { -readonly [Field in keyof DifferingRange]: DifferingRange[Field] };
+
+/** The two halves of each leaf's sum, side by side. As signed numbers they are not boxed. */
+type Leaves = readonly number[];
+
 /**
  * Returns the ranges in which a slot's Merkle leaves differ from the peer's. `theirs` is undefined if all its
  * leaves are empty. Adjacent leaves form one range, even across leaves that are empty on both nodes.
@@ -22,32 +27,32 @@ export function differingRanges(
   trees: SlotTrees,
   db: number,
   slot: number,
-  theirs: readonly Sum[] | undefined,
+  theirs: Leaves | undefined,
 ): DifferingRange[] {
   const ranges: DifferingRange[] = [];
   // Most databases are empty on both nodes, so skip their leaves.
   if (theirs === undefined && trees.isEmpty(db, slot)) return ranges;
-  let last: DifferingRange | undefined;
+  let open: OpenRange | undefined;
   for (let leaf = 0; leaf < LEAVES; leaf++) {
-    const our = { a: trees.leafA(db, slot, leaf), b: trees.leafB(db, slot, leaf) };
-    const their = theirs?.[leaf] ?? NOTHING;
-    if (same(our, their)) {
-      if (!same(our, NOTHING)) last = undefined;
+    const ourA = trees.leafA(db, slot, leaf) | 0;
+    const ourB = trees.leafB(db, slot, leaf) | 0;
+    const a = theirs?.[2 * leaf] ?? 0;
+    const b = theirs?.[2 * leaf + 1] ?? 0;
+    const isEmptyHere = (ourA | ourB) === 0;
+    if (ourA === a && ourB === b) {
+      if (!isEmptyHere) open = undefined;
       continue;
     }
     const { from, to } = leafRange(leaf);
-    const empty = same(our, NOTHING) ? 'ours' : same(their, NOTHING) ? 'theirs' : null;
-    const lack = (last?.lack ?? 0) + (empty === 'ours' ? 1 : -1);
-    if (last === undefined) ranges.push({ db, slot, from, to, empty, lack, theirs: their });
-    else
-      ranges[ranges.length - 1] = {
-        ...last,
-        to,
-        empty: last.empty === empty ? empty : null,
-        lack,
-        theirs: plus(last.theirs, their),
-      };
-    last = ranges[ranges.length - 1];
+    const empty = isEmptyHere ? 'ours' : (a | b) === 0 ? 'theirs' : null;
+    if (open === undefined) {
+      open = { db, slot, from, to, empty, lack: 0, theirs: NOTHING };
+      ranges.push(open);
+    }
+    open.to = to;
+    if (open.empty !== empty) open.empty = null;
+    open.lack += isEmptyHere ? 1 : -1;
+    open.theirs = plus(open.theirs, { a, b });
   }
   return ranges;
 }
@@ -95,7 +100,7 @@ export function readDiffering(
     }
     return ranges;
   });
-  const later = new Map<number, Map<number, Sum[]>>();
+  const later = new Map<number, Map<number, Leaves>>();
   for (const db of databases) if (db >= INTERNAL_DB) later.set(db, new Map());
   while (body.ok && body.left > 0) {
     const slot = body.u16();
@@ -109,6 +114,8 @@ export function readDiffering(
   return differing;
 }
 
-function readLeaves(body: FrameReader): Sum[] {
-  return Array.from({ length: LEAVES }, () => ({ a: body.u32(), b: body.u32() }));
+function readLeaves(body: FrameReader): Leaves {
+  const halves = new Array<number>(2 * LEAVES);
+  for (let i = 0; i < halves.length; i++) halves[i] = body.u32() | 0;
+  return halves;
 }

@@ -1,6 +1,6 @@
 import { type HashRange, LEAVES, listRange, type RangeList } from '../../../storage/indexes/index.js';
 import { isLarge, loadAll, type RecordEntry } from '../../../storage/records/index.js';
-import { fnv1a, headOf, UNKNOWN } from '../../../storage/values/index.js';
+import { CORRUPT, decodeRecord, fnv1a, headOf, UNKNOWN } from '../../../storage/values/index.js';
 import { mayNeedSplit, splitSiblings } from '../../replication/index.js';
 import { EmptyRangeFill } from './empty-range-fill.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
@@ -9,7 +9,7 @@ import { type DifferingRange, hasCaughtUp, leavesOf } from './leaf-compare.js';
 import { RECORD_BYTES, RECORDS_AT_ONCE } from './responder.js';
 import type { RepairSession } from './session.js';
 import { NOTHING, type Sum, same } from './shared-slots.js';
-import { Ask, End, MAX_HASHES, type Offer, type SentRecord } from './wire.js';
+import { Ask, End, type KeyedRecord, MAX_HASHES, type Offer, type RawRow } from './wire.js';
 import { LISTED } from './worker.js';
 
 /**
@@ -120,6 +120,7 @@ export class RangeRepair {
       (wire, peer, request) => wire.sendRangeAsk(peer, request, Ask.Some, this.range, wanted),
       {
         record: (sent) => this.take(sent),
+        rows: (rows) => this.takeRows(rows),
         end: (records, upTo) => {
           const rest = wanted.filter((hash) => hash > upTo);
           // Reject an answer that makes no progress, or the fetch would never end.
@@ -138,9 +139,14 @@ export class RangeRepair {
    */
   private fetchAll(from: number): void {
     const rest = { ...this.range, from };
-    const { progress } = this.session;
+    const whenNew = (): void => void this.session.progress.keysDiffering++;
     this.session.askRecords((wire, peer, request) => wire.sendRangeAsk(peer, request, Ask.All, rest), {
-      record: (sent) => this.take(sent, () => progress.keysDiffering++),
+      record: (sent) => this.take(sent, whenNew),
+      rows: (rows) => this.takeRows(rows, whenNew),
+      later: () => {
+        this.whenTaken(() => this.fetchAll(from));
+        return true;
+      },
       end: (records, upTo) => {
         if (upTo < from || upTo > rest.to) return false;
         this.allCame(records);
@@ -163,11 +169,39 @@ export class RangeRepair {
     else this.nextPage(range.from);
   }
 
-  private take(sent: SentRecord | Offer, whenNew: () => void = () => {}): boolean {
+  private takeRows(rows: readonly RawRow[], whenNew?: () => void): boolean {
+    const fill = this.trustedFill;
+    return rows.every((row) => this.takeRow(row, fill, whenNew));
+  }
+
+  /** Stores a row as it came if its key is absent here, and otherwise merges its record. */
+  private takeRow({ key, value }: RawRow, fill: EmptyRangeFill | null, whenNew?: () => void): boolean {
+    const { db, slot } = this.range;
+    const { intake, store } = this.session.ground;
+    const hash = fnv1a(key);
+    const taken = fill?.holdsOnlyStreamed(hash) ? intake.takeRaw({ slot, db, hash, key }, value) : undefined;
+    if (taken === undefined) {
+      const record = decodeRecord(hash, store.writers, value, 0, value.length);
+      return record !== CORRUPT && this.take({ db, slot, key, record, encoded: value }, whenNew);
+    }
+    this.came++;
+    fill!.came();
+    this.session.took(slot, taken);
+    whenNew?.();
+    return true;
+  }
+
+  /** Null unless the Merkle leaves tell which keys have no row. */
+  private get trustedFill(): EmptyRangeFill | null {
+    const { exact, store } = this.session.ground;
+    return exact() && !store.raw.isDropping(this.range.slot) ? this.fill : null;
+  }
+
+  private take(sent: KeyedRecord | Offer, whenNew: () => void = () => {}): boolean {
     const { db, slot, key } = sent;
     if (db !== this.range.db || slot !== this.range.slot) return false;
-    const { intake, exact } = this.session.ground;
-    const isAbsent = this.fill?.holdsOnlyStreamed(fnv1a(key)) === true && exact();
+    const { intake } = this.session.ground;
+    const isAbsent = this.trustedFill?.holdsOnlyStreamed(fnv1a(key)) === true;
     this.came++;
     this.taking++;
     const done = (taken: Taken): void => {

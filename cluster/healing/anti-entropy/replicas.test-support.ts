@@ -45,7 +45,7 @@ export class ReplicaBench {
       exact: () => this.exact,
       handedOver: () => true,
       interval: () => this.repairInterval,
-      throttle: () => 1 << 30,
+      throttle: new TokenBucket(() => 1 << 30),
       pace: new TokenBucket(() => this.streamThrottle),
       complete: () => {},
     });

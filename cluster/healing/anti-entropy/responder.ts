@@ -13,6 +13,7 @@ import { type AskedRange, AskedRanges } from './asked-ranges.js';
 import { around, type Found, walkHashes } from './hash-walk.js';
 import type { Intake, Taken } from './intake.js';
 import { NAMES_DATABASE } from './leaf-compare.js';
+import { RowBatch } from './row-batch.js';
 import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH } from './shared-slots.js';
 import type { TreeSnapshots } from './tree-snapshots.js';
 import {
@@ -32,6 +33,8 @@ import { type Done, LISTED, type Worker } from './worker.js';
 
 /** Maximum number of open requests from one peer. More than that is a protocol error. */
 const MAX_OPEN = 64;
+/** The same for `Ask.All`. It leaves room for the requests of sessions that the peer has abandoned. */
+const MAX_OPEN_WHOLE = 4096;
 /** A batch of repair records ends once it has at least this many bytes. The rest goes in the next batch. */
 export const RECORD_BYTES = 1 << 20;
 /** A batch ends once it has at least this many records, so that the throttle also works for small records. */
@@ -71,6 +74,8 @@ interface PeerState {
    * waiting.
    */
   readonly open: Map<number, number>;
+  /** How many of them ask for a list of hashes, or for the records of one. */
+  openLists: number;
   /**
    * The open requests for all records of a range, queued separately for the repair worker and the stream
    * worker.
@@ -109,6 +114,12 @@ export interface RepairContext {
   /** Whether an empty tree leaf proves that no record is stored there. */
   readonly exact: () => boolean;
   readonly isIdle: () => boolean;
+  /** Whether all members understand `Message.RepairRows` and `End.Later`. */
+  readonly sendsRows: () => boolean;
+  /**
+   * Whether many empty ranges may be asked for at once. Their answers would overshoot an operator's throttle.
+   */
+  readonly asksAhead: () => boolean;
   /** The slots' Merkle sums from the moment when the old owners of moved slots began to drop them. */
   readonly past: TreeSnapshots;
   readonly shared: (peer: PeerId) => SharedSlots;
@@ -174,7 +185,8 @@ export class Responder {
       return false;
     const state = this.stateOf(peer);
     const { open } = state;
-    if (open.size >= MAX_OPEN || open.has(request)) return false;
+    const isFull = what === Ask.All ? open.size >= MAX_OPEN_WHOLE : state.openLists >= MAX_OPEN;
+    if (isFull || open.has(request)) return false;
     const { wire, worker, streamer, isReplica, isMoving } = this.ground;
     // The peer wrongly takes this node for a replica of the slot, so the two must be using different rings.
     if (!isReplica(range.slot)) return wire.sendEnd(peer, request, End.Cannot) >= 0;
@@ -192,11 +204,13 @@ export class Responder {
       this.answerWhole(peer, state, by);
       return true;
     }
+    state.openLists++;
     by.add((done) => {
       // The peer may have disconnected while the job was queued.
       if (this.peers.get(peer) !== state) return done(0, 0);
       const finish: Done = (bytes, records) => {
         open.delete(request);
+        state.openLists--;
         done(bytes, records);
       };
       if (what === Ask.List) return this.answerList(peer, request, range, finish);
@@ -217,6 +231,10 @@ export class Responder {
       this.answerRecords(peer, asked, null, (bytes, records, answered) => {
         for (const { request } of asked.slice(0, answered)) state.open.delete(request);
         whole.putBack(asked.slice(answered));
+        for (const { request } of this.ground.sendsRows() ? whole.takeExcess(bytes) : []) {
+          state.open.delete(request);
+          this.ground.wire.sendEnd(peer, request, End.Later);
+        }
         whole.isBusy = false;
         done(bytes, records);
         this.answerWhole(peer, state, by);
@@ -374,6 +392,7 @@ export class Responder {
     const { store, wire } = this.ground;
     const most = this.ground.isIdle() ? RECORDS_IF_IDLE : RECORDS_AT_ONCE;
     const counts = asked.map(() => 0);
+    const rows = new RowBatch(wire, peer);
     let bytes = 0;
     let records = 0;
     // Records that must be loaded before they are sent: damaged ones, and large collections with concurrent
@@ -385,24 +404,29 @@ export class Responder {
       const { request, range } = asked[at];
       counts[at]++;
       records++;
+      rows.send();
       const sent = { request, pushed: false, db: range.db, slot: range.slot, key, record };
       bytes += isOffered ? wire.sendOffer(peer, sent) : wire.sendRecord(peer, sent);
     };
     const visit = (at: number, hash: number, found: readonly Found[]): boolean => {
       const { db, slot } = asked[at].range;
-      for (const { key, record } of found) {
-        const isHead = record !== UNKNOWN && headOf(record) !== undefined;
-        if (record === UNKNOWN || mayNeedSplit(record))
+      for (const { key, record, value } of found) {
+        if (value !== undefined) {
+          counts[at]++;
+          records++;
+          rows.add(asked[at].request, { key, value });
+        } else if (record === UNKNOWN || mayNeedSplit(record))
           unloaded.push({ at, entry: store.pin(db, slot, key) });
-        else send(at, key, record, isHead);
+        else send(at, key, record, headOf(record) !== undefined);
       }
-      if (bytes < RECORD_BYTES && records + unloaded.length < most) return true;
+      if (bytes + rows.bytes < RECORD_BYTES && records + unloaded.length < most) return true;
       last = at;
       upTo = hash;
       return false;
     };
     const ranges = asked.map(({ range }) => range);
     const walked = (error: Error | null): void => {
+      rows.send();
       const finish = (): void => {
         for (const { at, entry } of unloaded) {
           const { key, record } = entry;
@@ -419,12 +443,15 @@ export class Responder {
           if (error !== null) bytes += this.sendUnreadable(peer, request);
           else bytes += wire.sendEnd(peer, request, End.Done, counts[i], i === last ? upTo : range.to);
         }
-        done(bytes, records, last + 1);
+        done(bytes + rows.bytes, records, last + 1);
       };
       const entries = unloaded.map(({ entry }) => entry);
       loadAll(store, entries, finish, true);
     };
-    walkHashes(store, ranges, wanted, visit, walked, most + 1);
+    walkHashes(store, ranges, wanted, visit, walked, {
+      expectedRows: most + 1,
+      isRaw: this.ground.sendsRows(),
+    });
   }
 
   private sendUnreadable(peer: PeerId, request: number): number {
@@ -463,6 +490,7 @@ export class Responder {
       const whole = () => new AskedRanges((slot) => summaries.counts.inSlot(slot));
       state = {
         open: new Map(),
+        openLists: 0,
         whole: new Map([worker, streamer].map((by) => [by, whole()])),
         pushes: new Map(),
       };

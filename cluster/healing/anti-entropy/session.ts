@@ -10,19 +10,26 @@ import type { Taken } from './intake.js';
 import { type DifferingRange, leavesOf, readDiffering } from './leaf-compare.js';
 import { countStreamed, type RepairContext } from './responder.js';
 import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH, type Sum, same } from './shared-slots.js';
-import { Depth, End, MAX_PLACES, type Offer, type SentRecord, type Wire } from './wire.js';
+import { Depth, End, MAX_PLACES, type Offer, type RawRow, type SentRecord, type Wire } from './wire.js';
 import type { Job, Worker } from './worker.js';
 
 /** A session fails if the peer sends nothing in answer to a request for this long. */
 const SILENCE_MS = 10_000;
 /** Number of ranges repaired concurrently, enough to hide the round trip to the peer. */
 const RANGES_AT_ONCE = 16;
+/**
+ * A range that is empty here counts as this much of one. Most slots are small, and a disk scan, a frame and a
+ * commit cost less if hundreds share them.
+ */
+const EMPTY_WEIGHT = 1 / 16;
 
 /** Handlers for the messages that can answer a request. Each returns false if the message is invalid. */
 export interface Answers {
   tree?(body: FrameReader): boolean;
   list?(list: RangeList): boolean;
   record?(sent: SentRecord | Offer): boolean;
+  rows?(rows: readonly RawRow[]): boolean;
+  later?(): boolean;
   end?(records: number, number: number): boolean;
 }
 
@@ -191,6 +198,14 @@ export class RepairSession {
     return open.answers.record?.(sent) ?? false;
   }
 
+  onRows(request: number, rows: readonly RawRow[], bytes: number): boolean {
+    const open = this.open.get(this.peer, request);
+    if (open === undefined) return true;
+    if (this.plan.isStream) this.worker.charge(bytes, rows.length);
+    open.deadline = this.nextDeadline;
+    return open.answers.rows?.(rows) ?? false;
+  }
+
   onEnd(request: number, what: End, records: number, number: number): boolean {
     const open = this.open.get(this.peer, request);
     if (open === undefined) return true;
@@ -200,7 +215,7 @@ export class RepairSession {
     else if (what === End.Cannot) this.close('the peer is busy or not ready', true);
     else {
       this.open.take(this.peer, request);
-      return open.answers.end?.(records, number) ?? false;
+      return (what === End.Later ? open.answers.later?.() : open.answers.end?.(records, number)) ?? false;
     }
     return true;
   }
@@ -342,15 +357,17 @@ export class RepairSession {
     while (this.active < RANGES_AT_ONCE && !this.closed) {
       const range = this.ranges.shift();
       if (range === undefined) break;
-      this.active++;
-      this.repairRange(this, range, () => this.rangeDone(range));
+      const isCopied = range.empty === 'ours' && this.plan.way !== 'push';
+      const weight = isCopied && this.ground.asksAhead() ? EMPTY_WEIGHT : 1;
+      this.active += weight;
+      this.repairRange(this, range, () => this.rangeDone(range, weight));
     }
     // Compare the next slots before the current ranges are finished, so that the session never idles.
     if (this.ranges.length < RANGES_AT_ONCE && !this.comparing && !this.closed) this.nextSlots();
   }
 
-  private rangeDone(range: DifferingRange): void {
-    this.active--;
+  private rangeDone(range: DifferingRange, weight: number): void {
+    this.active -= weight;
     const { behind } = this.progress;
     const left = (behind.get(range.slot) ?? 0) - leavesOf(range);
     if (left > 0) behind.set(range.slot, left);

@@ -302,7 +302,7 @@ describe('a stream', () => {
     for (let i = 0; i < 20; i++) ring.nodes[0].put(slots[i], `key${i}`, '1');
     stream(2, 0, slots.slice(0, 20));
     let records = 0;
-    ring.lost = (_from, _to, type) => type === Message.RepairRecord && ++records > 10;
+    ring.lost = (_from, _to, type) => type === Message.RepairRows && ++records > 10;
     ring.pass(15_000);
     expect(ends).toHaveLength(1);
     ring.lost = () => false;

@@ -52,6 +52,10 @@ export const End = {
    * not 0 (see `UNREADABLE`). A later attempt may succeed.
    */
   Cannot: 3,
+  /**
+   * Nothing was sent for this `Ask.All`. The asking node repeats it once it has stored the earlier answers.
+   */
+  Later: 4,
 } as const;
 export type End = (typeof End)[keyof typeof End];
 
@@ -81,13 +85,21 @@ export interface SentRecord {
   readonly encoded?: Buffer;
 }
 
+export type KeyedRecord = Omit<SentRecord, 'request' | 'pushed'>;
+
+/** A key with its record as it is stored. On arrival, `value` is valid only while the message is handled. */
+export interface RawRow {
+  readonly key: string;
+  readonly value: Buffer;
+}
+
 /**
  * Announces the versions of a large collection without its elements. The receiver fetches the collection if
  * it lacks any of them.
  */
 export type Offer = Omit<SentRecord, 'record'> & { readonly record: CollectionChange };
 
-export function isOffer(sent: SentRecord | Offer): sent is Offer {
+export function isOffer(sent: KeyedRecord | Offer): sent is Offer {
   return 'differences' in sent.record;
 }
 
@@ -159,6 +171,16 @@ export class Wire {
   sendRecord(peer: PeerId, sent: SentRecord): number {
     const encoded = this.sender.whole(sent.record, fnv1a(sent.key));
     return encoded === undefined ? 0 : this.sendKeyed(peer, Message.RepairRecord, sent, encoded);
+  }
+
+  sendRows(peer: PeerId, request: number, rows: readonly RawRow[]): number {
+    return this.send(peer, Message.RepairRows, request, (out) => {
+      for (const { key, value } of rows) {
+        out.latin1(key);
+        out.u32(value.length);
+        out.bytes(value);
+      }
+    });
   }
 
   /** Sends only the versions of a record that holds a large collection or its head record. */
@@ -240,6 +262,13 @@ export function readList(body: FrameReader): RangeList | undefined {
   }
   const sound = body.finished && areRising(hashes) && (hashes.at(-1) ?? 0) <= end;
   return sound ? { end, hashes, a, b } : undefined;
+}
+
+/** Parses the rest of a `RepairRows` message. Returns undefined if it is malformed. */
+export function readRows(body: FrameReader): RawRow[] | undefined {
+  const rows: RawRow[] = [];
+  while (body.ok && body.left > 0) rows.push({ key: body.latin1(), value: body.bytes(body.u32()) });
+  return body.finished ? rows : undefined;
 }
 
 export function areRising(numbers: readonly number[]): boolean {

@@ -3,6 +3,10 @@
  * charges for work. A negative amount refunds an advance charge.
  */
 export interface Throttle {
+  /** True while no client would wait behind a long batch. */
+  readonly allowsLongBatches?: boolean;
+  /** True if no operator has set the rate. */
+  readonly isAutomatic?: boolean;
   open(elapsedMs: number): boolean;
   take(bytes: number, records: number): void;
 }
@@ -106,12 +110,12 @@ export class Worker {
     this.throttle.take(0, records);
   }
 
-  /** Charges the throttle for a received record, less what was charged for it in advance. */
-  charge(bytes: number): void {
-    const counted = Math.max(1, bytes / BYTES_PER_RECORD);
+  /** Charges the throttle for received records, less what was charged for them in advance. */
+  charge(bytes: number, records = 1): void {
+    const counted = Math.max(records, bytes / BYTES_PER_RECORD);
     const known = Math.min(counted, this.expected);
     this.received += bytes;
-    this.records++;
+    this.records += records;
     this.came += counted;
     this.expected -= known;
     this.throttle.take(bytes, counted - known);

@@ -9,6 +9,7 @@ import { RingControl } from '../../../cluster/rebalance/ring-control.js';
 import { Topology } from '../../../cluster/ring/index.js';
 import { SummaryJournal } from '../../../storage/indexes/summary-journal.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
+import { RawRows } from '../../../storage/records/commit/raw-rows.js';
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
@@ -45,7 +46,9 @@ function keepSendersNumbers(): Undo {
         original.call(this, entry, records.get(entry.key) ?? record, done);
       },
   );
+  const undoOutlines = replace(RawRows.prototype, 'outlineOf', () => () => undefined);
   return () => {
+    undoOutlines();
     undoSending();
     undoTaking();
   };

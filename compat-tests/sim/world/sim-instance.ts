@@ -80,6 +80,8 @@ export interface SimSettings {
   readonly repairIntervalSeconds: number;
   readonly repairThrottle: number;
   readonly streamThrottle: number;
+  /** If true, the throttles count as not set by an operator, and follow the clients' latency. */
+  readonly hasDefaultThrottles?: boolean;
   readonly handoverMinWrites: number;
   readonly readLease: boolean;
   /**
@@ -224,6 +226,7 @@ export class SimInstance {
         readLease: () => settings.readLease,
         handoverMinWrites: () => settings.handoverMinWrites,
         replicaPriority: parts.priority,
+        isDefault: () => settings.hasDefaultThrottles === true,
         streamShare: () => 40,
         eviction: parts.eviction,
       },

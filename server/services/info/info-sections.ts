@@ -275,6 +275,7 @@ function ring({ server, repair, pace }: InfoSources): InfoFields {
     ring_slots_total: figures.total,
     ring_bytes: figures.bytes,
     ring_bytes_per_second: figures.bytesPerSecond,
+    ring_bytes_per_second_bound: Math.round(pace.bytes.bytesPerSecond),
     ring_records_per_second_bound: Math.round(pace.bound ?? 0),
     ring_seconds_left: figures.secondsLeft ?? -1,
     ring_waiting_for: figures.waitingFor.join(','),

@@ -31,7 +31,7 @@ const WRITE_EVERY_MS = 200;
 const CARRIERS: readonly number[] = [
   ...[Message.Write, Message.WriteHinted, Message.WriteChange, Message.Hint, Message.Repair],
   ...[Message.ReadRecord, Message.Promise, Message.Accept, Message.RegistersTold, Message.RepairRecord],
-  ...[Message.CopyAsk, Message.CopyTold],
+  ...[Message.CopyAsk, Message.CopyTold, Message.RepairRows],
 ];
 
 /** Three nodes with a sorted set of many pieces. */

@@ -85,13 +85,13 @@ export const CLUSTER = {
   'stream-throttle': row(
     memory(1024, 64 * GB),
     '24mb',
-    'Bytes per second that a node may send and receive while slots move. The default applies only while the node serves clients.',
+    'Bytes per second that a node may send and receive while slots move. Unless it is set, the limit follows the latency of clients, and the default applies only to clients whose latency is unknown.',
     mutableBytes,
   ),
   'stream-share': row(
     integer(1, 100),
     '40',
-    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = no limit, so clients may have to wait.",
+    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and this share never limits it to less than 5000 records a second. 100 = no limit, so clients may have to wait.",
     mutable,
   ),
   'replica-priority': row(

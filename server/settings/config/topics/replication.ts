@@ -91,7 +91,7 @@ export const REPLICATION = {
   'repair-throttle': row(
     memory(1024, 64 * GB),
     '10mb',
-    'Repair traffic, per second. The default applies only while the node serves clients.',
+    'Repair traffic, per second. Unless it is set, the limit follows the latency of clients, as for stream-throttle.',
     mutableBytes,
   ),
   'table-copy-min-bytes': row(
