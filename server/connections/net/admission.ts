@@ -1,3 +1,4 @@
+import type { LatencyMeter } from '../../../cluster/healing/index.js';
 import type { MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
 import type { CommandCall } from '../../execution/exec/index.js';
@@ -71,6 +72,7 @@ export class Admission {
      */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
+    private readonly latency?: LatencyMeter,
   ) {
     const { capacity, ...shares } = ledgerShares(limits);
     ledger.capacity = capacity;
@@ -132,7 +134,10 @@ export class Admission {
     if (booking.isLarge) return this.ledger.releaseLater(this.ledger.large, admittedBytes);
     this.book(session, -admittedBytes, 0 - booking.admittedReads);
     // Only a cluster adjusts the byte window. A single node commits all waiting writes at once.
-    if (server.topology()?.alone === false) this.window.ended(server.preciseNow() - startedAt);
+    if (server.topology()?.alone !== false) return;
+    const tookMs = server.preciseNow() - startedAt;
+    this.window.ended(tookMs);
+    this.latency?.add(tookMs);
   }
 
   /** Books an ordinary command that has begun, or with negative numbers one that has ended. */

@@ -62,7 +62,7 @@ export class Listener {
     const { settings, stats, preciseNow, setTimer } = host.server;
     const { ledger } = node.coordinator;
     const requests = (): number => node.coordinator.underWay + node.forwardsUnderWay;
-    const admission = new Admission(ledger, settings.values, requests, stats);
+    const admission = new Admission(ledger, settings.values, requests, stats, node.latency);
     const isHeldUp = (): boolean =>
       admission.lags || ledger.isBackedUp || host.holdUp(false) || host.paused(true) || host.holdsKeys();
     const shortWay = new ShortWay({ executor: host.executor, reads: host.reads, isHeldUp });
