@@ -3,6 +3,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { expiryMutants } from '../expiry/mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
+import { moveMutants } from '../moves/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
@@ -73,6 +74,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     tableCopyMutants,
     growthMutants,
     shardMutants,
+    moveMutants,
     roundMutants,
     evictionMutants,
     userMutants,

@@ -4,6 +4,7 @@ import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
+import { moveMutants } from '../moves/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
@@ -40,6 +41,8 @@ const FIRST_SEEDS: Readonly<Record<string, number>> = {
   'live page freed': 2,
   'reached as it was': 4,
   'growth: promises dropped': 2,
+  'copy: not resumed': 2,
+  'raw rows: flush marks ignored': 2,
   'sealed in name only': 2,
   'scores left behind': 2,
   'handover without waiting': 2,
@@ -109,6 +112,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...tableCopyMutants,
       ...growthMutants,
       ...shardMutants,
+      ...moveMutants,
       ...roundMutants,
       ...longScriptMutants,
       ...replicasMutants,

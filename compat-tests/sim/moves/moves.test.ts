@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { andIfLong } from '../../harness/long.js';
+import { copyBesideClients, copyBesideSlowerDisks, MB, PacedCopy } from './paced-copy.js';
+import {
+  refillOfIndexedKeys,
+  stalledWideCopy,
+  TROUBLES,
+  troubledJoin,
+  writesOverUnloggedRows,
+} from './raw-rows.js';
+
+describe.each(andIfLong([1], [2, 3, 4, 5]))('raw rows, seed %i', (seed) => {
+  it.each(TROUBLES)('a join keeps values, summaries and indexes right, in spite of %s', (trouble) => {
+    expect(troubledJoin(seed, trouble)).toEqual([]);
+  });
+
+  it('a write finds a row that is not logged yet', () => {
+    expect(writesOverUnloggedRows(seed)).toEqual([]);
+  });
+
+  it('a refilled node has all rows of its search index', () => {
+    expect(refillOfIndexedKeys(seed)).toEqual([]);
+  });
+});
+
+it('a copy of many slots at once waits for a disk that stalls', () => {
+  expect(stalledWideCopy(1)).toEqual([]);
+});
+
+describe('the throttle of a copy', () => {
+  it.each([4, 100])(
+    "follows the latency of another node's clients, who can spare %i MB a second",
+    (spare) => {
+      expect(copyBesideClients(1, spare)).toEqual([]);
+    },
+  );
+
+  it('recovers if the clients have become slower for another reason', () => {
+    expect(copyBesideSlowerDisks(1)).toEqual([]);
+  });
+
+  it.each([1, 100])(
+    'keeps the value that an operator has set, if clients can spare %i MB a second',
+    (spare) => {
+      const scene = new PacedCopy(1, { hasDefaultThrottles: false, repairThrottle: 7 * MB });
+      scene.spareRate = spare * MB;
+      expect(scene.rateAfter(3)).toBeCloseTo(7, 0);
+    },
+  );
+
+  it('keeps its default value while a member is too old to tell its latency', () => {
+    expect(new PacedCopy(1, {}, ClusterLevel.Slowdowns - 1).rateAfter(3)).toBeCloseTo(10, 0);
+  });
+});

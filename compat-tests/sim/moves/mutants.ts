@@ -1,0 +1,80 @@
+import { AskedRanges } from '../../../cluster/healing/anti-entropy/asked-ranges.js';
+import { LatencyLimit, LatencyMeter } from '../../../cluster/healing/index.js';
+import { type Outline, readOutline } from '../../../storage/records/commit/outline.js';
+import { RawRows } from '../../../storage/records/commit/raw-rows.js';
+import { GroupCommit } from '../../../storage/records/group-commit.js';
+import { type DataKey, dataKey, type RecordStore } from '../../../storage/records/index.js';
+import { SingleRecord } from '../../../storage/values/index.js';
+import { interruptedRefill } from '../growth/refill.js';
+import { around, inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
+import { copyBesideClients } from './paced-copy.js';
+import { refillOfIndexedKeys, stalledWideCopy, troubledJoin, writesOverUnloggedRows } from './raw-rows.js';
+
+const join = (seed: number): readonly string[] => troubledJoin(seed, 'writes');
+const without = (method: string) => (): Undo => replace(RawRows.prototype, method, () => () => false);
+
+export const moveMutants: readonly Mutant[] = [
+  inScene(
+    'raw rows: flush marks ignored',
+    'a flushed row has an outline',
+    (seed) => interruptedRefill(seed, 'a flush'),
+    () =>
+      around<{ host: RecordStore }, [DataKey, Buffer]>(
+        RawRows.prototype,
+        'outlineOf',
+        ({ host }, _, { hash }, value) => readOutline(hash, host.writers, value),
+      ),
+  ),
+  inScene(
+    'raw rows: all sent ahead',
+    'a sender answers all requests, whatever their size',
+    stalledWideCopy,
+    () => replace(AskedRanges.prototype, 'takeExcess', () => () => []),
+  ),
+  inScene(
+    'raw rows: not in the filter',
+    'the key filter does not learn of a raw row',
+    join,
+    without('noteOnDisk'),
+  ),
+  inScene(
+    'raw rows: not undone',
+    'raw rows count though their commit has failed',
+    (seed) => troubledJoin(seed, 'full disks'),
+    without('undo'),
+  ),
+  inScene(
+    'raw rows: load too early',
+    'a load misses a raw row that is not logged yet',
+    writesOverUnloggedRows,
+    without('isUnlogged'),
+  ),
+  inScene(
+    'raw rows: not searched',
+    'rows bypass a search index',
+    refillOfIndexedKeys,
+    without('needsValues'),
+  ),
+  inScene('raw rows: not indexed', 'a raw row is in neither the expiry nor the tombstone index', join, () =>
+    around<GroupCommit, [DataKey, Outline, Buffer]>(
+      GroupCommit.prototype,
+      'addRaw',
+      (self, _add, row, _, bytes) => self.putFirst(dataKey(row.slot, row.db, row.hash, row.key), bytes),
+    ),
+  ),
+  inScene('raw rows: expiry left', 'a dropped row leaves its expiry behind', join, () =>
+    around<RawRows, [DataKey, Outline]>(RawRows.prototype, 'drop', (_, drop, row, outline) => {
+      const { writer, hlc, type, payload, stamps, context } = outline;
+      drop(row, new SingleRecord(writer, hlc, type, 0, payload, stamps, context));
+    }),
+  ),
+  inScene('pace: own clients only', 'a node that copies asks no other member', copyBesideClients, () =>
+    replace(LatencyLimit.prototype, 'askPeers', () => () => {}),
+  ),
+  inScene(
+    'pace: used to the copy',
+    'the latency during a copy becomes the usual one',
+    copyBesideClients,
+    () => around<LatencyMeter, [boolean]>(LatencyMeter.prototype, 'endWindow', (_, end) => end(true)),
+  ),
+];
