@@ -41,6 +41,8 @@ export const RECORD_BYTES = 1 << 20;
 export const RECORDS_AT_ONCE = 512;
 /** A node without clients sends longer batches, because each batch costs a disk scan of its own. */
 const RECORDS_IF_IDLE = 2048;
+/** Requests for hundreds of slots fill every batch, and clients' writes wait behind it on wire and disk. */
+const BYTES_BESIDE_CLIENTS = 256 << 10;
 /** Interval at which a waiting peer is told that its request is still being worked on. */
 const WORKING_EVERY_MS = 1000;
 /**
@@ -389,8 +391,9 @@ export class Responder {
     wanted: ReadonlySet<number> | null,
     done: (bytes: number, records: number, answered: number) => void,
   ): void {
-    const { store, wire } = this.ground;
-    const most = this.ground.isIdle() ? RECORDS_IF_IDLE : RECORDS_AT_ONCE;
+    const { store, wire, isIdle, asksAhead } = this.ground;
+    const most = isIdle() ? RECORDS_IF_IDLE : RECORDS_AT_ONCE;
+    const mostBytes = asksAhead() && !isIdle() ? BYTES_BESIDE_CLIENTS : RECORD_BYTES;
     const counts = asked.map(() => 0);
     const rows = new RowBatch(wire, peer);
     let bytes = 0;
@@ -419,7 +422,7 @@ export class Responder {
           unloaded.push({ at, entry: store.pin(db, slot, key) });
         else send(at, key, record, headOf(record) !== undefined);
       }
-      if (bytes + rows.bytes < RECORD_BYTES && records + unloaded.length < most) return true;
+      if (bytes + rows.bytes < mostBytes && records + unloaded.length < most) return true;
       last = at;
       upTo = hash;
       return false;
