@@ -23,7 +23,7 @@ export const MEASURED = {
   nodeBytes: 450 * 1024 ** 2,
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
-  /** The keys a second that a node of a sharded cluster receives as rows, from `npm run bench -- bulk`. */
+  /** The keys a second that a node of a sharded cluster receives. These three rates are estimates. */
   fillKeysPerSecond: 40_000,
   /** The bytes a second that bound this rate for long values. */
   fillBytesPerSecond: 40 * 1024 ** 2,
