@@ -23,7 +23,6 @@ export { LatencyMeter } from './pace/latency-meter.js';
 export { StreamPace, servedBy } from './stream-pace.js';
 export { SweepWrites } from './sweep-writes.js';
 export { FLUSHING_ROW, Sweeper } from './sweeper.js';
-export { TokenBucket } from './token-bucket.js';
 export { TombstoneCollector } from './tombstone-collector.js';
 export { isSettled } from './tombstone-vote.js';
 export { WatchedKeys } from './watched-keys.js';

@@ -1,5 +1,5 @@
 import type { Registers, VoteRecovery } from '../consensus/index.js';
-import { type StreamPace, type Throttle, TokenBucket } from '../healing/index.js';
+import type { StreamPace, Throttle } from '../healing/index.js';
 import type { GossipPart, SlowMembers } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { DEFAULT, ONLY_GROUP } from '../ring/index.js';
@@ -35,10 +35,9 @@ export class TableParts {
   ) {
     const { node, pace, voteRecovery } = others;
     this.release = inputs.settings.release ?? '';
-    const repairs = new TokenBucket(() => inputs.settings.repairThrottle(pace.isIdle));
     // A refill counts as a repair, and a join as slots that move.
     const throttleFor = (newcomer: number): Throttle =>
-      node.topology.sources(ONLY_GROUP).includes(newcomer) ? repairs : pace;
+      node.topology.sources(ONLY_GROUP).includes(newcomer) ? pace.repairs : pace;
     this.copy = new TableCopy({
       ...{ ...context, disk, throttleFor },
       isBlank: inputs.saved.ring === undefined,
