@@ -46,6 +46,8 @@ export class TableParts {
       isNeeded: () => voteRecovery.complete || node.coordinator.aboveMajority(DEFAULT_WRITE) > 0,
       setProvisional: (isProvisional) => this.setProvisional(isProvisional),
     });
+    node.coordinator.beforeWriteToAll = () => this.copy.claimReplicas();
+    node.replica.backlog.isHeld = () => this.copy.isEnding;
     node.addPart(this.copy);
     node.addPart(this.makeSource(disk, throttleFor));
     node.addPart(

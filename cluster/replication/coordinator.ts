@@ -65,6 +65,8 @@ export class Coordinator extends Versioning {
   readLeased: (request: Request) => boolean = () => false;
   /** Called before a plain write runs. It may begin a `pause`, which then holds that write too. */
   beforePlainWrite: (() => void) | null = null;
+  /** Called before a chosen write is sent that needs every reachable replica. */
+  beforeWriteToAll: () => void = () => {};
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
   readonly flow: WriteFlow;
@@ -197,6 +199,7 @@ export class Coordinator extends Versioning {
     const reachable = this.topology().reachable(entries[0].slot, needed);
     if (reachable < needed)
       return operation.end(Failure.of(tooFewReachable(reachable, needed), Effect.InDoubt));
+    if (needed >= this.topology().liveReplicas(entries[0].slot)) this.beforeWriteToAll();
     for (const entry of entries) {
       if (entry.record == null) continue;
       this.store.put(entry, entry.record);

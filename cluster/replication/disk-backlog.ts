@@ -15,6 +15,8 @@ const OTHERS_BYTES = 64 * 1024 * 1024;
 export class DiskBacklog {
   /** Bytes of received records that cannot be merged until the local record has been read from the disk. */
   loadingBytes = 0;
+  /** Whether writes must wait for a moment, although there may be room. */
+  isHeld: () => boolean = () => false;
   /** Coordinators that were told to wait. */
   private readonly waiting = new Set<number>();
 
@@ -24,6 +26,7 @@ export class DiskBacklog {
   ) {}
 
   get isFull(): boolean {
+    if (this.isHeld()) return true;
     return this.context.store.gatheringBytes + this.loadingBytes > this.maxPendingBytes() + OTHERS_BYTES;
   }
 

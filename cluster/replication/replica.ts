@@ -308,7 +308,7 @@ export class Replica {
    * shipment. A refused shipment is sent again later, or arrives as hints.
    */
   private turnsAway(shipment: IncomingShipment | undefined): boolean {
-    if (this.isProvisional) return true;
+    if (this.isProvisional && !this.backlog.isHeld()) return true;
     if (shipment === undefined) return this.backlog.isFull;
     if (shipment.received === 1) shipment.isTurnedAway = this.backlog.isFull;
     return shipment.isTurnedAway;

@@ -374,6 +374,8 @@ export const Message = {
   TablesEnd: 118,
   /** epoch:u32 isAnswer:u8 -- Asks, or confirms, that the rounds from before this connection have ended. */
   OldRounds: 119,
+  /** Says that a write needs the receiver as a replica, so it must not copy table files. */
+  ReplicaNeeded: 122,
   /** request:u32 (key length:u32 record)... -- Answers a `RangeAsk` with rows as they are stored. */
   RepairRows: 124,
   /** bytesPerSecond:f64 -- The sender copies data within this limit, and asks for a `Slowdown`. */

@@ -38,7 +38,12 @@ interface TableCopyWorld extends DownloadWorld {
  */
 export class TableCopy implements NodePart {
   readonly rests = true;
-  readonly messages = [Message.TablesListed, Message.TablePiece, Message.TablesRefused];
+  readonly messages = [
+    Message.TablesListed,
+    Message.TablePiece,
+    Message.TablesRefused,
+    Message.ReplicaNeeded,
+  ];
   progress: CopyProgress | undefined;
   /** A copy that is `given up` has yet to delete `COPY_ROW`. */
   private state: 'off' | 'copying' | 'complete' | 'given up' = 'off';
@@ -54,6 +59,11 @@ export class TableCopy implements NodePart {
 
   get isProvisional(): boolean {
     return this.state !== 'off';
+  }
+
+  /** Whether the database stops being provisional with the next commit. */
+  get isEnding(): boolean {
+    return this.state === 'given up';
   }
 
   /** Whether the copy may replace the database. */
@@ -108,7 +118,23 @@ export class TableCopy implements NodePart {
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
-    return this.download?.peer !== peer || this.download.onMessage(type, body);
+    if (type !== Message.ReplicaNeeded)
+      return this.download?.peer !== peer || this.download.onMessage(type, body);
+    this.giveUp('a client writes at a level that needs this node');
+    return body.finished;
+  }
+
+  /** Makes the replicas that may be copying give that up, so that they confirm the write that follows. */
+  claimReplicas(): void {
+    const { unsharded, clusterLevel, peers, voteless, filling } = this.world.topology();
+    if (!unsharded || clusterLevel < ClusterLevel.TableFiles) return;
+    for (const peer of peers) {
+      const mayCopy = (voteless.has(peer) || filling[peer] === 1) && this.otherSources().includes(peer);
+      const out = mayCopy ? this.world.transport.writer(peer, true) : undefined;
+      out?.begin();
+      out?.u8(Message.ReplicaNeeded);
+      out?.end();
+    }
   }
 
   /** Leaves the filling of this disk to repair, or to the ring change. */

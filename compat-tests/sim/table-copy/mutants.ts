@@ -11,6 +11,7 @@ import {
   deleteDuringCopy,
   flushDuringCopy,
   fullSources,
+  levelAllDuringCopy,
   otherRelease,
   powerLosses,
   sourceIsBehind,
@@ -46,6 +47,12 @@ export const tableCopyMutants: readonly Mutant[] = [
     'a copying node confirms writes',
     writeToAllDuringCopy,
     always(Replica.prototype, 'turnsAway', false),
+  ),
+  inScene(
+    'tables: write refused',
+    'the copy goes on although a write needs the node',
+    levelAllDuringCopy,
+    always(TableCopy.prototype, 'claimReplicas'),
   ),
   inScene(
     'tables: own write replaced',

@@ -117,8 +117,19 @@ export function flushDuringCopy(seed: number): readonly string[] {
   return scene.end(1);
 }
 
+/** A read at that level leaves the copy alone, and a write ends it. */
+export function levelAllDuringCopy(seed: number): readonly string[] {
+  const scene = new CopyScene(seed).begin();
+  scene.ofSource.readMs = 1000;
+  scene.expect('the read', scene.ask(scene.first, 'KV.AT ALL GET k0'), 'old');
+  scene.expect('the write', scene.ask(scene.first, 'KV.AT ALL SET k0 new'), 'OK');
+  return scene.end(0);
+}
+
+/** The leader does not know that the newcomer copies. */
 export function writeToAllDuringCopy(seed: number): readonly string[] {
   const scene = new CopyScene(seed).begin();
+  scene.first.instance!.node.coordinator.beforeWriteToAll = () => {};
   const isConfirmed = scene.ask(scene.first, 'KV.AT ALL SET thrice 1') === 'OK';
   scene.untilCopyIsUsed();
   const isThere = scene.third.disk.dataRows().some(({ key }) => key.includes('thrice'));
