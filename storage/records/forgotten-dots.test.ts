@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fnv1a, SingleRecord, STRING, WriterTable } from '../values/index.js';
+import { fnv1a, SingleRecord, STRING, TOMBSTONE, WriterTable } from '../values/index.js';
 import { ForgottenDots } from './forgotten-dots.js';
 
 it('keeps the dots of a table that has filled up for a whole interval', () => {
@@ -25,5 +25,8 @@ it('rejects a forgotten value, but keeps the dot of a proposal that has read it 
   dots.add(dots.namesOf(key, record));
   expect(dots.admit(key, record)).toBeNull();
   const read = { context: [writer, 8], siblings: record.siblings };
-  expect(dots.admit(key, read)).toMatchObject({ context: [writer, 8], siblings: [] });
+  expect(dots.admit(key, read)).toMatchObject({
+    context: [writer, 8],
+    siblings: [{ hlc: 7, type: TOMBSTONE }],
+  });
 });

@@ -1,4 +1,4 @@
-import { fnv1a, isGone, type KeyRecord, makeRecord, type WriterTable } from '../values/index.js';
+import { fnv1a, isGone, type KeyRecord, makeRecord, swept, type WriterTable } from '../values/index.js';
 import type { DataKey } from './key-layout.js';
 
 /**
@@ -59,7 +59,10 @@ export class ForgottenDots {
     // A proposal may have read an expired key that its leader has yet to drop. The dot that it has added to
     // the context must stay, because it shows that the proposal was chosen.
     const hasNewDot = context.some((writer, i) => i % 2 === 0 && !this.covers(key, writer, context[i + 1]));
-    return hasNewDot ? makeRecord(context, []) : null;
+    // Without the expired version's dot, the merge would remove it on the leader, with no event.
+    return hasNewDot
+      ? makeRecord(context, record.siblings.filter((one) => one.expireAt !== 0).map(swept))
+      : null;
   }
 
   /**

@@ -16,6 +16,21 @@ it.each(['shards', 'Dynamo'] as const)('expired keys leave no rows, and one even
   expect(manyExpire(1, layout)).toEqual([]);
 });
 
+it('a step that only reads a key while it is dropped does not cost its event', () => {
+  const scene = new Expiring(1, 'Dynamo');
+  const [first, second] = scene.world.replicasOf(KEYS[0]);
+  const dueAt = scene.timeIn(CALM_MS);
+  scene.subscribe(first);
+  scene.sendEach(first, KEYS, `SET $ 7 PXAT ${dueAt}`);
+  scene.runTo(dueAt);
+  scene.world.network.delay = () => 20;
+  expect(scene.creepUntil(() => second.instance!.assembly.sweeper.counters.expired > 0)).toBe(true);
+  scene.send(first, `EVAL redis.call('get',KEYS[1])redis.call('set',KEYS[2],1) 2 ${KEYS[0]} {k}other`);
+  scene.world.runFor(40_000);
+  expect(scene.events.toSorted()).toEqual(KEYS.toSorted());
+  expect(scene.violations).toEqual([]);
+});
+
 for (let seed = 1; seed <= 12; seed++)
   it(`no key comes back or is lost while replicas are absent: seed ${seed}`, {
     tags: seed === 1 ? [] : ['long'],
