@@ -4,6 +4,8 @@ const BUCKETS = 16 * BUCKETS_PER_DOUBLING;
 const TAIL_SHARE = 0.01;
 /** A window with fewer commands than this says nothing about their latency. */
 const FEWEST_COMMANDS = 10;
+/** After a measured window, up to so many such windows are joined. */
+const MOST_THIN_WINDOWS = 10;
 /** The weight of one window in the moving average of the usual latency. */
 const LATEST = 1 / 16;
 
@@ -19,6 +21,7 @@ export class LatencyMeter {
   slowdown = UNMEASURED;
   private readonly counts = new Uint32Array(BUCKETS);
   private commands = 0;
+  private thinWindows = 0;
   /** An average of buckets, and so a geometric mean, which a single stall hardly moves. */
   private usualBucket = 0;
   private usualWindows = 0;
@@ -31,6 +34,10 @@ export class LatencyMeter {
 
   /** Ends a window. `isUsual` is false if a copy may have slowed its commands down. */
   endWindow(isUsual: boolean): void {
+    // Clients that a copy has stalled end few commands, and must not count as gone.
+    const isThin = !isUsual && this.commands < FEWEST_COMMANDS && this.slowdown !== UNMEASURED;
+    if (isThin && ++this.thinWindows < MOST_THIN_WINDOWS) return;
+    this.thinWindows = 0;
     this.slowdown = UNMEASURED;
     if (this.commands >= FEWEST_COMMANDS) {
       const bucket = this.tailBucket();
