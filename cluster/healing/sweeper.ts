@@ -172,8 +172,8 @@ export class Sweeper {
     const { store } = this;
     const record = entry.record!;
     const isNews = !isGone(record);
-    // The listener knows an expiry by its tombstone, which the next put keeps from the disk.
-    if (isNews && store.listener.changed !== null)
+    // The listener and the tap know an expiry by its tombstone, which the next put keeps from the disk.
+    if (isNews && (store.listener.changed !== null || store.tap !== null))
       store.put(entry, makeRecord(record.context, record.siblings.map(swept)));
     store.put(entry, null);
     entry.passing = true;
