@@ -43,10 +43,11 @@ export class TableParts {
       isBlank: inputs.saved.ring === undefined,
       offers: (peer) => this.offers(peer),
       idOf: (peer) => node.members.greetings[peer]?.nodeId,
-      isNeeded: () => voteRecovery.complete || node.coordinator.aboveMajority(DEFAULT_WRITE) > 0,
+      isNeeded: () =>
+        voteRecovery.complete || !node.topology.sloppy || node.coordinator.aboveMajority(DEFAULT_WRITE) > 0,
       setProvisional: (isProvisional) => this.setProvisional(isProvisional),
     });
-    node.coordinator.beforeWriteToAll = () => this.copy.claimReplicas();
+    node.coordinator.needsReplicas = (needed) => this.copy.claimReplicas(needed);
     node.replica.backlog.isHeld = () => this.copy.isEnding;
     node.addPart(this.copy);
     node.addPart(this.makeSource(disk, throttleFor));

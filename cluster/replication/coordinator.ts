@@ -65,8 +65,8 @@ export class Coordinator extends Versioning {
   readLeased: (request: Request) => boolean = () => false;
   /** Called before a plain write runs. It may begin a `pause`, which then holds that write too. */
   beforePlainWrite: (() => void) | null = null;
-  /** Called before a chosen write is sent that needs every reachable replica. */
-  beforeWriteToAll: () => void = () => {};
+  /** Called before a write is sent that so many replicas must confirm. */
+  needsReplicas: (needed: number) => void = () => {};
   readonly shipments: Shipments;
   readonly reads: QuorumReads;
   readonly flow: WriteFlow;
@@ -199,7 +199,7 @@ export class Coordinator extends Versioning {
     const reachable = this.topology().reachable(entries[0].slot, needed);
     if (reachable < needed)
       return operation.end(Failure.of(tooFewReachable(reachable, needed), Effect.InDoubt));
-    if (needed >= this.topology().liveReplicas(entries[0].slot)) this.beforeWriteToAll();
+    this.needsReplicas(needed);
     for (const entry of entries) {
       if (entry.record == null) continue;
       this.store.put(entry, entry.record);
@@ -269,7 +269,10 @@ export class Coordinator extends Versioning {
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
-    if (operation.isWrite) this.beforePlainWrite?.();
+    if (operation.isWrite) {
+      this.beforePlainWrite?.();
+      this.needsReplicas(operation.needed);
+    }
     if (this.pause.isOn && this.isPaused(operation)) return;
     if (this.sweepWaits.delays(operation, this) || this.replyRoom.delays(operation)) return;
     if (operation.suspension?.thaw() && operation.isWrite) operation.endSuspension();

@@ -23,7 +23,7 @@ interface TableCopyWorld extends DownloadWorld {
   /** Whether the peer offers its files, and runs the same release as this node. */
   readonly offers: (peer: PeerId) => boolean;
   readonly idOf: (peer: PeerId) => string | undefined;
-  /** Whether the cluster relies on this replica for votes, or for writes at the default level. */
+  /** Whether votes, writes at the default level or the write-backs of strict reads rely on this replica. */
   readonly isNeeded: () => boolean;
   /** Makes the node refuse all that would rest on its rows, or ends that. */
   readonly setProvisional: (isProvisional: boolean) => void;
@@ -124,13 +124,17 @@ export class TableCopy implements NodePart {
     return body.finished;
   }
 
-  /** Makes the replicas that may be copying give that up, so that they confirm the write that follows. */
-  claimReplicas(): void {
-    const { unsharded, clusterLevel, peers, voteless, filling } = this.world.topology();
-    if (!unsharded || clusterLevel < ClusterLevel.TableFiles) return;
-    for (const peer of peers) {
-      const mayCopy = (voteless.has(peer) || filling[peer] === 1) && this.otherSources().includes(peer);
-      const out = mayCopy ? this.world.transport.writer(peer, true) : undefined;
+  /** Makes replicas give up their copies if the others are too few to confirm the write that follows. */
+  claimReplicas(needed: number): void {
+    const topology = this.world.topology();
+    const { unsharded, clusterLevel, alive, voteless, filling } = topology;
+    if (!unsharded || needed === 1 || clusterLevel < ClusterLevel.TableFiles) return;
+    const copying = this.otherSources().filter(
+      (one) => alive[one] === 1 && (voteless.has(one) || filling[one] === 1),
+    );
+    if (topology.liveReplicas(ONLY_GROUP) - copying.length >= needed) return;
+    for (const peer of copying) {
+      const out = this.world.transport.writer(peer, true);
       out?.begin();
       out?.u8(Message.ReplicaNeeded);
       out?.end();

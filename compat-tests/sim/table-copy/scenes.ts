@@ -14,7 +14,7 @@ export class CopyScene extends ThreeNodes {
   readonly ofNewcomer = new SimTables(this.third);
 
   constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
-    super(seed, { gcGraceMs: 2000, ...settings }, supportedLevel);
+    super(seed, { gcGraceMs: 2000, sloppy: 'default', ...settings }, supportedLevel);
     const { world, first, third } = this;
     for (const node of world.nodes) node.crash();
     world.form();
@@ -129,7 +129,7 @@ export function levelAllDuringCopy(seed: number): readonly string[] {
 /** The leader does not know that the newcomer copies. */
 export function writeToAllDuringCopy(seed: number): readonly string[] {
   const scene = new CopyScene(seed).begin();
-  scene.first.instance!.node.coordinator.beforeWriteToAll = () => {};
+  scene.first.instance!.node.coordinator.needsReplicas = () => {};
   const isConfirmed = scene.ask(scene.first, 'KV.AT ALL SET thrice 1') === 'OK';
   scene.untilCopyIsUsed();
   const isThere = scene.third.disk.dataRows().some(({ key }) => key.includes('thrice'));
@@ -139,7 +139,7 @@ export function writeToAllDuringCopy(seed: number): readonly string[] {
 
 /** The newcomer alone takes a write, and then dies. */
 export function writeWhileCutOff(seed: number): readonly string[] {
-  const scene = new CopyScene(seed, { sloppy: 'default' }).begin();
+  const scene = new CopyScene(seed).begin();
   const { world, first, third } = scene;
   scene.isolate(third);
   world.runFor(NOTICED_MS);

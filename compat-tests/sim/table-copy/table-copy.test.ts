@@ -35,6 +35,7 @@ it('a former leader leaves writes at ONE to the others from its first moment', (
 it.each([
   ['below its cluster level', () => new CopyScene(1, {}, ClusterLevel.TableFiles - 1)],
   ['if writes need all replicas', () => new CopyScene(1, { writeQuorum: ALL })],
+  ['if reads write their results back', () => new CopyScene(1, { sloppy: false })],
   ['in a cluster with shards', () => new CopyScene(1, { sharding: 'consensus' })],
 ])('no files are copied %s', (_, make) => {
   const scene = make();
