@@ -391,6 +391,8 @@ it('without the port, ioredis 5 and 6 and a plain client get each sharded messag
     new libraries[0](address),
   ];
   const heard = clients.map((): string[] => []);
+  const errors: Error[] = [];
+  clients[1].on('nodeError', (error: Error) => errors.push(error));
   for (const [i, client] of clients.entries()) {
     onTestFinished(() => client.disconnect());
     client.on('error', () => {}).on('smessage', (room: string) => heard[i].push(room));
@@ -414,4 +416,5 @@ it('without the port, ioredis 5 and 6 and a plain client get each sharded messag
     () => heard,
     (all) => all.every((one) => one.sort().join() === rooms.join()),
   );
+  expect(String(errors)).not.toContain('sunsubscribe');
 });

@@ -38,6 +38,7 @@ export class LostSlots implements NodePart {
     if (this.told === known) return;
     this.told = known;
     for (const client of clients.values()) this.tell(client);
+    this.wakeClients();
   }
 
   private tell(client: ClientState): void {
@@ -47,16 +48,16 @@ export class LostSlots implements NodePart {
     if (client.isOnClusterPort && blocked?.firstSlot !== undefined && !masters.serves(blocked.firstSlot))
       blocked.end({ error: movedLine(server, blocked.firstSlot, client) });
     if (subscriptions === null || !this.followsSlots(client)) return;
-    const before = subscriptions.size;
+    // Before version 6, ioredis takes an unasked `sunsubscribe` for an error, which can end its process. It
+    // asks for the slots only when the connection ends.
+    const mustClose =
+      client.name.startsWith(IOREDIS_SUBSCRIBER) && !(Number.parseInt(client.libVersion, 10) >= 6);
     for (const channel of subscriptions.of(Kind.ShardChannel)) {
       const slot = slotOf(channel);
-      const isAtReplica = client.readonlyMode && server.topology()!.isSource(slot);
-      if (!masters.serves(slot) && !isAtReplica) subscribers.endShardChannel(client, channel);
+      if (masters.serves(slot) || (client.readonlyMode && server.topology()!.isSource(slot))) continue;
+      if (mustClose) client.closeAfterReply = true;
+      else subscribers.endShardChannel(client, channel);
     }
-    // Before version 6, ioredis ignores `sunsubscribe`, and asks for the slots only when the connection ends.
-    const isDeaf =
-      client.name.startsWith(IOREDIS_SUBSCRIBER) && !(Number.parseInt(client.libVersion, 10) >= 6);
-    if (isDeaf && subscriptions.size < before) client.closeAfterReply = true;
   }
 
   /**
