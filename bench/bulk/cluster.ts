@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { leaderFirst, stableRing } from '../../compat-tests/harness/cluster-sight.js';
@@ -60,7 +60,8 @@ export class BulkCluster {
   /** Starts the stopped third node with an empty folder, and waits until it is a full replica. */
   async refill(keys: number): Promise<void> {
     const node = this.nodes[2];
-    rmSync(node.dir, { recursive: true });
+    // Deleting gigabytes takes seconds, which are no part of a refill.
+    renameSync(node.dir, `${node.dir}.lost`);
     await node.start();
     await holds(node.port, keys);
     while (INCOMPLETE.test(await node.command('KV.RING', 'VOTES'))) await pause(LOOK_MS);
