@@ -12,6 +12,7 @@ import {
   flushDuringCopy,
   fullSources,
   levelAllDuringCopy,
+  waitDuringCopy,
   otherRelease,
   powerLosses,
   sourceIsBehind,
@@ -52,6 +53,12 @@ export const tableCopyMutants: readonly Mutant[] = [
     'tables: write refused',
     'the copy goes on although a write needs the node',
     levelAllDuringCopy,
+    always(TableCopy.prototype, 'claimReplicas'),
+  ),
+  inScene(
+    'tables: WAIT kept waiting',
+    'the copy goes on although a client waits for the node',
+    waitDuringCopy,
     always(TableCopy.prototype, 'claimReplicas'),
   ),
   inScene(

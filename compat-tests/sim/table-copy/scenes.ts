@@ -126,6 +126,16 @@ export function levelAllDuringCopy(seed: number): readonly string[] {
   return scene.end(0);
 }
 
+/** A wait for the other replica leaves the copy alone, and one for both ends it. */
+export function waitDuringCopy(seed: number): readonly string[] {
+  const scene = new CopyScene(seed).begin();
+  scene.ofSource.readMs = 1000;
+  scene.expect('one', scene.ask(scene.first, 'SET k0 new', 'WAIT 1 0'), 'OK 1');
+  scene.expect('it copies', String(scene.third.instance!.assembly.tableCopy!.isProvisional), 'true');
+  scene.expect('both', scene.ask(scene.first, 'SET k1 new', 'WAIT 2 5000'), 'OK 2');
+  return scene.end(0);
+}
+
 /** The leader does not know that the newcomer copies. */
 export function writeToAllDuringCopy(seed: number): readonly string[] {
   const scene = new CopyScene(seed).begin();

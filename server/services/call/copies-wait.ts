@@ -150,6 +150,8 @@ export class CopiesWait {
     if (this.isOver) return;
     const { copies, wish } = this;
     const { topology } = copies.node;
+    // A node that copies table files stores no writes, and would keep this client waiting for its whole copy.
+    copies.node.coordinator.needsReplicas(wish.copies);
     const toSync = new Map<number, WriteSpan[]>();
     for (const span of this.spans) {
       const most = copies.leastOf(span.slots, (slot) => topology.liveReplicas(slot));
