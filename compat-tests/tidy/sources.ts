@@ -1,5 +1,4 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 
 export interface SourceFile {
   /** From the project's folder, with `/`. */
@@ -11,12 +10,18 @@ export const FOLDERS = ['server', 'cluster', 'storage', 'compat-tests', 'bench',
 
 /** Every TypeScript file of the project. */
 export function sourceFiles(): SourceFile[] {
-  return FOLDERS.flatMap((folder) =>
-    (readdirSync(folder, { recursive: true }) as string[])
-      .filter((name) => name.endsWith('.ts') && !name.includes('node_modules'))
-      .map((name) => join(folder, name).replaceAll('\\', '/'))
-      .map((path) => ({ path, text: readFileSync(path, 'utf8') })),
-  );
+  return FOLDERS.flatMap(pathsUnder)
+    .sort()
+    .map((path) => ({ path, text: readFileSync(path, 'utf8') }));
+}
+
+/** A recursive `readdirSync` would spend seconds among the libraries of `compat-tests/programs`. */
+function pathsUnder(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return entry.name === 'node_modules' ? [] : pathsUnder(path);
+    return path.endsWith('.ts') ? [path] : [];
+  });
 }
 
 /** Whether it is part of the program, not of its tests. */
