@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { temporaryFolder } from '../harness/servers.js';
+import { cached } from './cache.js';
 
 const SHIPPED_NODE = [...readFileSync('Dockerfile', 'utf8').matchAll(/^FROM node:(\d+)/gm)].at(-1)![1];
 
@@ -17,24 +16,16 @@ const PROGRAMS: Readonly<Record<string, readonly [from: string, program: string]
   REDISVL_PYTHON: ['redisvl=0.16', 'python'],
 };
 
-/** Installs each program into a temporary folder and sets its variable, unless that is set already. */
-export async function installFromConda(): Promise<void> {
-  const { path, remove } = temporaryFolder();
-  process.on('exit', remove);
+/** Installs each program into the cache and sets its variable, unless that is set already. */
+export function installFromConda(): void {
   for (const [variable, [from, program]] of Object.entries(PROGRAMS)) {
     if (process.env[variable] !== undefined) continue;
-    const folder = join(path, variable);
     try {
-      await promisify(execFile)('micromamba', [
-        'create',
-        '-y',
-        '-q',
-        '-p',
-        folder,
-        '-c',
-        'conda-forge',
-        from,
-      ]);
+      const folder = cached(from, (path) =>
+        execFileSync('micromamba', ['create', '-y', '-q', '-p', path, '-c', 'conda-forge', from], {
+          stdio: 'pipe',
+        }),
+      );
       process.env[variable] = join(folder, 'bin', program);
     } catch (error) {
       const line = `SKIPPED: tests with ${variable}, since micromamba did not install ${from}: ${error}\n`;

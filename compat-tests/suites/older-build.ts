@@ -1,7 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { temporaryFolder } from '../harness/servers.js';
+import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
 const RELEASES = {
@@ -29,6 +30,12 @@ export function buildRelease(variable: string, commit: string): void {
   }
   execFileSync('tar', ['-xf', archive], { cwd: path });
   symlinkSync(resolve('node_modules'), join(path, 'node_modules'));
-  execFileSync(process.execPath, ['build.js'], { cwd: path, stdio: 'inherit' });
+  // Only `dist` is kept, since a build runs with the libraries of the checkout that tests it.
+  const dist = join(path, 'dist');
+  const kept = cached(commit + readFileSync('package-lock.json', 'utf8'), (folder) => {
+    execFileSync(process.execPath, ['build.js'], { cwd: path, stdio: 'inherit' });
+    cpSync(dist, folder, { recursive: true });
+  });
+  if (!existsSync(dist)) cpSync(kept, dist, { recursive: true });
   process.env[variable] = path;
 }
