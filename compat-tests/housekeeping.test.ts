@@ -11,11 +11,10 @@ const JOBS = { bullmq: 1200, bull: 1200, sidekiq: 100 };
 /** With so many jobs one script calls 40,000 commands or more, and runs long. */
 const LONG: Record<string, number> = { 'bullmq-removeOnComplete': 20_000, 'bullmq-removeDelayedFlow': 5000 };
 const KILL_AFTER_MS = 300;
-/** These cover each library and each kind of operation. The others are long tests. */
+/** With the kill below, these cover each library and each kind of operation. The others are long tests. */
 const SAMPLE = [
   'bullmq-clean',
   'bullmq-obliterate',
-  'bullmq-removeOnComplete',
   'bullmq-retryJobs',
   'bullmq-promoteJobs',
   'bullmq-removeDelayedFlow',

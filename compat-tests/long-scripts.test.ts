@@ -278,7 +278,7 @@ function testsOn(layout: Layout): void {
     client.close();
   });
 
-  it('a script does not delay the eviction of other keys', async () => {
+  it('a script does not delay the eviction of other keys', { tags: ['long'] }, async () => {
     await onAll('CONFIG', 'SET', 'maxmemory-policy', 'volatile-ttl', 'maxmemory', '3mb');
     await caller.command('SET', 'coldest', 'kept', 'EX', '1000');
     const script = `local first = redis.call('get', KEYS[1]) ${UNTIL_GO} return {first, redis.call('set', KEYS[1], 'new', 'get')}`;

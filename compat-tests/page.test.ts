@@ -115,6 +115,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
 
 it.skipIf(browser === undefined)(
   'the page shows who is filling, who is suspect, and that its own node hangs',
+  { tags: ['long'] },
   async () => {
     // So slow is the filling that it does not end before the test does.
     const cluster = await WiredCluster.start(3, {

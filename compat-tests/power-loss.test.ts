@@ -102,7 +102,7 @@ describe.runIf(hasStrace())(
       expect(await faultsIn(powerLosses(NOTHING, loads, TIMES * 50, 2), load)).toEqual([]);
     });
 
-    it('during the recovery from an earlier one', async () => {
+    it('during the recovery from an earlier one', { tags: ['long'] }, async () => {
       const load = { batches: 120, syncs: 0.03 };
       let seed = 3;
       for await (const left of powerLosses(NOTHING, [load], TIMES * 5, seed))

@@ -304,7 +304,10 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
       ));
 });
 
-it('an index outlives a restart, joins, the death of each node, a refill and a replacement', async () => {
+it('an index outlives a restart, joins, the death of each node, a refill and a replacement', {
+  tags: ['long'],
+  timeout: 180_000,
+}, async () => {
   const cluster = await RingCluster.start(1, { 'cluster-secret': 'of the tests' });
   onTestFinished(() => cluster.stop());
   const nodes = [...cluster.nodes];
@@ -350,4 +353,4 @@ it('an index outlives a restart, joins, the death of each node, a refill and a r
   // Neither of the other two has a disk that was there when the documents were written.
   await nodes[0].process.stop('SIGKILL');
   await writeAndFind(nodes.slice(1));
-}, 180_000);
+});

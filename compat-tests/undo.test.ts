@@ -217,7 +217,9 @@ it.runIf(process.platform === 'linux')(
   },
 );
 
-it('a lost node is restored into a new one at its address, which is then recorded', async () => {
+it('a lost node is restored into a new one at its address, which is then recorded', {
+  tags: ['long'],
+}, async () => {
   const { nodes, dir } = await started(1, { 'node-id': 'a'.repeat(32) });
   const [node] = nodes;
   await node.command('SET', 'order', 'paid');
@@ -237,7 +239,7 @@ it('a lost node is restored into a new one at its address, which is then recorde
   expect(await node.command('MGET', 'order', 'early')).toBe(`*2\r\n${bulk('paid')}$-1\r\n`);
 });
 
-it("the recording goes on after the node's clock was an hour ahead", async () => {
+it("the recording goes on after the node's clock was an hour ahead", { tags: ['long'] }, async () => {
   const { nodes, dir } = await started(1);
   const [node] = nodes;
   const [flag, clock] = [join(dir, 'ahead'), join(dir, 'clock.cjs')];

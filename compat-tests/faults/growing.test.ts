@@ -25,6 +25,7 @@ async function fill(client: Redis, count: number): Promise<string[]> {
 }
 
 it('a node that was killed counts no record, and a node that joins it gets every key', {
+  tags: ['long'],
   timeout: 180_000,
 }, async () => {
   const cluster = await started(1);
@@ -47,7 +48,10 @@ it('a node that was killed counts no record, and a node that joins it gets every
   expect(await clientOf(second).call('KV.AT', 'ONE', 'MGET', ...keys)).toEqual(keys);
 });
 
-it('a flush after a crash or a clean stop counts no record', { timeout: 180_000 }, async () => {
+it('a flush after a crash or a clean stop counts no record', {
+  tags: ['long'],
+  timeout: 180_000,
+}, async () => {
   const [node] = (await started(1)).nodes;
   for (const [db, count] of [60_000, 10, 10].entries()) await fill(clientOf(node, db), count);
   for (const [db, signal] of [

@@ -152,6 +152,7 @@ async function restartUnderLoad(layout: Layout, rounds: number): Promise<void> {
 describe('a rolling restart costs applications no error, with or without a load balancer', {
   timeout: 240_000,
 }, () => {
-  it.each(['three nodes', 'three sharded nodes'] as const)('on %s', (layout) => restartUnderLoad(layout, 1));
+  it('on three nodes', () => restartUnderLoad('three nodes', 1));
+  it('on three sharded nodes', { tags: ['long'] }, () => restartUnderLoad('three sharded nodes', 1));
   it.each(CLUSTERS)('twice on %s', { tags: ['long'] }, (layout) => restartUnderLoad(layout, 2));
 });

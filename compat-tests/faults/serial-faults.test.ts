@@ -7,14 +7,14 @@ const SECONDS = 15;
 
 describe('random kill -9, SIGSTOP and cut wires under clients of everything that is linearizable', () => {
   // Three nodes are unsharded, and five are in Dynamo mode.
-  it.each([3, 5])(
-    '%i nodes: some order of all operations explains every answer',
-    { timeout: 180_000 },
-    async (nodes) => {
+  for (const nodes of [3, 5])
+    it(`${nodes} nodes: some order of all operations explains every answer`, {
+      tags: nodes === 5 ? ['long'] : [],
+      timeout: 180_000,
+    }, async () => {
       const outcome = await trial({ nodes, seconds: SECONDS, seed: Date.now() % 1_000_000 });
       expect(failures(outcome), `seed ${outcome.seed}`).toEqual([]);
       expect(outcome.kills + outcome.stops + outcome.cuts).toBeGreaterThan(0);
       expect(outcome.tally.answered).toBeGreaterThan(50);
-    },
-  );
+    });
 });
