@@ -41,7 +41,7 @@ export function beginsUnsharded(founders: readonly Founder[], replicas: number):
   const withShards = founders.find(({ sharding }) => sharding === 'consensus');
   const withQuorums = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
   if (withShards !== undefined && withQuorums !== undefined)
-    return `sharding is consensus on ${withShards.busAddress}, but yes on ${withQuorums.busAddress}`;
+    return `sharding is consensus on ${withShards.busAddress}, but ${withQuorums.busAddress} wants Dynamo mode`;
   const older = founders.find(({ levels }) => levels !== undefined && levels.supported < ClusterLevel.Shards);
   if (withShards !== undefined && older !== undefined)
     return `sharding is consensus on ${withShards.busAddress}, but ${older.busAddress} runs a version before 0.26.0`;
