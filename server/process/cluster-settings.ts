@@ -1,4 +1,4 @@
-import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/index.js';
+import { DEFAULT, type Level, parseLevel, type Sharding } from '../../cluster/ring/index.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { hotDocuments } from '../services/json/index.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
@@ -14,7 +14,7 @@ export function clusterSettings(
   return {
     replicas: values.replicas,
     vnodes: values.vnodes,
-    sharding: values.sharding === 'auto' && values.clusterRedirects === 'yes' ? 'yes' : values.sharding,
+    sharding: shardingOf(values),
     slotPrefixes: values.slotPrefixes,
     sloppy: settings.isDefault('sloppy') ? 'default' : values.sloppy,
     databases: values.databases,
@@ -67,4 +67,9 @@ function levelSetting(settings: Settings, name: SettingName, text: () => string)
     level = parseLevel(text()) ?? DEFAULT;
   });
   return () => level;
+}
+
+/** Among nodes Dynamo mode is always `yes`, because versions before 0.32.0 know no other spelling. */
+function shardingOf({ sharding, clusterRedirects }: Settings['values']): Sharding {
+  return sharding === 'dynamo' || (sharding === 'auto' && clusterRedirects === 'yes') ? 'yes' : sharding;
 }

@@ -103,7 +103,7 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Make the cluster sharded, so that it can have more members than replicas. With CONSENSUS each shard keeps the promises of three nodes. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
+    'Give the cluster shards (CONSENSUS), or else put it into Dynamo mode, so that it can have more members than replicas. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
   syntax: 'KV.SHARD [CONSENSUS | CHECK [ALL]]',
   run(call) {
     const { argv, reply, server } = call;

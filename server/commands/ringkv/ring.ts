@@ -13,6 +13,7 @@ import {
 } from '../../../cluster/ring/index.js';
 import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { dynamoWarning } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /**
@@ -64,6 +65,7 @@ function writeRing(
   // A node without seeds does not open the bus port, so no node can join it anyway.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
+  const warning = withVotes ? dynamoWarning(topology, server.settings) : null;
   writeMap(
     reply,
     {
@@ -71,7 +73,7 @@ function writeRing(
       ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
       ...(objection !== null && { 'join-objection': objection }),
     },
-    withVotes ? 12 : 4,
+    (withVotes ? 12 : 4) + (warning === null ? 0 : 1),
   );
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
@@ -104,6 +106,10 @@ function writeRing(
     writeShards(reply, topology, inRing);
     reply.bulk('slots-without-majority');
     reply.integer(slotsWithoutMajority(topology));
+  }
+  if (warning !== null) {
+    reply.bulk('dynamo-warning');
+    reply.bulk(warning);
   }
 }
 

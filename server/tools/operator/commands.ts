@@ -4,6 +4,7 @@ import {
   backUpTo,
   checkSharding,
   cutIntoShards,
+  enterDynamoMode,
   exportAll,
   leave,
   type OperatorOptions,
@@ -58,26 +59,7 @@ export function addOperatorCommands(
   change('rollback', 'cancel the ring change that is in progress').action((options) =>
     rollBack(optionsOf(options)),
   );
-  change(
-    'shard',
-    'make the cluster sharded: it can then have more members than replicas, but the keys of a script or transaction must share a slot. Without --consensus it gets the weaker guarantees of Dynamo mode',
-  )
-    .option(
-      '--consensus',
-      'recommended: give the cluster a few shards for each node, in which writes are synced and linearizable; if it is sharded without them, most data moves',
-    )
-    .option(
-      '--check',
-      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split by slot (exit code 3 if there are any)',
-    )
-    .action((options) => {
-      if (options.check) return checkSharding(optionsOf(options));
-      return options.consensus ? cutIntoShards(optionsOf(options)) : setMode(optionsOf(options), 'sharded');
-    });
-  change(
-    'unshard',
-    'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',
-  ).action((options) => setMode(optionsOf(options), 'unsharded'));
+  addShardingCommands(change);
   const backup = asking(
     'backup <file>',
     'write a snapshot of all data of the cluster to an RDB file; give - as the file for standard output',
@@ -105,6 +87,36 @@ export function addOperatorCommands(
     )
     .option('--no-users', 'do not export ACL users')
     .action((options) => exportAll(optionsOf(options), options.users));
+}
+
+function addShardingCommands(change: (usage: string, description: string) => Command): void {
+  change(
+    'shard',
+    'let the cluster have more members than replicas; the keys of a script or transaction must then share a slot',
+  )
+    .option(
+      '--consensus',
+      'recommended: give the cluster a few shards for each node, in which writes are synced and linearizable; from Dynamo mode, most data moves',
+    )
+    .addOption(
+      new Option(
+        '--dynamo',
+        'put an unsharded cluster into Dynamo mode, which has weaker guarantees; a plain `ringkv shard` does so too',
+      ).conflicts('consensus'),
+    )
+    .option(
+      '--check',
+      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split by slot (exit code 3 if there are any)',
+    )
+    .action((options) => {
+      if (options.check) return checkSharding(optionsOf(options));
+      if (options.dynamo) return enterDynamoMode(optionsOf(options));
+      return options.consensus ? cutIntoShards(optionsOf(options)) : setMode(optionsOf(options), 'sharded');
+    });
+  change(
+    'unshard',
+    'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',
+  ).action((options) => setMode(optionsOf(options), 'unsharded'));
 }
 
 interface Given extends LoginGiven {

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { cutIntoShards, leave, type OperatorOptions, remove, rollBack } from './operator.js';
+import { cutIntoShards, enterDynamoMode, leave, type OperatorOptions, remove, rollBack } from './operator.js';
 
 /** A reply in RESP2; a text is a status or an error. */
 type Told = string | number | readonly Told[];
@@ -115,4 +115,15 @@ it.each([
 it('ringkv shard --consensus asks for an upgrade of a node that knows no shards', async () => {
   await cutIntoShards(asking(await node(() => LEFT)));
   expect(printed).toMatch(/upgrade all nodes first\nexit 1$/);
+});
+
+it('ringkv shard --dynamo fails if the cluster gets shards meanwhile', async () => {
+  let kind: Told[] = ['mode', 'unsharded'];
+  const port = await node((command) => {
+    if (command === 'KV.RING') return [...LEFT, ...kind];
+    kind = ['mode', 'sharded', 'serial-writes', 1];
+    return 'OK';
+  });
+  await enterDynamoMode(asking(port));
+  expect(printed).toMatch(/did not take effect.*\nexit 1$/);
 });

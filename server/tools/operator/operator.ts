@@ -5,7 +5,7 @@ import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
-import { hasShards, type RingView } from './ring-view.js';
+import { hasShards, isDynamo, type RingView } from './ring-view.js';
 import { SHARDING_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
@@ -111,7 +111,21 @@ export function rollBack(options: OperatorOptions): Promise<void> {
 
 /** Runs `ringkv shard` or `ringkv unshard`. */
 export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded'): Promise<void> {
-  return change(options, (before) => ({
+  return change(options, (before) => modeChange(before, mode));
+}
+
+/** Runs `ringkv shard --dynamo`. It sends the plain `KV.SHARD`, which older nodes know too. */
+export function enterDynamoMode(options: OperatorOptions): Promise<void> {
+  return change(options, (before) => {
+    // `KV.SHARD` would answer OK and change nothing.
+    if (before.serialWrites || (before.shardsToBe ?? 0) > 1)
+      throw new Error('only an unsharded cluster can enter Dynamo mode: run `ringkv unshard` first');
+    return { ...modeChange(before, 'sharded'), title: 'the cluster is in Dynamo mode', holds: isDynamo };
+  });
+}
+
+function modeChange(before: RingView, mode: 'sharded' | 'unsharded'): Wanted {
+  return {
     ...(mode === 'sharded' &&
       before.mode !== mode &&
       before.members.length > 1 && { effect: () => SHARDING_WEAKENS }),
@@ -122,7 +136,7 @@ export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded')
     // once.
     isOver: (view) => view.mode === mode && view.phase !== 'clearing',
     undone: 'the change was rolled back, since a member was down or took too long; try again',
-  }));
+  };
 }
 
 /** Runs `ringkv shard --consensus`. */

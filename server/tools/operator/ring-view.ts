@@ -68,6 +68,8 @@ export interface RingView {
   readonly waitingFor: readonly string[];
   /** The reason why no node can join, with advice. Undefined if nodes can join. */
   readonly joinObjection?: string;
+  /** Set if the cluster is in Dynamo mode, and the queried node's `sharding` does not ask for that. */
+  readonly dynamoWarning?: string;
   /**
    * The leader's address, or an empty string if the cluster is sharded or has no majority. Only
    * `KV.RING VOTES` reports this field, `canLose` and `votingTrouble`.
@@ -115,6 +117,7 @@ export function ringView(reply: Reply): RingView {
     secondsLeft: seconds < 0 ? null : seconds,
     waitingFor: (fields.get('waiting-for') as readonly string[]) ?? [],
     ...(fields.has('join-objection') && { joinObjection: String(fields.get('join-objection')) }),
+    ...(fields.has('dynamo-warning') && { dynamoWarning: String(fields.get('dynamo-warning')) }),
     ...(fields.has('leader') && {
       leader: String(fields.get('leader')),
       canLose: number('can-lose'),
@@ -131,6 +134,10 @@ export function ringView(reply: Reply): RingView {
 /** Whether the cluster is cut into several shards, each with one leader. */
 export function hasShards({ shards = 0 }: RingView): boolean {
   return shards > 1;
+}
+
+export function isDynamo({ mode, serialWrites }: Pick<RingView, 'mode' | 'serialWrites'>): boolean {
+  return mode === 'sharded' && !serialWrites;
 }
 
 function memberRow(reply: Reply, voteless: readonly string[], led: ReadonlyMap<string, Reply>): MemberRow {

@@ -2,9 +2,9 @@ import type { Reply } from './node-link.js';
 import { fieldsOf } from './ring-view.js';
 import { columns, promisesText } from './tables.js';
 
-/** What a plain `ringkv shard` changes besides the commands that it makes the cluster refuse. */
+/** What Dynamo mode changes besides the commands that it makes the cluster refuse. */
 export const SHARDING_WEAKENS = [
-  `After a plain \`ringkv shard\`, writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
+  `In Dynamo mode (\`ringkv shard --dynamo\`, or a plain \`ringkv shard\`), writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
   'While a coordinator changes, two INCRs may get one number, and two LPOPs one element. Level SERIAL prevents this.',
   `Recommended: \`ringkv shard --consensus\`, after which they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
 ].join('\n');

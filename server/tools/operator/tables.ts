@@ -1,6 +1,6 @@
 import { size, time } from '../../protocol/formats/index.js';
 import { canChangeRing, failingText } from './lost-majority.js';
-import { hasShards, type MemberRow, type RingView, SLOTS } from './ring-view.js';
+import { hasShards, isDynamo, type MemberRow, type RingView, SLOTS } from './ring-view.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 const BAR_WIDTH = 24;
@@ -47,6 +47,7 @@ export function statusText(view: RingView): string {
     ...tableCopyLines(view.members.filter(({ slotsToGet }) => slotsToGet === 0)),
     ...(view.members.length > 1 && view.replicas !== 1 ? [`writes at QUORUM: ${promisesText(view)}`] : []),
     ...shardAdvice(view),
+    ...(view.dynamoWarning === undefined ? [] : [`WARNING: ${view.dynamoWarning}`]),
     '',
     ...columns(head, rows),
   ].join('\n');
@@ -100,10 +101,11 @@ function remedyLines({ members }: RingView): string[] {
 
 function leadersText(view: RingView): string {
   if (hasShards(view)) return `${view.shards} shards, each with one leader`;
-  return view.leader ? `leader ${view.leader}` : 'each slot has its own leader';
+  if (view.leader) return `leader ${view.leader}`;
+  return `each slot has its own leader${isDynamo(view) ? ' (Dynamo mode)' : ''}`;
 }
 
-/** A cluster in Dynamo mode gets no advice, because its operator has chosen that mode. */
+/** A cluster in Dynamo mode gets no advice here: the node sends a warning unless that mode was chosen. */
 function shardAdvice({ shards, shardsToBe, serialWrites }: RingView): string[] {
   if (shards !== 0 || shardsToBe === 1) return [];
   if (shardsToBe)

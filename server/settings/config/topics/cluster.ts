@@ -38,9 +38,9 @@ export const CLUSTER = {
     },
   ),
   sharding: row(
-    oneOf('auto', 'no', 'yes', 'consensus'),
+    oneOf('auto', 'no', 'yes', 'consensus', 'dynamo'),
     'auto',
-    'Whether a new cluster, or a single node that others join, is sharded (read at each start). auto = unsharded while it has at most `replicas` members, unless `cluster-redirects` is yes; when one more joins, it becomes sharded if that would break no client; with more founders than `replicas` it means yes. consensus = sharded, and each shard keeps the promises of three nodes. yes = sharded, with quorum writes (Dynamo mode). no = never shard automatically; the first members then refuse to form a cluster if there are more of them than `replicas`, or if one of them has yes or consensus.',
+    'The [kind](cluster.md#sharding) of a new cluster, or of a single node that others join (read at each start). consensus = shards. dynamo or yes = Dynamo mode. auto = unsharded, and shards once it outgrows `replicas` members, if that breaks no client; but Dynamo mode with more founders than `replicas`, or with `cluster-redirects yes`. no = unsharded until an operator shards it; the founders form no cluster if they outnumber `replicas`, or if one asks for another kind.',
   ),
   vnodes: row(
     integer(1, 4096),

@@ -37,13 +37,13 @@ export const REPLICATION = {
   sloppy: row(
     yesNo(),
     'yes',
-    "While replicas of a key are down in a sharded cluster, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas. Unless you set yes, a cluster that has sharded itself does that only for levels below a majority.",
+    "While replicas of a key are down in a sharded cluster, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas. Unless you set yes, a cluster with shards does that only for levels below a majority.",
     { shared: true },
   ),
   appendfsync: row(
     oneOf('everysec', 'always', 'no'),
     'everysec',
-    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every write at QUORUM regardless. If it is not set, a cluster that has sharded itself uses always.',
+    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every write at QUORUM regardless. If it is not set, a cluster with shards uses always.',
     mutable,
   ),
   'request-timeout': row(
