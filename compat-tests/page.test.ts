@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { BrowserPage, findBrowser } from './harness/browser.js';
 import { parseReply } from './harness/replies.js';
 import { RingCluster } from './harness/servers.js';
@@ -14,7 +14,8 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
   let cluster: RingCluster;
   let page: BrowserPage;
   beforeAll(async () => {
-    cluster = await RingCluster.start(3, { sharding: 'yes', 'http-port': '0', 'stream-throttle': '64kb' });
+    const settings = { sharding: 'yes', 'http-port': '0', 'stream-throttle': '64kb' };
+    cluster = await RingCluster.start(3, settings, undefined, undefined, [{}, { sharding: 'auto' }]);
     page = await BrowserPage.open(browser!, await cluster.nodes[0].httpUrl(), LAPTOP);
   });
   afterAll(async () => {
@@ -33,7 +34,8 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     page.value(`[...document.querySelectorAll('button')].find((one) => one.innerText === '${text}').click()`);
 
   it('says that all is well, on a phone too, and lets the keyboard pick a node', async () => {
-    await page.says(/All is well\s+All 3 nodes of the sharded cluster are up/);
+    await page.says(/All is well\s+All 3 nodes are up.*Dynamo mode\s*Each key is on 3 of 3/s);
+    expect(await page.value('document.body.innerText')).not.toContain('Weaker guarantees');
     for (const width of [390, 1280]) {
       await page.show({ ...LAPTOP, width });
       await expect.poll(() => page.value('document.documentElement.scrollWidth')).toBe(width);
@@ -95,6 +97,13 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     expect(page.complaints).toEqual([]);
   });
 
+  it('warns of Dynamo mode on a node that has not asked for it, and leaves the state alone', async () => {
+    const url = await cluster.nodes[1].httpUrl();
+    const other = await BrowserPage.open(browser!, url, LAPTOP);
+    onTestFinished(() => other.close());
+    await other.says(/All is well.*Weaker guarantees.*lose acknowledged writes.*ringkv shard --consensus/s);
+  });
+
   it('shows who joins, who leaves and who is dead, with the command to type', async () => {
     const client = await cluster.nodes[0].connect();
     const pairs = Array.from({ length: 1000 }, (_, i) => [`key ${i}`, 'x'.repeat(1000)]).flat();
@@ -133,6 +142,8 @@ it.skipIf(browser === undefined)(
     );
     try {
       await page.says(/All is well/);
+      await page.says(/Unsharded.*The leader is (\S+)\.\s.*\1\s*leader\s/s);
+      await page.says(/(up\s+100 %.*){3}/s);
       await client.command(
         'MSET',
         ...Array.from({ length: 1000 }, (_, i) => [`{a}${i}`, 'x'.repeat(5000)]).flat(),
@@ -160,13 +171,13 @@ it.skipIf(browser === undefined)(
     const [asked, leaving] = cluster.nodes;
     const page = await BrowserPage.open(browser!, await asked.httpUrl(), LAPTOP);
     try {
-      await page.says(/(leads 1 of 4 shards.*){4}/s);
+      await page.says(/4 shards\s*Each key is on 3 of 4 nodes.*(leads 1 of 4 shards\s+\w+\s+75 %.*){4}/s);
       expect(await (await fetch(`${await asked.httpUrl()}/metrics`)).text()).toMatch(
         /^ringkv_ring_shards 4$/m,
       );
       expect(await asked.command('CLUSTER', 'SLOTS')).toMatch(/^\*[1-4]\r/);
       await page.value('location.hash = "#plan"');
-      await page.says(/Nothing moves/);
+      await page.says(/Nothing moves.*(75 %.*){4}/s);
       const shown = await page.value<string[][]>(
         `[...document.querySelectorAll('.keys li')].map((one) => [one.firstChild.title, one.querySelector('.copies').title])`,
       );

@@ -27,7 +27,7 @@ async function visit(node: RingNode, until: number): Promise<void> {
 
 const browser = findBrowser();
 if (browser === undefined) throw new Error('this needs Chromium');
-const cluster = await RingCluster.start(4, { 'http-port': '0' });
+const cluster = await RingCluster.start(3, { 'http-port': '0' });
 try {
   const page = await BrowserPage.open(browser, await cluster.nodes[0].httpUrl(), LOOK);
   const until = Date.now() + SECONDS * 1000;

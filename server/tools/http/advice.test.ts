@@ -14,7 +14,7 @@ function member(name: string, more: Partial<MemberView> = {}): MemberView {
   return {
     ...{ id: name, address: `${name}:6379`, bus: `${name}:16379`, rack: '', weight: 1, state: 'up' },
     ...{ filling: false, slow: false, role: 'member', clockOffBy: 0, version: '1', share: 0.25 },
-    ...{ keys: 1, shardsLed: 0, diskBytes: 1, report: REPORT },
+    ...{ keys: 1, holds: 1, shardsLed: 0, diskBytes: 1, report: REPORT },
     ...more,
   };
 }

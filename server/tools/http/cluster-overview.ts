@@ -1,4 +1,4 @@
-import { shardLeaders } from '../../../cluster/ring/index.js';
+import { SLOTS, shardLeaders } from '../../../cluster/ring/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
@@ -107,6 +107,7 @@ export class ClusterOverview {
       weight: Number(row.weight),
       shardsLed: row.shardsLed ?? 0,
       share: Number((Number(row.percent) / 100).toFixed(3)),
+      holds: row.slots / SLOTS,
       keys: row.keys < 0 ? null : row.keys,
       diskBytes: row.diskBytes < 0 ? null : row.diskBytes,
       report: number === undefined ? null : reportOf(reports[number]),

@@ -65,6 +65,8 @@ export interface RingChangeView {
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do about it. Undefined if a node can join. */
   readonly joinObjection?: string;
+  /** Set if the cluster is in Dynamo mode, and the queried node's `sharding` does not ask for that. */
+  readonly dynamoWarning?: string;
   /** The leader of an unsharded cluster. Empty if the cluster is sharded or has no majority. */
   readonly leader?: string;
   /** How many more nodes may fail before writes stop. Negative if too many have already failed. */
@@ -107,6 +109,8 @@ export interface MemberView {
   readonly version: string;
   /** The member's fraction of all slot replicas in the cluster, from 0 to 1. */
   readonly share: number;
+  /** The fraction of the slots of which the member has a copy, from 0 to 1. */
+  readonly holds: number;
   readonly shardsLed: number;
   /** The member's key count. Null if the member did not report it. */
   readonly keys: number | null;

@@ -4,7 +4,7 @@ import { colourOf } from './ring-drawing.js';
 import { count, ms, percent, size, visible } from './words.js';
 
 /** The titles of the columns after "Node". On a phone each title is shown in front of its value. */
-const COLUMNS = ['State', 'Share', 'Keys', 'Disk', 'Requests/s', 'p99 read', 'p99 write'];
+const COLUMNS = ['State', 'Holds', 'Keys', 'Disk', 'Requests/s', 'p99 read', 'p99 write'];
 
 /**
  * Draws the table of nodes. A click calls `pick` with the member's index, or with -1 to clear the selection.
@@ -44,7 +44,7 @@ function cellsOf(
   picked: number,
   pick: (index: number) => void,
 ): JSX.Element[] {
-  const { address, rack, share, shardsLed, keys, diskBytes, report } = member;
+  const { address, rack, holds, shardsLed, keys, diskBytes, report } = member;
   const isPicked = picked === index;
   const name = h(
     'button',
@@ -57,7 +57,7 @@ function cellsOf(
     [h('i', { class: colourOf(index) }, index + 1), h('span', {}, visible(address))],
   );
   const numbers = [
-    percent(share),
+    percent(holds),
     keys === null ? '–' : count(keys),
     diskBytes === null ? '–' : size(diskBytes),
     report === null ? '–' : count(report.read.perSecond + report.write.perSecond),
@@ -68,6 +68,7 @@ function cellsOf(
     h('th', { scope: 'row', role: 'rowheader' }, [
       name,
       rack !== '' && h('small', {}, `rack ${visible(rack)}`),
+      shards === 1 && shardsLed === 1 && h('small', {}, 'leader'),
       shards > 1 && h('small', {}, `leads ${shardsLed} of ${shards} shards`),
     ]),
     ...[stateOf(member), ...numbers].map((text, i) =>

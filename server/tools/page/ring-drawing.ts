@@ -66,7 +66,7 @@ export function ringDrawing(
     ]);
   });
   const label = members
-    .map(({ address, share, state }) => `${address} ${percent(share)} ${state}`)
+    .map(({ address, share, state }) => `${address} ${state} with ${percent(share)} of all copies`)
     .join(', ');
   return h(
     'svg',

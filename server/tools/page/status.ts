@@ -6,7 +6,7 @@ const MARKS: Readonly<Record<Gravity, string>> = { ok: '✓', info: '✓', warni
 
 /** Draws the status summary: either "All is well", or the problems and the commands that fix them. */
 export function status(view: ClusterView): JSX.Element {
-  const { state, advice } = view;
+  const { state, advice, ring, members } = view;
   const isWell = state === 'ok' || state === 'info';
   const wrong = advice.filter(({ gravity }) => gravity !== 'info');
   const [first, ...others] = wrong;
@@ -19,9 +19,29 @@ export function status(view: ClusterView): JSX.Element {
       h('p', {}, isWell ? summary(view) : visible(first.text)),
     ]),
     first && commands(first),
+    members.length > 1 && note({ gravity: 'info', commands: [], ...kindOf(view) }),
+    // This is no part of `advice`, because monitors of `state` would then see a healthy cluster as failing.
+    ring.dynamoWarning !== undefined &&
+      note({ gravity: 'warning', title: 'Weaker guarantees', text: ring.dynamoWarning, commands: [] }),
     ...others.map((one) => note(one)),
     ...advice.filter(({ gravity }) => gravity === 'info').map((one) => note(one)),
   ]);
+}
+
+/** Names the kind of cluster, and says who leads it. */
+function kindOf({ ring, replicas }: ClusterView): Pick<Advice, 'title' | 'text'> {
+  const { mode, leader, shards, serialWrites, current } = ring;
+  if (mode === 'unsharded')
+    return {
+      title: 'Unsharded',
+      text: `Every node holds all keys. ${leader ? `The leader is ${leader}.` : 'There is no leader.'}`,
+    };
+  const copies = `Each key is on ${Math.min(replicas, current.length)} of ${current.length} nodes`;
+  if (shards) return { title: `${shards} shards`, text: `${copies}, and each shard has one leader.` };
+  return {
+    title: serialWrites ? 'Sharded by slot' : 'Dynamo mode',
+    text: `${copies}, and each slot has its own leader.`,
+  };
 }
 
 function note(advice: Advice): JSX.Element {
@@ -60,11 +80,8 @@ function copy(text: string): (event: Event) => void {
   };
 }
 
-function summary({ members, read, write, ring }: ClusterView): string {
-  const nodes =
-    members.length === 1
-      ? 'One node is up'
-      : `All ${members.length} nodes of the ${ring.mode} cluster are up`;
+function summary({ members, read, write }: ClusterView): string {
+  const nodes = members.length === 1 ? 'One node is up' : `All ${members.length} nodes are up`;
   const perSecond = read.perSecond + write.perSecond;
   if (perSecond === 0) return `${nodes}, and no requests are coming in.`;
   const slowest = Math.max(read.p99, write.p99);

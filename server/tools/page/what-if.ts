@@ -1,7 +1,7 @@
 import { h, type JSX } from 'preact';
 import type { RingMember } from '../../../cluster/ring/ring.js';
 import { planChange, type SlotShift } from '../../../cluster/ring/ring-plan.js';
-import { setSlotPrefixes } from '../../../cluster/ring/slot.js';
+import { SLOTS, setSlotPrefixes } from '../../../cluster/ring/slot.js';
 import type { ClusterView } from './cluster-view.js';
 import { followedKeys, keyMarks } from './followed-keys.js';
 import { type Layout, layoutOf, withMembers } from './layout.js';
@@ -77,13 +77,7 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
             const isIn = members.some(({ name }) => name === shift.name);
             const address = calledIn(view, shift.name);
             const isLast = isIn && members.length === 1;
-            return row(
-              shift,
-              copies,
-              address,
-              badge(shift.name),
-              isIn && !isLast && (() => remove(shift.name)),
-            );
+            return row(shift, address, badge(shift.name), isIn && !isLast && (() => remove(shift.name)));
           }),
         ),
         h('p', { class: 'buttons' }, [
@@ -108,16 +102,18 @@ function namesOf({ members, ring }: ClusterView, tried: readonly RingMember[]): 
 
 function row(
   { copies, gains, loses }: SlotShift,
-  all: number,
   address: string,
   badge: JSX.Element,
   remove: (() => void) | false,
 ): JSX.Element {
-  const change = [gains > 0 && `gets ${percent(gains / all)}`, loses > 0 && `gives ${percent(loses / all)}`];
+  const change = [
+    gains > 0 && `gets ${percent(gains / SLOTS)}`,
+    loses > 0 && `gives ${percent(loses / SLOTS)}`,
+  ];
   return h('li', { key: address, class: copies === 0 ? 'gone' : '' }, [
     badge,
     h('span', {}, address),
-    h('span', { class: 'number' }, percent(copies / all)),
+    h('span', { class: 'number', title: 'Share of the keys that it holds' }, percent(copies / SLOTS)),
     h('small', {}, change.filter(Boolean).join(', ')),
     remove && h('button', { type: 'button', onClick: remove, 'aria-label': `Remove ${address}` }, 'Remove'),
   ]);
