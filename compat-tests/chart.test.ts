@@ -26,9 +26,9 @@ function upgraded(release: string, ...flags: string[]): Promise<string> {
   return upgradedFrom({}, release, ...flags);
 }
 
-/** The same, where the installed pods have these environment variables. */
+/** The same, with so many installed pods, which have these environment variables. */
 async function upgradedFrom(
-  variables: Record<string, string>,
+  { pods = 3, variables = {} }: { pods?: number; variables?: Record<string, string> },
   release: string,
   ...flags: string[]
 ): Promise<string> {
@@ -44,7 +44,11 @@ async function upgradedFrom(
     },
     [`/apis/apps/v1/namespaces/shop/statefulsets/${release}`]: {
       ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: release } },
-      spec: { selector: { matchLabels: { app: 'ringkv' } }, template: { spec: { containers } } },
+      spec: {
+        replicas: pods,
+        selector: { matchLabels: { app: 'ringkv' } },
+        template: { spec: { containers } },
+      },
     },
   };
   for (const [path, kind] of [
@@ -93,11 +97,53 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     ['nodes=3,image=ringkv:0.26.0', undefined],
     ['nodes=5,image=ringkv:0.26.0,settings.replicas=5', undefined],
     ['nodes=4,image=ringkv:0.26.0,settings.sharding=yes', 'yes'],
+    ['nodes=5,image=ringkv:0.26.0,replicas=5', undefined],
     ['nodes=4,image=ringkv:0.25.0', undefined],
     ['nodes=4,image=ringkv:latest', undefined],
   ])('founds a cluster of %s with sharding %s', (values, sharding) => {
     const text = helm(['template', 'rk', CHART, '--set', values]);
     expect(/RINGKV_SHARDING, value: "(\w+)"/.exec(text)?.[1]).toBe(sharding);
+  });
+
+  it('founds a cluster with its replicas, and never changes that setting afterwards', async () => {
+    const five = 'RINGKV_REPLICAS, value: "5"';
+    expect(helm(['template', 'rk', CHART, '--values', '-'], '{ nodes: 5, replicas: 5 }')).toContain(five);
+    for (const value of ['5', 'auto'])
+      expect(
+        await upgradedFrom({ variables: { RINGKV_REPLICAS: '5' } }, 'rk', '--set', `replicas=${value}`),
+      ).toContain(five);
+    await expect(upgraded('rk', '--set', 'nodes=5,replicas=5')).rejects.toThrow('ringkv replicas 5');
+    expect(await upgraded('rk', '--set', 'settings.replicas=5')).toContain(five);
+  });
+
+  it('deletes only pods that have left', async () => {
+    const ofFive = (values: string): Promise<string> => upgradedFrom({ pods: 5 }, 'rk', '--set', values);
+    await expect(ofFive('image=ringkv:0.32.0')).rejects.toThrow(/set nodes=5, or .*leave --host rk-3.rk/);
+    await expect(ofFive('nodes=3,left={rk-3}')).rejects.toThrow('would delete the member rk-4');
+    await expect(ofFive('nodes=5,left={rk-4}')).rejects.toThrow('take that pod out');
+    expect(await ofFive('nodes=3,left={rk-3,rk-4}')).toContain('replicas: 3');
+    expect(await ofFive('nodes=0')).toContain('replicas: 0');
+  });
+
+  it('takes the values of chart 1.2.0, as with --reuse-values', async () => {
+    const missing = 'replicas=null,left=null,zones=null,tolerations=null,imagePullSecrets=null';
+    expect(await upgraded('rk', '--set', missing)).toBe(await upgraded('rk'));
+  });
+
+  it('places restricted pods by zones and tolerations, and pulls with a secret', () => {
+    const values = '{ zones: true, tolerations: [{ key: db }], imagePullSecrets: [{ name: registry }] }';
+    const text = helm(['template', 'rk', CHART, '--values', '-'], values);
+    for (const part of [
+      'topologyKey: topology.kubernetes.io/zone',
+      `RINGKV_RACK, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']"`,
+      'tolerations: [{"key":"db"}]',
+      'imagePullSecrets: [{"name":"registry"}]',
+      'seccompProfile: { type: RuntimeDefault }',
+      'allowPrivilegeEscalation: false, capabilities: { drop: [ALL] }',
+    ])
+      expect(text).toContain(part);
+    // A pod without the label gets an empty variable.
+    expect(Settings.load({ flags: {}, env: { RINGKV_RACK: '' } }).values.rack).toBe('');
   });
 
   it('keeps the sharding of an installed release that grows', async () => {
@@ -131,7 +177,7 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     ['7379', 'image=ringkv:0.29.0', undefined],
   ])('upgrades the port for cluster clients %s with %s to %s', async (before, values, after) => {
     const variables = { RINGKV_SHARDING: 'consensus', ...(before && { RINGKV_CLUSTER_CLIENT_PORT: before }) };
-    expectClusterClientPort(await upgradedFrom(variables, 'jobs', '--set', `nodes=4,${values}`), after);
+    expectClusterClientPort(await upgradedFrom({ variables }, 'jobs', '--set', `nodes=4,${values}`), after);
   });
 
   it('keeps the selector and the Services of an installed release', async () => {

@@ -45,7 +45,7 @@ spec:
     spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
-      securityContext: { runAsNonRoot: true, fsGroup: 1000 }
+      securityContext: { runAsNonRoot: true, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -53,6 +53,7 @@ spec:
       containers:
         - name: ringkv
           image: REGISTRY/ringkv:VERSION
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           # The node sizes its caches to fit this memory. A CPU limit would make it pause.
           resources:
             limits:

@@ -1,9 +1,28 @@
 image: REGISTRY/ringkv:VERSION
 
-# Each pod needs a machine of its own. Before you lower the number, let the last pods leave: see docs/deploying.md.
-# A new release of more nodes than replicas (3) gets `sharding: consensus`, if the image's tag is 0.26 or later.
-# If a pod that you add later waits to join, see `ringkv shard --check`, and then run `ringkv shard --consensus`.
+# For a private registry: [{ name: SECRET }].
+imagePullSecrets: []
+
+# `nodes` is the number of pods, each on a machine of its own. `replicas` is the number of copies of each key.
+#
+#   nodes  replicas  survives      a pod holds      keys of a script or transaction
+#   3      3         one failure   all keys         any
+#   5      5         two failures  all keys         any
+#   5      3         one failure   3/5 of the keys  one slot only (CROSSSLOT), because the cluster has shards
+#
+# To change either number later, follow docs/deploying.md.
 nodes: 3
+# `auto` is 3 for a new release, and keeps what an installed one has. `replicas` in `settings` overrides this.
+replicas: auto
+# The pods that have left the cluster, such as [rk-3]. The chart refuses a lower `nodes` that deletes any other pod.
+left: []
+
+# Whether to spread the pods evenly over zones, and make each pod's zone its `rack`. Choose this before the first start.
+# A pod learns its zone from Kubernetes 1.35 on: see docs/deploying.md.
+zones: false
+
+# As in a pod's spec.
+tolerations: []
 
 # The name of the Service for apps. The pods, and the Service that names them, are called after the release.
 # Empty: RELEASE-client, or ringkv for the release rk. An installed release keeps its name: see docs/upgrading.md.

@@ -16,9 +16,32 @@
 {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
 {{- $_ := set $settings ($setting | upper | replace "-" "_") $value }}
 {{- end }}
+{{- /* Nodes refuse each other if their settings `replicas` differ, so an installed release must keep its own. */}}
+{{- if not (hasKey $settings "REPLICAS") }}
+{{- $founded := toJson $set | regexFind `"RINGKV_REPLICAS","value":"[0-9]+` | regexFind "[0-9]+" | default "3" }}
+{{- $replicas := .Values.replicas | default "auto" | toString | replace "auto" $founded }}
+{{- if and $installed (ne $replicas $founded) }}
+{{- fail (printf "the value replicas only founds a cluster: set it to auto, and run `kubectl exec %s-0 -- ringkv replicas %s` before you add nodes" $name $replicas) }}
+{{- end }}
+{{- if ne $replicas "3" }}{{ $_ := set $settings "REPLICAS" $replicas }}{{ end }}
+{{- end }}
+{{- /* A deleted pod stays a member, and counts as failed. Zero nodes only stop the whole cluster. */}}
+{{- $nodes := int .Values.nodes }}
+{{- $pods := $set | dig "spec" "replicas" 0 | int }}
+{{- range until (int (max $nodes $pods)) }}
+{{- $pod := printf "%s-%d" $name . }}
+{{- $hasLeft := has $pod ($.Values.left | default list) }}
+{{- if and $nodes (ge . $nodes) (not $hasLeft) }}
+{{- fail (printf "nodes=%d would delete the member %s: set nodes=%d, or run `kubectl exec %s-0 -- ringkv leave --host %s.%s` and then list the pod in the value left" $nodes $pod $pods $name $pod $name) }}
+{{- end }}
+{{- /* An old entry must not excuse the deletion of a pod that has joined again. */}}
+{{- if and (lt . $nodes) $hasLeft }}
+{{- fail (printf "nodes=%d includes %s, so take that pod out of the value left" $nodes $pod) }}
+{{- end }}
+{{- end }}
 {{- /* A new cluster of more nodes than replicas is founded with shards. Images before 0.26.0 refuse that setting. */}}
 {{- $version := regexFind ":v?[0-9][.][0-9]+[^/]*$" .Values.image | regexFind "[0-9]+[.][0-9]+" | default "0.0" }}
-{{- $shards := gt (int .Values.nodes) (get $settings "REPLICAS" | default "3" | int) }}
+{{- $shards := gt $nodes (get $settings "REPLICAS" | default "3" | int) }}
 {{- if or $installed .Release.IsUpgrade }}{{ $shards = toJson $set | contains `"RINGKV_SHARDING","value":"consensus"` }}{{ end }}
 {{- if and $shards (semverCompare ">=0.26" $version) (not (hasKey $settings "SHARDING")) }}
 {{- $_ := set $settings "SHARDING" "consensus" }}
@@ -85,7 +108,20 @@ spec:
     spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
-      securityContext: { runAsNonRoot: true, fsGroup: 1000 }
+      securityContext: { runAsNonRoot: true, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{ toJson . }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
+      {{- if .Values.zones }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: { matchLabels: { app: {{ $app }} } }
+      {{- end }}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -93,6 +129,7 @@ spec:
       containers:
         - name: ringkv
           image: {{ .Values.image }}
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           # The node sizes its caches to fit this memory. A CPU limit would make it pause.
           resources: {{- toYaml .Values.resources | nindent 12 }}
           env:
@@ -106,6 +143,9 @@ spec:
             - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
             # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
             - { name: RINGKV_SEEDS, value: '{{ join "," $seeds }}' }
+            {{- if and .Values.zones (not (hasKey $settings "RACK")) }}
+            - { name: RINGKV_RACK, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+            {{- end }}
             {{- if .Values.sentinel.enabled }}
             - { name: RINGKV_SENTINEL_PORT, value: '26379' }
             - { name: RINGKV_SENTINEL_NAME, value: {{ quote .Values.sentinel.name }} }
