@@ -12,7 +12,7 @@ export default {
     'compat-tests/harness/{screenshot,tiny-pages}.ts',
     'compat-tests/harness/power/writer.ts',
     'compat-tests/programs/run.ts',
-    'compat-tests/suites/{bundle,fixed-seed,idle,redis,run,server-node,skips,unbundled}.ts',
+    'compat-tests/suites/{bundle,durations,fixed-seed,idle,redis,run,server-node,skips,unbundled}.ts',
     ...Object.values(BENCHMARKS).map(([source]) => source),
     'examples/{*,clients/run}.ts',
     'vitest.config.ts',

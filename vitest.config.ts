@@ -1,25 +1,9 @@
 import { defineConfig } from 'vitest/config';
 import { V8_FLAGS } from './compat-tests/sim/cli/pool.js';
 import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
-import {
-  LONG_FILES,
-  longOf,
-  shareOfLong,
-  TEST_FILES,
-  WITH_LONG_TESTS,
-} from './compat-tests/suites/projects.js';
+import { longOf, MAIN_JOB, SEEDS, TEST_FILES } from './compat-tests/suites/projects.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
-
-/** The simulator's part of `npm test`. */
-const SEEDS = ['compat-tests/sim/simulation.test.ts'];
-
-/**
- * The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with
- * nodes killed and cut off.
- */
-const MAIN_JOB = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
-  (name) => `compat-tests/${name}.test.ts`,
-);
+import { scheduled } from './compat-tests/suites/schedule.js';
 
 /**
  * Signs that a unit test patches or measures its process, or opens sockets, files or threads. It then gets a
@@ -32,6 +16,17 @@ const unitTests = TEST_FILES.filter(({ path }) =>
   /^(server|storage|cluster|bench|compat-tests\/tidy)\//.test(path),
 );
 const ISOLATED = unitTests.filter(({ text }) => NEEDS_A_PROCESS.test(text)).map(({ path }) => path);
+
+/** The unit tests of these components compute much. Unless they name a deadline, they can wait for a core. */
+const COMPUTING = unitTests
+  .filter(({ path }) =>
+    /^(cluster\/(consensus|healing|rebalance|ring|versions)|storage\/(records|values))\//.test(path),
+  )
+  .filter(
+    ({ path, text }) =>
+      !ISOLATED.includes(path) && !/\btimeout: |expect\.poll|node:timers|^ *\}, [\dA-Z_]{4,}\);$/m.test(text),
+  )
+  .map(({ path }) => path);
 
 /**
  * Vitest makes each use of an import a call of a getter, which V8 cannot optimize. No module of ours changes
@@ -87,19 +82,16 @@ const withServers = {
   setupFiles: ['compat-tests/suites/server-node.ts'],
 };
 
-/** A run of CI takes only one share of the long tests. */
-const SHARE = process.env['LONG_SHARE'];
-const LONG = SHARE === undefined ? WITH_LONG_TESTS : shareOfLong(Number(SHARE));
+const entries = scheduled();
+const filesOf = (name: string): string[] =>
+  entries.filter(({ project }) => project === name).map(({ path }) => path);
 
 /** The project without its long tests, and its twin with them. */
-function split<Project extends { name: string; exclude: string[] }>(
-  project: Project,
-  folder: RegExp,
-): Project[] {
-  const include = LONG.filter((path) => folder.test(path));
+function split<Project extends { name: string }>(project: Project): Project[] {
+  const twin = longOf(project.name);
   return [
-    { ...project, exclude: [...project.exclude, ...LONG_FILES] },
-    { ...project, name: longOf(project.name), include, exclude: [], tagsFilter: ['long'] },
+    { ...project, include: filesOf(project.name) },
+    { ...project, name: twin, include: filesOf(twin), tagsFilter: ['long'] },
   ];
 }
 
@@ -112,40 +104,23 @@ const inProcess = [
     ...units,
     name: 'units',
     include: ['{server,cluster,storage,bench,compat-tests/tidy}/**/*.test.ts'],
-    exclude: ISOLATED,
+    exclude: [...ISOLATED, ...COMPUTING],
     isolate: false,
   },
   { ...units, name: 'isolated', include: ISOLATED },
+  { ...units, ...simulated, name: 'computing', include: COMPUTING },
   { ...simulated, name: 'seeds', include: SEEDS },
-  ...split(
-    { ...simulated, name: 'simulator', include: ['compat-tests/sim/**/*.test.ts'], exclude: SEEDS },
-    /^compat-tests\/sim\//,
-  ),
+  ...split({ ...simulated, name: 'simulator' }),
 ];
-
-/** These wait most of the time, so they can share the machine. */
-const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
 
 /** Real servers that answer questions: two files share the machine. */
-const sideBySide = [
-  { name: 'main-job', include: MAIN_JOB },
-  ...split(
-    { name: 'servers', include: ['compat-tests/*.test.ts', ...PATIENT_FAULTS], exclude: MAIN_JOB },
-    /^compat-tests\/(?!sim\/|faults\/(?!operating))/,
-  ),
-];
+const sideBySide = [{ name: 'main-job', include: MAIN_JOB }, ...split({ name: 'servers' })];
 
 /**
  * Real servers under load, killed or cut off in the middle: one file at a time, so that they have the
  * machine.
  */
-const faults = {
-  name: 'faults',
-  include: ['compat-tests/faults/*.test.ts'],
-  exclude: PATIENT_FAULTS,
-  fileParallelism: false,
-  maxWorkers: 1,
-};
+const faults = { name: 'faults', fileParallelism: false, maxWorkers: 1 };
 
 // compat-tests/suites/projects.ts says which npm script runs which project.
 export default defineConfig({
@@ -161,7 +136,7 @@ export default defineConfig({
         plugins: fromBuild,
         test: { ...withServers, ...test, sequence: { groupOrder: 1 } },
       })),
-      ...split(faults, /^compat-tests\/faults\/(?!operating)/).map((test) => ({
+      ...split(faults).map((test) => ({
         plugins: fromBuild,
         test: { ...withServers, ...test, sequence: { groupOrder: 2 } },
       })),

@@ -1,7 +1,10 @@
 import { sourceFiles } from '../tidy/sources.js';
 
 /** The projects of `vitest.config.ts` that `npm test` runs. */
-export const QUICK: readonly string[] = ['units', 'isolated', 'seeds', 'main-job'];
+export const QUICK: readonly string[] = ['units', 'isolated', 'computing', 'seeds', 'main-job'];
+
+/** These have no deadlines, so CI runs them with the simulator. */
+export const QUICK_WHEN_IDLE: readonly string[] = ['computing', 'seeds'];
 
 /** `npm run test:all` runs these one after the other, */
 export const WITH_SERVERS: readonly string[] = ['servers', 'faults'];
@@ -9,10 +12,7 @@ export const WITH_SERVERS: readonly string[] = ['servers', 'faults'];
 /** and this one while they leave a core idle. */
 export const SIMULATOR = 'simulator';
 
-/**
- * Each of those three has a twin for the tests with the tag `long`, which do not all fit into CI's 45
- * minutes. `npm run test:long` runs them, and CI a share.
- */
+/** Each of those three has a twin for the tests with the tag `long`. */
 export const longOf = (project: string): string => `long-${project}`;
 
 export const TEST_FILES = sourceFiles().filter(({ path }) => path.endsWith('.test.ts'));
@@ -28,11 +28,23 @@ export const WITH_LONG_TESTS: readonly string[] = filesWith(
   /@module-tag long\b|\btags\b.*'long'|\/on-layouts\.js'/,
 );
 
-export const SHARES = 16;
+/** The simulator's part of `npm test`. */
+export const SEEDS: string[] = ['compat-tests/sim/simulation.test.ts'];
 
-/** The files whose long tests belong to one share, from 0 to `SHARES` - 1. */
-export function shareOfLong(share: number): string[] {
-  const files = WITH_LONG_TESTS.filter((_, i) => i % SHARES === share);
-  if (files.length === 0) throw new Error(`LONG_SHARE must be a whole number from 0 to ${SHARES - 1}`);
-  return files;
+/**
+ * The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with
+ * nodes killed and cut off.
+ */
+export const MAIN_JOB: string[] = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
+  (name) => `compat-tests/${name}.test.ts`,
+);
+
+/** These wait most of the time, so they can share the machine. */
+const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
+
+/** The project of `npm run test:all` that has the file's folder. Unit tests have none. */
+export function projectOf(path: string): string | undefined {
+  if (path.startsWith('compat-tests/sim/')) return SIMULATOR;
+  if (/^compat-tests\/[^/]*$/.test(path) || PATIENT_FAULTS.includes(path)) return 'servers';
+  return path.startsWith('compat-tests/faults/') ? 'faults' : undefined;
 }

@@ -1,37 +1,47 @@
-// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). `.ci/run` joins the
-// first two (`ci`), so that the simulator gets the idle time of both, and adds a share of the long tests.
-// Further arguments go to Vitest.
+// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). `npm test -- --ci` adds
+// the other tests of CI's turn to the quick ones, so that the simulator gets the idle time of both. Further
+// arguments go to Vitest.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { installPackages } from '../programs/list.js';
 import { installFromConda } from './conda.js';
+import { adoptDurations } from './durations.js';
+import { changedFiles, readHistory } from './history.js';
 import { buildOlder } from './older-build.js';
-import { longOf, QUICK, SHARES, SIMULATOR, WITH_SERVERS } from './projects.js';
+import { longOf, QUICK, QUICK_WHEN_IDLE, SIMULATOR, WITH_SERVERS } from './projects.js';
 import { installRedis } from './redis.js';
+import { waitingIn } from './schedule.js';
+import { currentTurn, TURNS } from './turns.js';
 
-const [suite, ...filters] = process.argv.slice(2);
+const [command, ...args] = process.argv.slice(2);
+const suite = args.includes('--ci') ? 'ci' : command;
+const filters = args.filter((arg) => arg !== '--ci');
 process.env['IS_BUILT'] = 'yes';
 
-/** The projects, their long twins or both, as the suite asks. */
+/** The projects, and their long twins if the suite has any. schedule.ts chooses the files. */
 function inSuite(projects: readonly string[]): readonly string[] {
-  if (suite === 'long') return projects.map(longOf);
-  return suite === 'ci' ? [...projects, ...projects.map(longOf)] : projects;
+  return suite === 'rest' ? projects : [...projects, ...projects.map(longOf)];
 }
 
-function vitest(projects: readonly string[], reporter = 'default'): string[] {
-  const flags = [`--reporter=${reporter}`];
+function vitest(projects: readonly string[]): string[] {
+  const flags = ['--reporter=default', '--reporter=./compat-tests/suites/durations.ts'];
   if (process.env['CI'] === 'true' && suite !== 'quick' && filters.length === 0)
     flags.push('--reporter=./compat-tests/suites/skips.ts');
   const chosen = projects.map((name) => `--project=${name}`);
   return ['node_modules/vitest/vitest.mjs', 'run', ...chosen, ...flags, ...filters];
 }
 
-/** The commit's content chooses the share, so that a failure can be repeated. */
-function chooseShare(): void {
-  const { stdout } = spawnSync('git', ['rev-parse', 'HEAD^{tree}'], { encoding: 'utf8' });
-  process.env['LONG_SHARE'] ??= String((Number.parseInt(stdout?.slice(0, 8), 16) || 0) % SHARES);
-  process.stdout.write(`The long tests of LONG_SHARE=${process.env['LONG_SHARE']} run too.\n`);
+/** The history chooses the turn, so that a failure can be repeated. */
+function chooseTurn(): void {
+  const { draw, base } = readHistory();
+  const turn = currentTurn() ?? draw % TURNS;
+  process.env['CI_TURN'] = String(turn);
+  process.env['CI_BASE'] ??= base;
+  process.stdout.write(`This run has CI_TURN=${turn} CI_BASE=${process.env['CI_BASE']}\n`);
+  const changed = changedFiles();
+  for (const { project, path } of waitingIn(turn, changed))
+    if (changed.includes(path)) process.stdout.write(`Changed, but left for its turn: ${project} ${path}\n`);
 }
 
 async function passes(projects: readonly string[]): Promise<boolean> {
@@ -43,10 +53,10 @@ async function passes(projects: readonly string[]): Promise<boolean> {
  * On the servers' Node.js, whose code it runs. Prints its output once `others` are done, so that the two do
  * not mix.
  */
-async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
+async function simulatorPasses(projects: readonly string[], others: Promise<unknown>): Promise<boolean> {
   const env = { ...process.env, SIMULATE_WHEN_IDLE: 'yes' };
   const node = process.env['SERVER_NODE'] ?? process.execPath;
-  const child = spawn(node, vitest(inSuite([SIMULATOR]), 'dot'), { env });
+  const child = spawn(node, vitest(projects), { env });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
   const [[code]] = await Promise.all([once(child, 'close'), others]);
@@ -60,18 +70,27 @@ async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
  * Without that class it runs on its own.
  */
 async function restPasses(): Promise<boolean> {
+  if (suite === 'ci') chooseTurn();
+  else delete process.env['CI_TURN'];
+  if (suite === 'long') process.env['ALL_TURNS'] = 'yes';
   // Two test files that install these at once would delete each other's files.
   installPackages();
   buildOlder();
-  await installFromConda();
-  if (suite === 'ci') chooseShare();
-  else delete process.env['LONG_SHARE'];
-  const projects = [...(suite === 'ci' ? QUICK : []), ...inSuite(WITH_SERVERS)];
+  installFromConda();
+  const whenIdle = [...(suite === 'ci' ? QUICK_WHEN_IDLE : []), ...inSuite([SIMULATOR])];
+  const quick = suite === 'ci' ? QUICK.filter((name) => !whenIdle.includes(name)) : [];
+  const projects = [...quick, ...inSuite(WITH_SERVERS)];
   const hasIdleClass = spawnSync('chrt', ['--idle', '0', 'true']).status === 0;
-  if (!hasIdleClass || filters.length > 0) return passes([...inSuite([SIMULATOR]), ...projects]);
+  if (!hasIdleClass || filters.length > 0) return passes([...whenIdle, ...projects]);
   const servers = passes(projects);
-  return (await simulatorPasses(servers)) && (await servers);
+  return (await simulatorPasses(whenIdle, servers)) && (await servers);
 }
 
-installRedis();
-process.exitCode = (await (suite === 'quick' ? passes(QUICK) : restPasses())) ? 0 : 1;
+if (suite === 'durations') adoptDurations();
+else if (suite === 'fill-cache') {
+  buildOlder();
+  installFromConda();
+} else {
+  installRedis();
+  process.exitCode = (await (suite === 'quick' ? passes(QUICK) : restPasses())) ? 0 : 1;
+}

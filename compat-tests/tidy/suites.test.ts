@@ -5,13 +5,12 @@ import {
   LONG_FILES,
   longOf,
   QUICK,
-  SHARES,
   SIMULATOR,
-  shareOfLong,
   TEST_FILES as tests,
   WITH_LONG_TESTS,
   WITH_SERVERS,
 } from '../suites/projects.js';
+import { waitingIn } from '../suites/schedule.js';
 
 const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ path }) => path).sort();
 
@@ -21,8 +20,8 @@ const NEEDS_REDIS =
 
 const VITEST = 'node_modules/vitest/vitest.mjs';
 
-function listFiles(share?: string): { file: string; projectName: string }[] {
-  const env = { ...process.env, LONG_SHARE: share };
+function listFiles(variables: NodeJS.ProcessEnv = {}): { file: string; projectName: string }[] {
+  const env = { ...process.env, CI_TURN: undefined, CI_BASE: undefined, ...variables };
   return JSON.parse(
     execFileSync(process.execPath, [VITEST, 'list', '--filesOnly', '--json'], { encoding: 'utf8', env }),
   );
@@ -36,16 +35,20 @@ function pathsIn(listed: ReturnType<typeof listFiles>, projects: readonly string
 const SHORT = [...QUICK, SIMULATOR, ...WITH_SERVERS];
 const LONG = [SIMULATOR, ...WITH_SERVERS].map(longOf);
 
-it('every test belongs to exactly one of the three test commands', () => {
-  const listed = listFiles();
+const listed = listFiles();
+
+it('every test belongs to exactly one project', () => {
   for (const project of [...SHORT, ...LONG]) expect(pathsIn(listed, [project]), project).not.toEqual([]);
   expect([...pathsIn(listed, SHORT), ...LONG_FILES].sort()).toEqual(pathsOf(tests));
   expect(pathsIn(listed, LONG)).toEqual(WITH_LONG_TESTS);
 });
 
-it('the shares of CI cover the long tests, and a run takes those of its share', () => {
-  expect([...Array(SHARES).keys()].flatMap(shareOfLong).sort()).toEqual(WITH_LONG_TESTS);
-  expect(pathsIn(listFiles('1'), LONG)).toEqual(shareOfLong(1));
+it('a run of CI leaves out only what waits for its turn, and npm run test:long has that', () => {
+  const namesIn = (files: typeof listed): string[] =>
+    [...SHORT, ...LONG].flatMap((project) => pathsIn(files, [project]).map((path) => `${project} ${path}`));
+  const waiting = waitingIn(1, []).map(({ project, path }) => `${project} ${path}`);
+  expect([...namesIn(listFiles({ CI_TURN: '1' })), ...waiting].sort()).toEqual(namesIn(listed).sort());
+  expect(namesIn(listFiles({ ALL_TURNS: 'yes' }))).toEqual(expect.arrayContaining(waiting));
 });
 
 it('CI fails if a test is skipped that is not listed', () => {

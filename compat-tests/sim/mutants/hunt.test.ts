@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../harness/long.js';
+import { dueMutants } from '../../suites/due-mutants.js';
 import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
@@ -65,7 +66,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     make()();
   });
 
-  it.each([
+  const hunted = [
     'newest wins',
     'expired too early',
     'promises forgotten at restart',
@@ -121,7 +122,9 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...valueMutants,
     ].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
-  ])('%s', (name) => {
+  ];
+
+  it.each(dueMutants(hunted))('%s', (name) => {
     expect(huntOnce(name)).toMatchObject(FOUND);
   });
 

@@ -50,6 +50,15 @@ export function mutantsOf(
   });
 }
 
+const patchedClasses = new Set<string>();
+
+/** The names of what a mutant may patch. A plain object knows no name, so each word of `make` counts too. */
+export function patchedBy(mutant: Mutant): string[] {
+  patchedClasses.clear();
+  mutant.make()();
+  return [...patchedClasses, ...String(mutant.make).split(/\W+/)];
+}
+
 /**
  * Puts another method in the place of one. It is an error if there is none of that name: a mutant that
  * changes nothing would only seem to be one.
@@ -61,6 +70,7 @@ export function replace<This, Args extends unknown[], Result>(
 ): Undo {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
   if (typeof descriptor?.value !== 'function') throw new Error(`there is no method ${name} to replace`);
+  patchedClasses.add(prototype.constructor.name);
   Object.defineProperty(prototype, name, { ...descriptor, value: make(descriptor.value) });
   return () => Object.defineProperty(prototype, name, descriptor);
 }
@@ -69,6 +79,7 @@ export function replace<This, Args extends unknown[], Result>(
 export function replaceGetter(prototype: object, name: string, get: () => unknown): Undo {
   const descriptor = Object.getOwnPropertyDescriptor(prototype, name);
   if (descriptor?.get === undefined) throw new Error(`there is no property ${name} to replace`);
+  patchedClasses.add(prototype.constructor.name);
   Object.defineProperty(prototype, name, { ...descriptor, get });
   return () => Object.defineProperty(prototype, name, descriptor);
 }
