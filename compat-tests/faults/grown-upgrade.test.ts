@@ -6,18 +6,16 @@ import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
 import { MOVE_MS, ringFields, stableRing } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
-import { buildRelease } from '../suites/older-build.js';
 import { Workload } from '../workload/workload.js';
 
 /** Version 0.25.0, whose clusters get a register for each slot with their fourth node. */
-buildRelease('BY_SLOT_BUILD', '94cb0d6');
-const BY_SLOT = process.env['BY_SLOT_BUILD'];
+const OLDER = process.env['OLDER_BUILD'];
 
-it.runIf(BY_SLOT)(
+it.runIf(OLDER)(
   'a cluster that sharded itself under 0.25.0 upgrades and gets shards under load, with no error',
   { timeout: 900_000 },
   async () => {
-    const older = resolve(BY_SLOT!, 'dist/server/main.js');
+    const older = resolve(OLDER!, 'dist/server/main.js');
     const cluster = await RingCluster.start(3, {}, undefined, older);
     const nodes = [...cluster.nodes];
     onTestFinished(() => cluster.stop());

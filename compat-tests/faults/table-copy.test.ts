@@ -22,7 +22,7 @@ import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, settles, until } from '../harness/waiting.js';
 
 /** A built checkout of a release without table copies. */
-const RECENT = process.env['RECENT_BUILD'];
+const OLDER = process.env['OLDER_BUILD'];
 const SETTINGS = { 'table-copy-min-bytes': '1mb', 'gc-grace': '1', 'cluster-secret': 'of the tests' };
 /** At this rate the first table arrives within seconds, and the second would take minutes. */
 const SLOW = { 'repair-throttle': '64kb', 'stream-throttle': '64kb' };
@@ -258,11 +258,11 @@ it('a disk that fills up during the copy is filled key by key once it has room',
   expect(copy.load.errors).toEqual([]);
 });
 
-it.runIf(RECENT)(
+it.runIf(OLDER)(
   'a cluster with an older node refills, and copies files after its upgrade',
   LONG,
   async () => {
-    const { nodes } = await clusterOf(3, resolve(RECENT!, 'dist/server/main.js'));
+    const { nodes } = await clusterOf(3, resolve(OLDER!, 'dist/server/main.js'));
     const [older, newer, newcomer] = nodes;
     const upgrade = async (node: RingNode): Promise<void> => {
       expect(await node.process.stop()).toBe(0);

@@ -3,24 +3,12 @@ import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
-import { leaderOf } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
 
-/** A built checkout of 0.14.0 or later. */
+/** A built checkout of 0.25.0 or later. */
 const OLDER = process.env['OLDER_BUILD'];
-/** A built checkout of 0.18.0 or later. */
-const RECENT = process.env['RECENT_BUILD'];
-/** A built checkout from before 0.14.0. */
-const REFUSED = process.env['REFUSED_BUILD'];
-/** Builds up to 0.14.0 take a busy node for dead, and fail commands that wait for it. */
-const PATIENT = {
-  'request-timeout': '20000',
-  'heartbeat-interval': '2000',
-  'heartbeat-timeout': '20000',
-  'max-lag': '60000',
-};
 const ALL_UP = /(\$2\r\nup\r\n.*){3}/s;
 
 /** Enough for a large collection, which nodes copy from each other. */
@@ -29,7 +17,7 @@ const MEMBERS = Array.from({ length: 5000 }, (_, i) => `member ${i}`.padEnd(100)
 const mainOf = (build: string): string => resolve(build, 'dist/server/main.js');
 
 async function clusterOf(main: string, count = 3): Promise<RingCluster> {
-  const cluster = await RingCluster.start(count, PATIENT, undefined, main);
+  const cluster = await RingCluster.start(count, {}, undefined, main);
   onTestFinished(() => cluster.stop());
   onTestFailed(() => console.error(cluster.nodes.map((node) => node.process.output.slice(-3000)).join('\n')));
   return cluster;
@@ -44,17 +32,6 @@ async function restart(node: RingNode, main: string): Promise<void> {
 async function modeOf(node: RingNode): Promise<string> {
   return /^ring_mode:(\w+)/m.exec(await node.command('INFO', 'ring'))![1];
 }
-
-it.runIf(OLDER)('a long script runs through every node while the versions are mixed', async () => {
-  const { nodes } = await clusterOf(mainOf(OLDER!));
-  const leader = await leaderOf(nodes);
-  const upgraded = nodes.find((node) => node !== leader)!;
-  await restart(upgraded, MAIN);
-  for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
-  const script = `local begun = os.clock() while os.clock() < begun + 0.7 do end return redis.call('incr', KEYS[1])`;
-  for (const [i, node] of [upgraded, ...nodes].entries())
-    expect(await node.command('EVAL', script, '1', 'key')).toBe(`:${i + 1}\r\n`);
-});
 
 it.runIf(OLDER)(
   'a rolling upgrade under load, and unsharding after it, cost no error and no write',
@@ -117,49 +94,10 @@ it.runIf(OLDER)(
   },
 );
 
-it.runIf(REFUSED)(
-  'a cluster from before 0.14.0 upgrades only with all nodes stopped',
-  { tags: ['long'], timeout: 120_000 },
-  async () => {
-    const cluster = await clusterOf(mainOf(REFUSED!));
-    const [first, second] = cluster.nodes;
-    await becomes(second, ['SADD', 'set', ...MEMBERS], /^:/);
-    await restart(first, MAIN);
-    await first.process.says(/before 0.14.0: upgrade all nodes to 0.14.0 first, or stop all nodes/);
-    await becomes(second, ['SET', 'key', 'value'], /^\+OK/);
-    for (const node of cluster.nodes) {
-      expect(await node.process.stop()).toBe(0);
-      node.main = MAIN;
-    }
-    await cluster.startAll();
-    for (const node of cluster.nodes) {
-      await becomes(
-        node,
-        ['INFO', 'ring'],
-        new RegExp(`^ring_cluster_level:${NEWEST_CLUSTER_LEVEL}\r$`, 'm'),
-      );
-      expect(await node.command('GET', 'key')).toBe('$5\r\nvalue\r\n');
-      expect(await node.command('SCARD', 'set')).toBe(`:${MEMBERS.length}\r\n`);
-    }
-  },
-);
-
-it.runIf(OLDER && REFUSED)(
-  'a node that has skipped 0.14.0 returns with that version',
-  { tags: ['long'], timeout: 120_000 },
-  async () => {
-    const { nodes } = await clusterOf(mainOf(REFUSED!));
-    await restart(nodes[0], MAIN);
-    await nodes[0].process.says(/cluster formed/);
-    await restart(nodes[0], mainOf(OLDER!));
-    for (const node of nodes) await becomes(node, ['KV.NODES'], ALL_UP);
-  },
-);
-
-it.runIf(RECENT).each(['older', 'own'])(
+it.runIf(OLDER).each(['older', 'own'])(
   'opens the folders that the %s build leaves at kill -9',
   async (build) => {
-    const main = build === 'own' ? MAIN : mainOf(RECENT!);
+    const main = build === 'own' ? MAIN : mainOf(OLDER!);
     const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, main);
     onTestFinished(() => cluster.stop());
     const { nodes } = cluster;
@@ -183,47 +121,41 @@ it.runIf(RECENT).each(['older', 'own'])(
   },
 );
 
-it.runIf(RECENT)(
-  'an upgrade with default timeouts gives no error and no stale read',
-  { timeout: 300_000 },
-  async () => {
-    const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, mainOf(RECENT!));
-    onTestFinished(() => cluster.stop());
-    const { nodes } = cluster;
-    let highest = 0;
-    const during = async (some: readonly RingNode[], change: () => Promise<void>): Promise<void> => {
-      let isOver = false;
-      const client = async (node: RingNode, argv: string[]): Promise<void> => {
-        const connection = await node.connect();
-        while (!isOver) {
-          const least = highest;
-          const reply = await connection.command(...argv);
-          const value = Number(/[:\n](\d+)\r\n$/.exec(reply)?.[1]);
-          expect(value, reply).toBeGreaterThanOrEqual(least);
-          highest = Math.max(highest, value);
-        }
-        connection.close();
-      };
-      const commands = [
-        ['INCR', 'n'],
-        ['GET', 'n'],
-        ['MGET', 'none', 'n'],
-      ];
-      const clients = some.flatMap((node) => commands.map((argv) => client(node, argv)));
-      await Promise.all([...clients, change().finally(() => (isOver = true))]);
+it.runIf(OLDER)('an upgrade gives no error and no stale read', { timeout: 300_000 }, async () => {
+  const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, mainOf(OLDER!));
+  onTestFinished(() => cluster.stop());
+  const { nodes } = cluster;
+  let highest = 0;
+  const during = async (some: readonly RingNode[], change: () => Promise<void>): Promise<void> => {
+    let isOver = false;
+    const client = async (node: RingNode, argv: string[]): Promise<void> => {
+      const connection = await node.connect();
+      while (!isOver) {
+        const least = highest;
+        const reply = await connection.command(...argv);
+        const value = Number(/[:\n](\d+)\r\n$/.exec(reply)?.[1]);
+        expect(value, reply).toBeGreaterThanOrEqual(least);
+        highest = Math.max(highest, value);
+      }
+      connection.close();
     };
-    await nodes[0].command('INCR', 'n');
-    for (const node of nodes)
-      await during(
-        nodes.filter((one) => one !== node),
-        async () => {
-          await restart(node, MAIN);
-          for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
-        },
-      );
-    const infos = () => Promise.all(nodes.map((node) => node.command('INFO', 'everything')));
-    await during(nodes, () =>
-      until(async () => /coordinator_leased_reads:[1-9]/.test(String(await infos()))),
+    const commands = [
+      ['INCR', 'n'],
+      ['GET', 'n'],
+      ['MGET', 'none', 'n'],
+    ];
+    const clients = some.flatMap((node) => commands.map((argv) => client(node, argv)));
+    await Promise.all([...clients, change().finally(() => (isOver = true))]);
+  };
+  await nodes[0].command('INCR', 'n');
+  for (const node of nodes)
+    await during(
+      nodes.filter((one) => one !== node),
+      async () => {
+        await restart(node, MAIN);
+        for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
+      },
     );
-  },
-);
+  const infos = () => Promise.all(nodes.map((node) => node.command('INFO', 'everything')));
+  await during(nodes, () => until(async () => /coordinator_leased_reads:[1-9]/.test(String(await infos()))));
+});

@@ -6,12 +6,8 @@ import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
 const RELEASES = {
-  /** Version 0.14.0, from which clusters upgrade without a stop. */
-  OLDER_BUILD: '328e7e3',
-  /** Version 0.18.0, from which clusters upgrade with their default timeouts. */
-  RECENT_BUILD: 'c7c01f9',
-  /** Version 0.13.0, the last that is refused as a peer. */
-  REFUSED_BUILD: '40fbadf2',
+  /** Version 0.25.0, from which clusters upgrade without a stop. */
+  OLDER_BUILD: '94cb0d6',
 };
 
 /** Builds each release from the history and sets its variable, unless that is set already. */
@@ -19,7 +15,7 @@ export function buildOlder(): void {
   for (const [variable, commit] of Object.entries(RELEASES)) buildRelease(variable, commit);
 }
 
-export function buildRelease(variable: string, commit: string): void {
+function buildRelease(variable: string, commit: string): void {
   if (process.env[variable] !== undefined) return;
   const { path, remove } = temporaryFolder();
   process.on('exit', remove);
