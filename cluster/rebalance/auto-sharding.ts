@@ -1,6 +1,5 @@
 import type { Clock, Log } from '../environment.js';
 import {
-  ClusterLevel,
   fittingShards,
   type Member,
   membersToBe,
@@ -29,8 +28,6 @@ const SHARDS_FIRST =
   'the cluster is switching to sharded mode to make room for this node, which then joins by itself';
 const SPLITS_FIRST =
   'the cluster is splitting its shards to make room for this node, which then joins by itself';
-const OLD_MEMBERS =
-  'a member runs a version before 0.23.0, so the sharded cluster syncs writes as appendfsync says, and only conditional writes, scripts and level SERIAL are linearizable: set appendfsync always, and use level SERIAL for queues and counters';
 
 /**
  * The next number of replicas that survives one more failure. An even number survives no more than the odd
@@ -204,8 +201,7 @@ export class AutoSharding {
     const { control, log } = this.world;
     this.isAsking = true;
     this.isOwnChange = true;
-    const { clusterLevel, ring } = this.world.topology();
-    const keepsPromises = clusterLevel >= ClusterLevel.SerialWrites;
+    const { ring } = this.world.topology();
     const decided = (failure: string | null): void => {
       this.isAsking = false;
       this.failure = failure;
@@ -214,10 +210,8 @@ export class AutoSharding {
         { node: name },
         'the cluster is switching to sharded mode to make room for a new node; once sharded, it refuses commands that need keys of several slots together',
       );
-      if (!keepsPromises) log.warn({}, OLD_MEMBERS);
       this.pause();
     };
-    if (clusterLevel < ClusterLevel.Shards) control.regroup(false, decided, keepsPromises);
-    else control.cutIntoShards(this.shardsWithNewcomers(ring), decided);
+    control.cutIntoShards(this.shardsWithNewcomers(ring), decided);
   }
 }

@@ -66,12 +66,7 @@ export function nextRingFor(ring: RingState, change: RingChange<Member>, founded
 }
 
 /** Computes the ring that starts sharding or unsharding the cluster. */
-export function nextRingForMode(
-  ring: RingState,
-  unsharded: boolean,
-  founded: RingShape,
-  serialWrites = false,
-): Outcome {
+export function nextRingForMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
   const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
   if (ring.shardsToBe !== undefined) return unsharded ? WAIT : null;
@@ -80,7 +75,7 @@ export function nextRingForMode(
   const { length } = membersToBe(ring);
   if (unsharded && length > replicas)
     return `an unsharded cluster has at most ${replicas} members, the number of replicas, and this one has ${length}`;
-  return regrouped(ring, serialWrites) ?? WAIT;
+  return regrouped(ring) ?? WAIT;
 }
 
 /**

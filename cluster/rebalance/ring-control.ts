@@ -132,8 +132,8 @@ export class RingControl {
    * Unshards the cluster (all slots share one register) or shards it (each slot has its own). Commands with
    * keys pause briefly.
    */
-  regroup(unsharded: boolean, done: RingControlDone, serialWrites = false): void {
-    this.changeGroups((ring) => nextRingForMode(ring, unsharded, this.world.shape, serialWrites), done);
+  regroup(unsharded: boolean, done: RingControlDone): void {
+    this.changeGroups((ring) => nextRingForMode(ring, unsharded, this.world.shape), done);
   }
 
   /**

@@ -46,9 +46,12 @@ export interface RingState {
   readonly table?: ShardTable;
   readonly otherTable?: ShardTable;
   /**
-   * Set if the cluster has sharded itself or has `shards`, and so keeps within each slot what three nodes
-   * promise: writes at a majority level are synced and linearizable. It means nothing while the ring is
-   * unsharded.
+   * Set if the cluster keeps within each slot what three nodes promise: writes at a majority level are synced
+   * and linearizable. It means nothing while the ring is unsharded.
+   *
+   * This version sets it only together with `shards`. Releases 0.23 to 0.25 set it alone when a cluster
+   * sharded itself, and each slot's own register then takes the writes. Such a ring stays until an operator
+   * runs `ringkv shard --consensus`, because the change moves data and so needs free disk space.
    */
   readonly serialWrites?: true;
   /**
@@ -213,10 +216,10 @@ export function resized(ring: RingState, from: number, to: number): RingState | 
  * Returns the ring that starts switching between sharded and unsharded, which needs no copying. Returns null
  * if another change is under way.
  */
-export function regrouped(ring: RingState, serialWrites = false): RingState | null {
+export function regrouped(ring: RingState): RingState | null {
   if (ring.phase !== 'stable') return null;
   const { serialWrites: _, ...plain } = ring;
-  const promised = ring.unsharded ? { ...plain, ...(serialWrites && { serialWrites }) } : ring;
+  const promised = ring.unsharded ? plain : ring;
   const tables = tablesOf(ring.table, ring.table);
   return {
     ...promised,

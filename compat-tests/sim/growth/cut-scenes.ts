@@ -1,5 +1,5 @@
 // Cuts between the four nodes of a cluster that has grown.
-import { type Sharding, slotOf, tagOf } from '../../../cluster/ring/index.js';
+import { regrouped, type Sharding, slotOf, tagOf } from '../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimWorld } from '../world/sim-world.js';
 
@@ -15,12 +15,15 @@ export function grow(world: SimWorld, count: number, supportedLevel?: number): v
 /** Gives each slot a register, as a cluster of the versions 0.23 to 0.25 did when it sharded itself. */
 export function shardBySlot(world: SimWorld): void {
   world.runFor(NOTICED_MS);
-  world.nodes[0].instance!.assembly.control.regroup(false, () => {}, true);
+  world.nodes[0].instance!.assembly.control['changeGroups'](
+    (ring) => (ring.unsharded && !ring.regrouping ? { ...regrouped(ring)!, serialWrites: true } : null),
+    () => {},
+  );
   world.runUntil(() => world.settled && !world.rings.latest!.unsharded);
 }
 
-export function grown(scene = new ThreeNodes(1, { sloppy: 'default' }), supportedLevel?: number): ThreeNodes {
-  grow(scene.world, 1, supportedLevel);
+export function grown(scene = new ThreeNodes(1, { sloppy: 'default' })): ThreeNodes {
+  grow(scene.world, 1);
   return scene;
 }
 

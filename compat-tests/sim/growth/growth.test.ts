@@ -179,10 +179,23 @@ describe('a cluster that has sharded itself', () => {
   });
 });
 
-it('a cluster that an operator has sharded, or that has older members, writes without a register', () => {
+it('a cluster that an operator has sharded writes without a register', () => {
   const byOperator = new ThreeNodes(1);
   byOperator.ask(byOperator.first, 'KV.SHARD');
-  const older = ClusterLevel.SerialWrites - 1;
-  for (const scene of [grown(byOperator), grown(new ThreeNodes(1, {}, older), older)])
-    expect(roundsOf(scene, 'INCR a')).toBe(0);
+  expect(roundsOf(grown(byOperator), 'INCR a')).toBe(0);
+});
+
+it('a fourth node waits until all members know shards', () => {
+  const { world, first, second, third } = new ThreeNodes(1, {}, ClusterLevel.Shards - 1);
+  world.addNode({ seeds: world.someMembers() }).start();
+  world.runFor(NOTICED_MS);
+  expect(world.rings.latest).toMatchObject({ epoch: 1, unsharded: true });
+  expect(first.instance!.assembly.autoSharding.makeRoom('n4:1')).toContain('upgrade all nodes first');
+  for (const node of [first, second, third]) {
+    node.crash();
+    node.setup = { ...node.setup, supportedLevel: undefined };
+    node.start();
+  }
+  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
+  expect(world.rings.latest!.shards).toBe(4);
 });

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ClusterLevel, tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
-import { grow, grown } from '../growth/cut-scenes.js';
+import { grow, grown, shardBySlot } from '../growth/cut-scenes.js';
 import { startEmpty } from '../growth/refill.js';
 import { simulate } from '../simulation.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
@@ -257,6 +257,7 @@ it('a cluster that sharded itself under an older version upgrades, and gets shar
   const older = ClusterLevel.Shards - 1;
   const scene = new ThreeNodes(1, { sloppy: 'default' }, older);
   const { world } = scene;
+  shardBySlot(world);
   grow(world, 1, older);
   expect(scene.ask(scene.first, 'KV.SHARD CONSENSUS')).toContain('upgrade all nodes first');
   for (const node of world.nodes) {

@@ -290,11 +290,12 @@ export class SimInstance {
    */
   shardForNewcomer(): void {
     const { autoSharding, control, crossSlotUses, node } = this.assembly;
-    if (!node.ready || autoSharding.objection === null) return;
+    if (!node.ready || !autoSharding['isFull']) return;
     const { clusterLevel, ring } = node.topology;
+    const knowsShards = clusterLevel >= ClusterLevel.Shards;
+    if (knowsShards && autoSharding.objection === null) return;
     const isSplitOnly = crossSlotUses.all.length > 0 && crossSlotUses.all.every(isSplit);
-    if (isSplitOnly && clusterLevel >= ClusterLevel.Shards)
-      control.cutIntoShards(shardsFor(ring.current), () => {});
+    if (isSplitOnly && knowsShards) control.cutIntoShards(shardsFor(ring.current), () => {});
     else control.regroup(false, () => {});
   }
 
