@@ -1,6 +1,6 @@
 // @module-tag long
 import { expect, it } from 'vitest';
-import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import { loadAll } from '../../../storage/records/index.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
@@ -48,11 +48,6 @@ it.each([
 
 it('GETEX sends the value to each follower only once, as its saved reply', () => {
   expect(bytesSentFor(new ThreeNodes(1), 'GETEX session PERSIST')).toBeLessThan(2.1 * LENGTH);
-});
-
-it('nodes of an older version are sent the value', () => {
-  const scene = new ThreeNodes(1, {}, ClusterLevel.KeptStrings - 1);
-  expect(bytesSentFor(scene, 'PERSIST session')).toBeGreaterThan(2 * LENGTH);
 });
 
 it.each([

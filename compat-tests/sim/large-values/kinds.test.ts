@@ -1,6 +1,5 @@
 // @module-tag long
 import { afterEach, describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { brokenBodies } from '../checks/bodies.js';
 import { replicasDiffer } from '../checks/replicas.js';
@@ -125,17 +124,6 @@ it.each([
   scene.ask(scene.first, LARGE);
   split(scene, ['BF.ADD {k}f a'], [line]);
   expect(scene.ask(scene.second, 'BF.EXISTS {k}f a', 'EXPIRETIME {k}f')).toBe(replies);
-});
-
-it('while a node has an older version, a transaction or script that writes a kind leaves nothing', () => {
-  const scene = new ThreeNodes(1, {}, ClusterLevel.Modules - 1);
-  const script = "EVAL redis.call('set','s',1);redis.pcall('bf.add','f','a') 0";
-  for (const level of ['ONE', 'QUORUM'])
-    for (const lines of [[LARGE], ['MULTI', 'SET s 1', 'BF.ADD f a', 'EXEC'], [script]])
-      expect(scene.ask(scene.second, `KV.CONSISTENCY WRITE ${level}`, ...lines)).toContain(
-        'until all nodes are upgraded; nothing was applied',
-      );
-  expect(scene.ask(scene.first, 'EXISTS s f {k}f')).toBe('0');
 });
 
 it('of concurrent documents the newer wins, and the other is a sibling until the next write', () => {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { BACKLOG_BYTES, BACKLOG_MS } from '../../../cluster/pubsub/backlog.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ClientLink, type Reply } from '../commands/client-link.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -264,26 +263,6 @@ it('the messages of a node arrive from before it joins until after it has left',
   expect(scene.ask(node, `PUBLISH news ${count++}`)).toBe('1');
   world.runFor(NOTICED_MS);
   expect(subscriber.state).toEqual(['open', numbers(count)]);
-});
-
-it('messages arrive while the cluster level rises, and are resent from then on', () => {
-  const scene = new Scene(1, {}, ClusterLevel.ResentMessages - 1);
-  const upgrade = (node: SimNode): void => {
-    node.crash();
-    node.setup = { ...node.setup, supportedLevel: undefined };
-    node.start();
-  };
-  for (const node of [scene.first, scene.second]) upgrade(node);
-  scene.heal();
-  const subscriber = scene.subscriber(scene.second);
-  for (const i of numbers(200)) {
-    if (i === '10') upgrade(scene.third);
-    if (i === '190') scene.cutOff(scene.second);
-    scene.ask(scene.first, `PUBLISH news ${i}`);
-    scene.world.runFor(20);
-  }
-  scene.heal();
-  expect(subscriber.state).toEqual(['open', numbers(200)]);
 });
 
 for (const seed of [1, 2, 3, 4, 5, 6, 7, 8])

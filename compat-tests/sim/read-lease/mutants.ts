@@ -11,7 +11,6 @@ import {
   handoverWithoutWait,
   lateGrant,
   leaderThatMissedWrite,
-  olderMembers,
   readBehindWrite,
   voterThatForgets,
 } from './scenes.js';
@@ -102,8 +101,5 @@ export const leaseMutants: readonly Mutant[] = [
   ),
   inScene('read lease: not given back', 'a handover waits for the lease', handoverWithoutWait, () =>
     replace(Grants.prototype, 'givenBack', () => () => {}),
-  ),
-  inScene('read lease: mixed versions', 'older members are asked for grants', olderMembers, () =>
-    replaceGetter(ReadLease.prototype, 'isPossible', () => true),
   ),
 ];

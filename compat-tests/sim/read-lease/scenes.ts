@@ -1,5 +1,5 @@
 import { proposerName, READ_LEASE_MS } from '../../../cluster/paxos/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ONLY_GROUP } from '../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
@@ -99,13 +99,6 @@ export function lateGrant(seed: number): readonly string[] {
   scene.expect('a leased read during the grant', `${isLeased()}`, 'true');
   world.runFor(80);
   scene.expect('a leased read after the grant', `${isLeased()}`, 'false');
-  return scene.violations;
-}
-
-/** An older voter would not wait for a lease. */
-export function olderMembers(seed: number): readonly string[] {
-  const scene = new LeaseScene(seed, {}, ClusterLevel.ReadLease - 1);
-  scene.expect('leased reads', `${scene.leased(scene.first, ['GET k'])}`, '0');
   return scene.violations;
 }
 

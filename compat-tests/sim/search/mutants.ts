@@ -1,20 +1,12 @@
 import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
-import { FactVoter } from '../../../cluster/facts/fact-voter.js';
 import { VotedFact } from '../../../cluster/facts/voted-fact.js';
 import { AutoSharding } from '../../../cluster/rebalance/auto-sharding.js';
 import { Bitmap } from '../../../server/services/search/indexes/cache/bitmap.js';
 import { CachedIndex } from '../../../server/services/search/indexes/cache/cached-index.js';
 import { DocumentTable } from '../../../server/services/search/indexes/cache/document-table.js';
 import { inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
-import {
-  cachedSearches,
-  deposedLeader,
-  leaderBehind,
-  missedDefinition,
-  olderPeers,
-  shardingRace,
-} from './scenes.js';
+import { cachedSearches, deposedLeader, leaderBehind, missedDefinition, shardingRace } from './scenes.js';
 
 /** Deliberate bugs in the way of a search through the cluster. */
 export const searchMutants: readonly Mutant[] = [
@@ -29,9 +21,6 @@ export const searchMutants: readonly Mutant[] = [
   ),
   inScene('search: sharded anyway', 'an index does not stop sharding that has begun', shardingRace, () =>
     replaceGetter(AutoSharding.prototype, 'vetoes', () => false),
-  ),
-  inScene('search: older peers asked', 'a voted fact ignores the cluster level', olderPeers, () =>
-    replaceGetter(FactVoter.prototype, 'isInUse', () => true),
   ),
   inScene('search: stale cache', 'a write does not reach the cache', cachedSearches, () =>
     replace(CachedIndex.prototype, 'replacing', () => () => {}),

@@ -1,4 +1,3 @@
-import { SEARCH_INDEXES } from '../../../cluster/facts/index.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { simulate } from '../simulation.js';
@@ -95,25 +94,5 @@ export function shardingRace(seed: number): readonly string[] {
   const { unsharded } = first.instance!.node.topology;
   scene.expect('the index', String(created?.() === 'OK'), String(unsharded));
   scene.expect('the search', scene.ask(first, COUNT), unsharded ? '[0]' : 'idx: no such index');
-  return scene.violations;
-}
-
-/** The cluster is at a level at which an older node would not understand queries about indexes. */
-export function olderPeers(seed: number): readonly string[] {
-  const scene = new SearchScene(seed, {}, SEARCH_INDEXES.level - 1);
-  const { world, first, second } = scene;
-  scene.filterQueries((kind) => {
-    if (kind >= SEARCH_INDEXES.query && kind <= SEARCH_INDEXES.query + 2)
-      world.checker.violation(`query ${kind} was sent`);
-    return true;
-  });
-  first.crash();
-  first.start();
-  world.runFor(NOTICED_MS);
-  scene.expect(
-    'the replies',
-    scene.ask(second, CREATE, COUNT, 'FT._LIST', 'FLUSHALL'),
-    'ERR a member runs a version of RingKV without search: upgrade all nodes; nothing was applied idx: no such index [] OK',
-  );
   return scene.violations;
 }

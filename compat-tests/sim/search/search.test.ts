@@ -163,11 +163,6 @@ it('a node without a majority shows its own definitions, which an export needs',
   expect(scene.ask(scene.first, 'KV.INDEXES')).toContain('FT.CREATE idx');
 });
 
-it('a cluster with an older member names no modules', () => {
-  const scene = new SearchScene(1, {}, ClusterLevel.Modules - 1);
-  expect(scene.ask(scene.first, 'MODULE LIST')).toBe('[]');
-});
-
 it('a transaction may change functions after a search', () => {
   const scene = new SearchScene(1).indexed();
   expect(scene.ask(scene.first, 'MULTI', COUNT, 'FUNCTION FLUSH', 'EXEC')).toBe('OK QUEUED QUEUED [[1] OK]');

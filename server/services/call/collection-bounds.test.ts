@@ -1,7 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Coordinator } from '../../../cluster/replication/coordinator.js';
 import { Operation } from '../../../cluster/replication/operation.js';
-import { OLDEST_CLUSTER_LEVEL } from '../../../cluster/ring/index.js';
 import type { Content } from '../../../cluster/versions/increment.js';
 import { collectionOf, inLargeForm } from '../../../storage/values/collections/collection-version.js';
 import type { LargeElements } from '../../../storage/values/collections/large-elements.js';
@@ -45,7 +44,7 @@ function run(...argv: string[]): unknown {
   const world = {
     ...server,
     settings: { values: { cacheSize: 4 << 20, maxCommandMemory: 64 << 20 }, isDefault: () => false },
-    topology: () => ({ alone: false, clusterLevel: OLDEST_CLUSTER_LEVEL, missesReplica: () => false }),
+    topology: () => ({ alone: false, missesReplica: () => false }),
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import { IS_LONG } from '../../../harness/long.js';
 import { NOTICED_MS } from '../../unsharded/three-nodes.js';
 import { ABSENCES, followerReturns, LeadScene, leaderReturns, writersReturn } from './lead-scenes.js';
@@ -76,13 +75,4 @@ describe('the lead of an unsharded cluster', () => {
       expect(scene.violations).toEqual([]);
     },
   );
-
-  it('goes by the ring while members run an older version', () => {
-    const scene = new LeadScene(1, {}, ClusterLevel.Line - 1);
-    scene.first.crash();
-    scene.write(scene.third, 500);
-    scene.first.start();
-    scene.world.runFor(NOTICED_MS);
-    expect(scene.leaders()).toBe(scene.first.address);
-  });
 });
