@@ -6,7 +6,7 @@ import { Blocking } from '../cluster/blocking/index.js';
 import { BEAT_MS, type Log, type TimerHandle } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
 import { isUnwritten } from '../cluster/replication/index.js';
-import { ClusterLevel, writesStamps } from '../cluster/ring/index.js';
+import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { beforeLongBuffer } from '../storage/values/index.js';
@@ -256,8 +256,7 @@ export class ServerAssembly {
     const { folder, engine } = database;
     const { values } = settings;
     engine.longRows.maySplit = async () => {
-      const { node } = this.cluster;
-      if (node.ready && node.topology.clusterLevel >= ClusterLevel.SplitRows) await folder.markSplitRows();
+      if (this.cluster.node.ready) await folder.markSplitRows();
       return folder.hasSplitRows;
     };
     return new Assembly({

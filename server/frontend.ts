@@ -120,14 +120,7 @@ export class Frontend {
     this.replicas = new ReplicaLinks({ ...backupHost, random: host.random });
     node.addPart(this.replicas);
     this.server = this.makeContext();
-    this.executor = new Executor(
-      this.server,
-      node,
-      () => joining.waitsFor,
-      host.backPressure,
-      clock.defer,
-      () => cluster.followTraffic.succession.stepUp(),
-    );
+    this.executor = new Executor(this.server, node, () => joining.waitsFor, host.backPressure, clock.defer);
     this.blocking = new BlockingCommands(this.executor, host.blocking);
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();

@@ -45,16 +45,10 @@ export class FactVoter {
       row: subject.row,
       merge: mergeVoted,
       // Contact peers even if this node has no proposal, because their reply can contain one.
-      isWorthTelling: () => this.isInUse,
+      isWorthTelling: () => world.node.ready,
       tell: (peer: PeerId, _: VotedState, done: (isKept: boolean) => void) => this.exchange(peer, done),
     };
     this.fact = new SharedFact(world, kind, saved.state);
-  }
-
-  /** True once this node is a member of a cluster whose nodes all know the fact. */
-  get isInUse(): boolean {
-    const { node } = this.world;
-    return node.ready && node.topology.clusterLevel >= this.subject.level;
   }
 
   /**

@@ -103,7 +103,7 @@ export class VotedFact implements NodePart {
   refresh(done: (isFresh: boolean) => void, sinceMs = this.world.clock.elapsed()): void {
     const { voter } = this;
     const { node } = this.world;
-    if (!voter.isInUse) return done(node.ready);
+    if (!node.ready) return done(false);
     const { peers, self, epoch } = node.topology;
     const answers = new Map([[self, voter.isCaughtUp]]);
     const asked = peers.filter((peer) => node.isUp(peer));
@@ -157,7 +157,7 @@ export class VotedFact implements NodePart {
   isCarriedOver(): boolean {
     const { carried, world } = this;
     const { epoch } = world.node.topology;
-    if (this.listener === undefined || !this.voter.isInUse || carried.epoch === epoch) return true;
+    if (this.listener === undefined || !world.node.ready || carried.epoch === epoch) return true;
     if (world.clock.elapsed() < carried.nextMs) return false;
     carried.nextMs = Number.POSITIVE_INFINITY;
     this.change(
@@ -175,7 +175,7 @@ export class VotedFact implements NodePart {
    * not caught up and so has no reliable value to send.
    */
   tell(peer: PeerId, done: (isKept: boolean) => void): void {
-    if (!this.voter.isInUse) return done(true);
+    if (!this.world.node.ready) return done(true);
     this.voter.fact.spreader.tell(peer, (isKept) => done(isKept || !this.voter.isCaughtUp));
   }
 

@@ -1,6 +1,5 @@
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
 import { type Ballot, higherBallot, higherProposal, NO_BALLOT } from '../paxos/index.js';
-import { ClusterLevel } from '../ring/index.js';
 
 /** Where a voted fact is stored and sent. Its rows and its number must never change. */
 export interface VotedSubject {
@@ -10,8 +9,6 @@ export interface VotedSubject {
   /** This row exists while the disk is known to hold all of the node's votes on the fact. */
   readonly caughtUpRow: Buffer;
   readonly query: number;
-  /** Below this cluster level, nodes send nothing about the fact. */
-  readonly level: number;
 }
 
 export const USERS: VotedSubject = {
@@ -19,7 +16,6 @@ export const USERS: VotedSubject = {
   row: metaKey('users'),
   caughtUpRow: metaKey('users caught up'),
   query: 30,
-  level: 0,
 };
 
 /** The definitions of the search indexes. The text is empty while there is no index. */
@@ -28,7 +24,6 @@ export const SEARCH_INDEXES: VotedSubject = {
   row: metaKey('search definitions'),
   caughtUpRow: metaKey('search definitions caught up'),
   query: 31,
-  level: ClusterLevel.Modules,
 };
 
 /** A proposed value of a voted fact. It builds on every value that was chosen under a lower ballot. */

@@ -1,6 +1,6 @@
 import type { LineNews } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel, NO_LINE, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { NO_LINE, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { Calls, PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, NO, YES } from './handover.js';
 
@@ -20,10 +20,6 @@ const START_MS = 1000;
 export interface SuccessionNode {
   readonly calls: Pick<Calls, 'query'>;
   readonly members: { readonly line: LineNews };
-}
-
-function hasLine({ unsharded, clusterLevel }: Topology): boolean {
-  return unsharded && clusterLevel >= ClusterLevel.Line;
 }
 
 function isRefilling({ filling, voteless }: Topology, member: number): boolean {
@@ -82,22 +78,13 @@ export class Succession {
    */
   stepDown(): boolean {
     const topology = this.context.topology();
-    if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return false;
+    if (!topology.unsharded || !topology.coordinates(ONLY_GROUP)) return false;
     const { self, alive, slow, priorities } = topology;
     const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
     const next = byPriority(topology, others).find((one) => slow[one] === 0 && !isRefilling(topology, one));
     if (next === undefined || priorities.isLastResort(next)) return false;
     this.node.members.line.announce(this.nextTerm(), [next, ...others.filter((one) => one !== next), self]);
     return true;
-  }
-
-  /** Takes the lead without a handover, from a leader whose version cannot serve a client of this node. */
-  stepUp(): void {
-    const topology = this.context.topology();
-    const { self, alive } = topology;
-    if (!hasLine(topology) || topology.isReplica[ONLY_GROUP] === 0) return;
-    const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
-    this.node.members.line.announce(this.nextTerm(), [self, ...others]);
   }
 
   /**
@@ -114,7 +101,7 @@ export class Succession {
    */
   private dueLine(): PeerId[] | null {
     const topology = this.context.topology();
-    if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return null;
+    if (!topology.unsharded || !topology.coordinates(ONLY_GROUP)) return null;
     const { self, alive, slow, line } = topology;
     const live = [...topology.successors(ONLY_GROUP)].filter((member) => alive[member] === 1);
     const place = live.indexOf(self);

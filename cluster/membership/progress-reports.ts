@@ -1,6 +1,6 @@
 import type { Vitals } from '../environment.js';
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
-import { ClusterLevel, type Topology } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import type { Members } from './members.js';
@@ -78,7 +78,6 @@ export class ProgressReports implements NodePart {
     const { counters, bodies, batches } = store;
     const { continuedLoads } = bodies;
     this.before = { atMs: now, processorMs, loads: counters.loads, continuedLoads, batches };
-    if (topology.clusterLevel < ClusterLevel.Progress) return;
     this.aimPulses();
     if (now - this.reportedMs < REPORT_MS) return;
     // Report progress also while a peer is busy. A node that has just started cannot connect to that peer,

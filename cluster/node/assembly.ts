@@ -51,7 +51,6 @@ import {
   type RingRegister,
 } from '../rebalance/index.js';
 import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { Snapshots } from '../snapshot/index.js';
 import type { TableCopy } from '../table-copy/index.js';
@@ -126,7 +125,7 @@ export class Assembly {
     this.records = new LocalStore(inputs, {
       expires: (expireAt) => this.expectExpiry(expireAt),
       unreadable: (error) => this.filling.unreadable(error),
-      mayChunk: () => this.node.ready && this.node.topology.clusterLevel >= ClusterLevel.Chunks,
+      mayChunk: () => this.node.ready,
       hasFoundDamage: () => this.damaged.counters.found > 0,
       hasSerialWrites: () => this.node.ready && this.node.topology.hasSerialWrites,
       isWatched: (key) => this.node.watched.has(key),

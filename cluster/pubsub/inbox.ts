@@ -33,10 +33,6 @@ export class Inbox {
     return this.take(body, now - ageMs, stream, number);
   }
 
-  onUnnumbered(body: FrameReader, now: number): boolean {
-    return this.take(body, now);
-  }
-
   onPosition(body: FrameReader, now: number): boolean {
     const [stream, gone, sent] = [body.f64(), body.f64(), body.f64()];
     const lost = readDropped(body, now);
@@ -59,21 +55,19 @@ export class Inbox {
     if (this.owesAck) this.acknowledge(false);
   }
 
-  private take(body: FrameReader, at: number, stream?: number, number?: number): boolean {
+  private take(body: FrameReader, at: number, stream: number, number: number): boolean {
     const told = body.u8();
     const isForeign = told === FOREIGN_EVENT;
     const kind = isForeign ? Kind.Channel : told;
     const channel = body.latin1();
     const message = body.latin1();
     if (!body.finished) return false;
-    if (number !== undefined) {
-      if (stream !== this.stream || number !== this.received + 1) return true;
-      this.received = number;
-      this.owesAck = true;
-    }
+    if (stream !== this.stream || number !== this.received + 1) return true;
+    this.received = number;
+    this.owesAck = true;
     this.servedFrom = Math.max(this.servedFrom, at);
     if (kind !== Kind.Channel && kind !== Kind.ShardChannel) return true;
-    if (number !== undefined) this.unheard.delivered(number);
+    this.unheard.delivered(number);
     this.audience.deliver(kind, channel, message, this.servedFrom, this.unheard.servedUpTo, isForeign);
     return true;
   }

@@ -37,12 +37,6 @@ export class PeerOutbox {
     this.send(publication.at);
   }
 
-  /** Sends a message at most once, in the form that is understood below `ClusterLevel.ResentMessages`. */
-  postUnnumbered(publication: Publication): void {
-    const out = this.begin(Message.Publish);
-    if (out !== undefined) this.end(out, publication);
-  }
-
   linkUp(now: number): void {
     this.isLinked = true;
     this.rewind(now);

@@ -47,7 +47,6 @@ class PubSubWorld {
         isUsable: (peer) => this.wires[self][peer] !== undefined,
         matches,
         members: () => [...this.heard.keys()].filter((peer) => peer !== self),
-        resends: () => true,
         boot: self,
       });
       node.formed();

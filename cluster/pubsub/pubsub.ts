@@ -15,8 +15,6 @@ export interface PubSubOptions extends AnnouncerOptions {
   readonly matches: (pattern: string, channel: string) => boolean;
   /** Returns the other members of the ring. It is called only once the cluster has formed. */
   readonly members: () => Topology['peers'];
-  /** Returns true if the cluster, which has formed, is at `ClusterLevel.ResentMessages` or above. */
-  readonly resends: () => boolean;
   /** A random integer that is drawn for each start of the process. */
   readonly boot: number;
 }
@@ -40,7 +38,7 @@ export class PubSub implements NodePart {
   readonly rests = true;
   readonly messages = [
     ...[Message.Listeners, Message.ListenersHeard, Message.SkippedAsk, Message.SkippedTold],
-    ...[Message.Publish, Message.Published, Message.PublishedUpTo, Message.PublishedAck],
+    ...[Message.Published, Message.PublishedUpTo, Message.PublishedAck],
   ];
   readonly hearsLeavers = true;
   /** Called when the subscriptions on another node may have changed. */
@@ -91,7 +89,7 @@ export class PubSub implements NodePart {
    * master.
    */
   publish(kind: ChannelKind, channel: string, message: string, isForAbsent = true, master?: PeerId): void {
-    const { elapsed, isUsable, matches, resends } = this.options;
+    const { elapsed, isUsable, matches } = this.options;
     const now = elapsed();
     this.lastPublishedAt = now;
     this.early?.add(publicationOf(kind, channel, message, now));
@@ -105,8 +103,7 @@ export class PubSub implements NodePart {
         continue;
       }
       publication ??= publicationOf(kind, channel, message, now);
-      if (resends()) outbox.post((master ?? id) === id ? publication : { ...publication, isForeign: true });
-      else outbox.postUnnumbered(publication);
+      outbox.post((master ?? id) === id ? publication : { ...publication, isForeign: true });
     }
   }
 
@@ -147,8 +144,6 @@ export class PubSub implements NodePart {
     switch (type) {
       case Message.Published:
         return peer.inbox.onPublished(body, now);
-      case Message.Publish:
-        return peer.inbox.onUnnumbered(body, now);
       case Message.PublishedUpTo:
         return peer.inbox.onPosition(body, now);
       case Message.PublishedAck:
@@ -198,7 +193,7 @@ export class PubSub implements NodePart {
     for (const { outbox, inbox, unheard } of this.peers.values()) {
       outbox.tick(elapsedMs);
       inbox.tick();
-      unheard.ask(elapsedMs, this.options.resends());
+      unheard.ask(elapsedMs);
     }
   }
 
@@ -206,7 +201,7 @@ export class PubSub implements NodePart {
     const change = body.f64();
     if (!body.finished) return false;
     unheard.heard(change);
-    unheard.ask(now, this.options.resends());
+    unheard.ask(now);
     this.announcer.heard(id, change);
     return true;
   }
@@ -225,7 +220,7 @@ export class PubSub implements NodePart {
     const backlog = new UnconfirmedMessages(
       ({ kind, channel }) => listeners.lastKnown?.reached(kind, channel, options.matches) !== 0,
     );
-    if (early !== undefined && options.resends()) backlog.copyFrom(early);
+    if (early !== undefined) backlog.copyFrom(early);
     // A joining node may have had subscribers before it was a member.
     else if (lastPublishedAt !== undefined) backlog.skipped.addAny(0, lastPublishedAt);
     const unheard = new UnheardSubscriptions(id, audience, transport);

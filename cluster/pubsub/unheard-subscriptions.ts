@@ -46,14 +46,10 @@ export class UnheardSubscriptions {
     this.heardUpTo = Math.max(this.heardUpTo, change);
   }
 
-  /** Asks the peer if that is due. Unless `canAnswer`, the peer may be too old, and the doubt is given up. */
-  ask(now: number, canAnswer: boolean): void {
+  /** Asks the peer if that is due. */
+  ask(now: number): void {
     const { doubt } = this;
     if (doubt === undefined || this.heardUpTo < doubt.upTo || now < doubt.askAt) return;
-    if (!canAnswer) {
-      this.doubt = undefined;
-      return;
-    }
     const out = this.transport.writer(this.peer, true);
     if (out === undefined) return;
     doubt.askAt = now + AGAIN_AFTER_MS;

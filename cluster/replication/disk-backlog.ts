@@ -1,5 +1,4 @@
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { Message } from '../rpc/index.js';
 
 /**
@@ -30,12 +29,8 @@ export class DiskBacklog {
     return this.context.store.gatheringBytes + this.loadingBytes > this.maxPendingBytes() + OTHERS_BYTES;
   }
 
-  /**
-   * Asks the coordinator to send the shipment again later. Returns false if the message cannot be sent, or
-   * the cluster level does not allow it.
-   */
+  /** Asks the coordinator to send the shipment again later. Returns false if the message cannot be sent. */
   defer(peer: number, shipmentId: number): boolean {
-    if (this.context.topology().clusterLevel < ClusterLevel.DeferredWrites) return false;
     const out = this.context.transport.writer(peer, true);
     if (out === undefined) return false;
     this.waiting.add(peer);

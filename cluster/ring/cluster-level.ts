@@ -7,60 +7,6 @@
  * reached its level. The numbers must not change.
  */
 export const ClusterLevel = {
-  /**
-   * From this level, a replica whose disk is behind may ask for writes to be sent later
-   * (`replication/disk-backlog.ts`).
-   */
-  DeferredWrites: 8,
-  /**
-   * From this level, a line of succession (`line.ts`) chooses the leader of an unsharded cluster, instead of
-   * the ring.
-   */
-  Line: 8,
-  /**
-   * From this level, busy members report their progress, so that requests wait for them
-   * (`cluster/rpc/progress.ts`). A few other features of the same release also test this level.
-   */
-  Progress: 8,
-  /**
-   * From this level, only memory limits how many keys a step (an operation that runs through a register) may
-   * touch, and how many elements it may store (`server/execution/exec/working-set.ts`).
-   */
-  LargeSteps: 8,
-  /**
-   * From this level, the reply log may refer to a long reply that is stored in another key. An older leader
-   * would not follow the reference.
-   */
-  LongAnswers: 8,
-  /**
-   * From this level, a leader may ask a replica to catch up on a key, and tell the replica of the leader's
-   * own vote (`consensus/leader/lagging-keys.ts`).
-   */
-  UrgentCopies: 8,
-  /**
-   * From this level, members share the value that `CONFIG SET` gave `notify-keyspace-events`
-   * (`server/services/call/shared-events.ts`).
-   */
-  SharedEvents: 9,
-  /**
-   * From this level, long strings are sent in chunks, and a proposal may move a value to another key
-   * (`consensus/leader/moves.ts`).
-   */
-  Chunks: 10,
-  /** From this level, published messages are numbered, confirmed and sent again (`pubsub/outbox.ts`). */
-  ResentMessages: 11,
-  /** From this level, no member can be downgraded, so long rows are stored in parts (folder format 6). */
-  SplitRows: 12,
-  /** From this level, a leader may hand a step that needs much memory back to its sender (`OUTGROWN`). */
-  OutgrownSteps: 12,
-  /** From this level, voters grant read leases, and wait for their end (`consensus/read-lease/`). */
-  ReadLease: 13,
-  /** From this level, a proposal leaves out a string that it does not change (`keepsString`). */
-  KeptStrings: 13,
-  /** From this level, a cluster that shards itself keeps its promises (`RingState.serialWrites`). */
-  SerialWrites: 14,
-  /** From this level, there may be JSON documents, Bloom filters and search indexes (folder format 7). */
-  Modules: 15,
   /** From this level, `replica-priority` has a say in which member coordinates (`priorities.ts`). */
   Priorities: 16,
   /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */
@@ -114,10 +60,10 @@ export function writesStamps(topology: { readonly alone: boolean }): boolean {
 }
 
 /**
- * The cluster level of release 0.14.0. This build never works below it, and refuses peers that do not support
- * it.
+ * The cluster level of releases 0.24.0 and 0.25.0. This build never works below it, whatever its folder says,
+ * and refuses peers that do not support it. So the features up to this level need no test.
  */
-export const OLDEST_CLUSTER_LEVEL = 7;
+export const OLDEST_CLUSTER_LEVEL = 15;
 
 /**
  * The level that is assumed when a peer's greeting or a saved ring names none. Builds of this level cannot
@@ -131,8 +77,8 @@ export const NEWEST_CLUSTER_LEVEL: number = Math.max(...Object.values(ClusterLev
 /** The cluster levels that a node reports to its peers. */
 export interface ClusterLevels {
   /**
-   * The level of the node's cluster, as far as the node knows. A node of 0.14.0 starts at 1, and adopts the
-   * level of the first member that it meets.
+   * The level of the node's cluster, as far as the node knows. An older release may name one below
+   * `OLDEST_CLUSTER_LEVEL`, but adopts a member's level before it sends that member anything else.
    */
   readonly current: number;
   /** The highest level that the node's build supports. */
@@ -146,7 +92,7 @@ export function areClusterLevels(value: unknown): value is ClusterLevels {
 
 /** For the operator of a cluster whose nodes are too old for this build. */
 const UPGRADE_ADVICE =
-  'upgrade all nodes to 0.14.0 first, or stop all nodes and start them with the new version';
+  'upgrade all nodes to 0.25.0 first, or stop all nodes and start them with the new version';
 
 /**
  * Returns an error text if the node `name`, whose build supports levels up to `supported`, cannot belong to a
@@ -155,6 +101,6 @@ const UPGRADE_ADVICE =
 export function clusterLevelObjection(level: number, name: string, supported: number): string | null {
   if (supported >= level) return null;
   if (supported < OLDEST_CLUSTER_LEVEL)
-    return `${name} runs a version of RingKV before 0.14.0: ${UPGRADE_ADVICE}`;
+    return `${name} runs a version of RingKV before 0.25.0: ${UPGRADE_ADVICE}`;
   return `the cluster is at level ${level}, and ${name} runs a version of RingKV that supports level ${supported} at most: upgrade it`;
 }

@@ -28,7 +28,7 @@ let asked: Calls;
 
 function callsOn(transport: Transport, clock: Clock): Calls {
   const context = { transport, clock, requests: new RequestNumbers(1), progress: testProgress(() => 0) };
-  return new Calls({ ...context, topology: () => ({ clusterLevel: 8 }) }, NEVER_STOPPED, () => 2000);
+  return new Calls(context, NEVER_STOPPED, () => 2000);
 }
 
 /** What the peer is told when a command that it sent here is answered so; undefined: nothing. */

@@ -1,6 +1,5 @@
 import type { TextParts } from '../../storage/values/index.js';
 import type { Clock, Vitals } from '../environment.js';
-import { ClusterLevel } from '../ring/index.js';
 import type { FrameReader } from './frame-reader.js';
 import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
 import { Message } from './messages.js';
@@ -31,10 +30,6 @@ const CLAIM_QUERY = 16;
 /** Sent instead of a reply that is too long for a message between nodes. The command has run. */
 export const TOO_LONG =
   '-ERR the command was run, but its reply is longer than a message between nodes may be: send it to a node that has the keys, or ask for less data\r\n';
-
-/** Nodes of version 0.14.0 send this error instead of a reply when their send queue is full. */
-export const NO_ROOM =
-  '-ERR the command was run, but too much is queued between two nodes for its reply, which is lost\r\n';
 
 /**
  * Replies of up to this many bytes are sent even if the peer's queue is full. Otherwise one large message
@@ -73,7 +68,6 @@ interface CallsContext {
   readonly clock: Clock;
   readonly requests: RequestNumbers;
   readonly progress: Progress;
-  readonly topology: () => { readonly clusterLevel: number };
 }
 
 /** Sends commands and queries to other nodes, receives theirs, and matches replies to calls. */
@@ -92,7 +86,7 @@ export class Calls {
   private readonly progress: Progress;
 
   constructor(
-    { transport, clock, requests, progress, topology }: CallsContext,
+    { transport, clock, requests, progress }: CallsContext,
     vitals: Pick<Vitals, 'stoppedMs'>,
     /** Returns `request-timeout`, in ms. */
     private readonly requestTimeout: () => number,
@@ -111,7 +105,6 @@ export class Calls {
       progress,
       requestTimeout,
       vitals,
-      mayClaim: () => topology().clusterLevel >= ClusterLevel.Progress,
       ask: (peer, ids, done, isClaim) => {
         const askedMs = clock.elapsed();
         this.query(peer, isClaim ? CLAIM_QUERY : AWAITED_QUERY, ids, (answer, failure) => {

@@ -130,11 +130,6 @@ export abstract class ForwardedRequest {
     return false;
   }
 
-  /** Returns true if the answer says that the node has not applied the request, and that another may. */
-  isDeclinedBy(_answer: string): boolean {
-    return false;
-  }
-
   /**
    * Handles an `OUTGROWN` step: after the earlier steps of its connection have been answered, and before the
    * later ones are sent again. `again` sends the step once more.

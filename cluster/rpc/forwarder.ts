@@ -352,8 +352,7 @@ export class Forwarder {
     const sentMs = this.elapsedMs();
     this.underWay++;
     laneEntry?.lane.sent(owner, id?.replyLog);
-    const done: CallDone = (given, failure) => {
-      const answer = given !== null && request.isDeclinedBy(given) ? DECLINED : given;
+    const done: CallDone = (answer, failure) => {
       this.underWay--;
       laneEntry?.lane.returned(answer !== null && !isBounce(answer));
       if (failure === 'connection-lost')

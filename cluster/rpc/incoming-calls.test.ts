@@ -24,7 +24,6 @@ beforeEach(() => {
     clock: clock as unknown as Clock,
     progress: { cutoff: () => now, quietMs: Number.POSITIVE_INFINITY },
     vitals: { stoppedMs: () => 0 },
-    mayClaim: () => true,
     requestTimeout: () => BUDGET_MS,
     ask: (peer, ids, done) => void asked.push({ peer, ids, done }),
     isCongested: () => false,

@@ -109,8 +109,6 @@ export interface IncomingWorld {
   readonly clock: Clock;
   readonly progress: Pick<Progress, 'cutoff' | 'quietMs'>;
   readonly vitals: Pick<Vitals, 'stoppedMs'>;
-  /** Whether all members run a version that can promise never to retry a call elsewhere. */
-  mayClaim(): boolean;
   /** Returns `request-timeout`, in ms. */
   requestTimeout(): number;
   /**
@@ -201,7 +199,7 @@ export class IncomingCalls {
     const { world } = this;
     const calls = this.doubtful.get(peer)!.map(({ call }) => call);
     const [askedAt, stoppedMs] = [world.clock.elapsed(), world.vitals.stoppedMs()];
-    const isClaim = calls.some(({ lateAnswers }) => lateAnswers >= CLAIM_AFTER) && world.mayClaim();
+    const isClaim = calls.some(({ lateAnswers }) => lateAnswers >= CLAIM_AFTER);
     const done: CallDone = (answer) => {
       if (isClaim && answer !== null) for (const call of calls) call.claimedAtStop = stoppedMs;
       this.answered(peer, calls.length, askedAt, answer);

@@ -1,7 +1,7 @@
 // Communication between nodes: message formats, requests with ids and deadlines, and the forwarding of
 // commands to their coordinator. The connections are provided by a `Transport`.
 
-export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
+export { type CallHandlers, Calls, TOO_LONG } from './calls.js';
 export { Effect, Failure, tooFewReachable } from './failure.js';
 export { ForwardedRequest, type Outgrown } from './forwarded-request.js';
 export { Forwarder, type TopologyWaiter } from './forwarder.js';

@@ -3,7 +3,7 @@
  * gives the fields and then the meaning. Encoders and decoders are beside the handlers. Strings are latin1
  * with a u32 length, and numbers are big endian.
  *
- * Reserved, because released versions have used them: 55, 56, 58, 65, 67, 68 and 70.
+ * Reserved, because released versions have used them: 55, 56, 58, 62, 65, 67, 68 and 70.
  */
 export const Message = {
   /**
@@ -250,8 +250,6 @@ export const Message = {
   Listeners: 60,
   /** change:f64 -- Acknowledges the receiver's `Listeners` reports up to this change number. */
   ListenersHeard: 61,
-  /** kind:u8 channel message -- Takes the place of `Published` below `ClusterLevel.ResentMessages`. */
-  Publish: 62,
   /**
    * stream:f64 number:f64 ageMs:f64 kind:u8 channel message -- Carries a published message for the receiver's
    * subscribers.

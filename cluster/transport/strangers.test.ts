@@ -112,7 +112,9 @@ describe('a stranger', () => {
     await until('it is cut off', () => stranger.closed);
     const told = stranger.received.subarray(OPENING_BYTES + PROOF_BYTES);
     expect(told[0]).toBe(Control.Refuse);
-    expect(String(told)).toContain('upgrade all nodes to 0.7.1 and then to 0.14.0 first, or stop all nodes');
+    expect(String(told)).toContain(
+      'upgrade all nodes to 0.7.1, 0.14.0 and 0.25.0 in turn, or stop all nodes',
+    );
     expect(node.hellos).toEqual([]);
   });
 

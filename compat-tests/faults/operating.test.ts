@@ -40,7 +40,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   ],
   'it takes an older build, with which upgrade.test.ts runs the workload': [
     'The cluster level',
-    'Versions before 0.14.0',
+    'Versions before 0.25.0',
     'What to check',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],

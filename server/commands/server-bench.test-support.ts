@@ -32,7 +32,6 @@ const ALONE: PubSubOptions = {
   isUsable: () => false,
   matches: () => false,
   members: () => [],
-  resends: () => true,
   boot: 0,
 };
 

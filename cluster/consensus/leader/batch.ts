@@ -17,7 +17,7 @@ import {
   type Operation,
   Overlay,
 } from '../../replication/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { ONLY_GROUP } from '../../ring/index.js';
 import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
 import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
@@ -181,8 +181,7 @@ export abstract class Batch {
    */
   private writeLongAnswers(replyLog: ReplyLog, replyLogEntry: RecordEntry): void {
     replyLog.moveLongAnswers((number, answer) => {
-      const { store, topology } = this.world;
-      if (topology().clusterLevel < ClusterLevel.LongAnswers) return false;
+      const { store } = this.world;
       if (this.bytes + answer.length + REPLY_LOGS_BYTES > MAX_PROPOSAL_BYTES) return false;
       const entry = store.pin(replyLogEntry.db, replyLogEntry.slot, answerKey(replyLogEntry, number));
       this.put(entry, answer, this.replyLogExpiry);
@@ -305,7 +304,7 @@ export abstract class Batch {
 
   /** The length of a proposal paces the replicas, so only its first strings are left out. */
   private get mayLeaveOutString(): boolean {
-    return this.bytes < PROPOSAL_BYTES && this.world.topology().clusterLevel >= ClusterLevel.KeptStrings;
+    return this.bytes < PROPOSAL_BYTES;
   }
 
   private findMoves(entry: RecordEntry, record: KeyRecord): void {

@@ -1,4 +1,3 @@
-import { ClusterLevel } from '../../ring/index.js';
 import { OUT_OF_TURN, OUTGROWN, type StepId } from '../../rpc/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
@@ -79,8 +78,7 @@ export class GroupBatch extends Batch {
     }
     // The reply log does not note such a step, so the later steps of its connection go back to the sender
     // too.
-    if (operation.request.outgrowsStep && this.world.topology().clusterLevel >= ClusterLevel.OutgrownSteps)
-      return this.world.move(task, GIVEN_UP, OUTGROWN);
+    if (operation.request.outgrowsStep) return this.world.move(task, GIVEN_UP, OUTGROWN);
     this.waiting.push(task);
     if (replyLog === undefined) return;
     task.publishes = operation.request.notices != null && !isRead(operation);

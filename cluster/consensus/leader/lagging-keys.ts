@@ -1,6 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { isHuge } from '../../replication/index.js';
-import { ClusterLevel } from '../../ring/index.js';
 import type { Proposal } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
@@ -14,8 +13,7 @@ import { otherReplicas } from './round-time.js';
  * replica would have to propose it again, and all clients would wait until the lagging one could vote.
  */
 export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal): boolean {
-  const { clusterLevel, ring } = topology();
-  if (clusterLevel < ClusterLevel.UrgentCopies || ring.phase !== 'stable') return false;
+  if (topology().ring.phase !== 'stable') return false;
   if (topology().sizeOf(slot) !== 3 || topology().missesReplica(slot)) return false;
   return keys.some(({ base }) => base !== undefined && isHuge(base));
 }
@@ -69,7 +67,6 @@ export class LaggingKeys {
 
   private get isMajorityThin(): boolean {
     const topology = this.world.topology();
-    if (topology.clusterLevel < ClusterLevel.UrgentCopies) return false;
     return topology.missesReplica(this.group) || topology.anyFilling || topology.unable.length > 1;
   }
 

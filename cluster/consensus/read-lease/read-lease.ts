@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../node-part.js';
 import { READ_LEASE_MS } from '../../paxos/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { ONLY_GROUP } from '../../ring/index.js';
 import { Message, type PeerId } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
@@ -57,7 +57,7 @@ export class ReadLease {
     const topology = this.context.topology();
     if (!topology.hasSteps || topology.sizeOf(this.group) % 2 === 0) return false;
     if (topology.groupOf(this.group) !== this.group) return false;
-    return topology.ring.phase === 'stable' && topology.clusterLevel >= ClusterLevel.ReadLease;
+    return topology.ring.phase === 'stable';
   }
 
   /**

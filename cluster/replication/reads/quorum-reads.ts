@@ -1,6 +1,6 @@
 import type { RecordEntry, WhenCertain } from '../../../storage/records/index.js';
 import { fnv1a, type KeyRecord, type WriterTable } from '../../../storage/values/index.js';
-import { ALL, ClusterLevel, DEFAULT, type Topology } from '../../ring/index.js';
+import { ALL, DEFAULT, type Topology } from '../../ring/index.js';
 import { Message, PeerCalls } from '../../rpc/index.js';
 import { applyRecord } from '../apply.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
@@ -177,7 +177,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     read.level = level;
     // This node may reach replicas that cannot reach each other, and so have given up on their proposals.
     const isFromOutside = topology.sloppy && !countsFallbacks && !own;
-    read.isFinal = (level === ALL || isFromOutside) && topology.clusterLevel >= ClusterLevel.Progress;
+    read.isFinal = level === ALL || isFromOutside;
     if (before !== undefined) read.startedMs = before.startedMs;
     const candidates: number[] = [];
     for (const member of topology.replicas(slot))

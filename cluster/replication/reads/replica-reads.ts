@@ -1,7 +1,7 @@
 import type { RecordEntry, RecordStore, WhenCertain } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, SLOTS } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
-import { ClusterLevel, type Topology } from '../../ring/index.js';
+import type { Topology } from '../../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB, writeDots } from '../../versions/index.js';
 import { isHuge, isNeverWhole } from '../large/huge.js';
@@ -66,7 +66,7 @@ export class ReplicaReads {
     const slot = body.u16();
     const key = body.latin1();
     if (!body.finished || slot >= SLOTS) return false;
-    const isFinal = want >= WANTS_FINAL || this.topology().clusterLevel < ClusterLevel.Progress;
+    const isFinal = want >= WANTS_FINAL;
     this.answer({ peer, request, epoch, want: want & ~WANTS_FINAL, isFinal, unwritten: null }, db, slot, key);
     return true;
   }

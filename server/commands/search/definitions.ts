@@ -55,8 +55,6 @@ export function replicated<Row extends Pick<Change, 'name' | 'syntax'>>(row: Row
 export function creationObjection(server: ServerContext, argv: readonly string[]): string | null {
   const topology = server.topology();
   if (topology === null) return server.formingText();
-  if (topology.clusterLevel < ClusterLevel.Modules)
-    return 'ERR a member runs a version of RingKV without search: upgrade all nodes';
   if (topology.clusterLevel < ClusterLevel.IndexOptions && hasNewerOptions(argv))
     return 'ERR a member runs a version of RingKV without FILTER, LANGUAGE and SKIPINITIALSCAN: upgrade all nodes';
   if (topology.ring.regrouping && topology.ring.phase === 'sealed')

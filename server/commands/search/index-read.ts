@@ -1,7 +1,6 @@
 // The way of a command that reads an index: from the client's node to the leader, and back.
 
 import type { ReadJob } from '../../../cluster/consensus/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
 import {
   CommandError,
@@ -96,8 +95,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: Told)
   const { noCursor } = spec;
   const isRepeatable = spec.isRepeatable !== false;
   const topology = server.topology();
-  if (topology !== null && (!topology.unsharded || topology.clusterLevel < ClusterLevel.Modules))
-    return done(statusReply(unknownIndex(spec, argv)));
+  if (topology !== null && !topology.unsharded) return done(statusReply(unknownIndex(spec, argv)));
   let retries = isRepeatable ? MOST_RETRIES : 0;
   const ask = (size: Size, told: Told): void => {
     const request = packStrings([spec.name, String(call.reply.resp), size, rights.text, ...argv]);

@@ -1,14 +1,9 @@
-// Decides whether a client may run a command. The client's node checks `maxmemory`, `min-replicas-to-write`
-// and CLIENT PAUSE WRITE once, before the command begins, so a change of these conditions does not stop a
-// command, transaction or script half-way.
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { denialOf } from '../../commands/index.js';
 import type { CommandRun } from '../../execution/exec/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { denialLine } from '../../services/acl/index.js';
 import {
   asksForReplicas,
-  hasPeers,
   haveTooFewReplicas,
   LOADING_FILES,
   NO_REPLICAS,
@@ -60,15 +55,14 @@ export function isOutOfMemory(command: CommandRun): boolean {
 
 /**
  * Whether `min-replicas-to-write` refuses the command. A script without flags may start, and its writes are
- * refused one by one (`ScriptCaller`), unless a member is too old for that.
+ * refused one by one (`ScriptCaller`).
  */
 function lacksReplicas(command: CommandRun): boolean {
   const { client, server } = command;
   if (!asksForReplicas(server)) return false;
-  const hasOlderNodes = hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.Progress;
   const commands = carriedBy(command);
   const isWrite = (one: Command): boolean =>
-    mayWrite(one, server) && (!one.row.isScript || hasOlderNodes || flagsOf(one, server) !== null);
+    mayWrite(one, server) && (!one.row.isScript || flagsOf(one, server) !== null);
   if (!commands.some(isWrite)) return false;
   const keys = commands.flatMap(({ row, argv }) => (row.hasKeys ? row.keysOf(argv, client.db) : []));
   return haveTooFewReplicas(keys, server);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NO_ROOM, TOO_LONG } from '../../../cluster/rpc/calls.js';
+import { TOO_LONG } from '../../../cluster/rpc/calls.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { packStrings } from '../../../storage/values/string-list.js';
 import { stringCommands } from '../../commands/strings/strings.js';
@@ -190,8 +190,8 @@ describe('an outcome', () => {
     ]);
   });
 
-  it.each([TOO_LONG, NO_ROOM])('that could not be sent is the error in its place: %s', (answer) => {
-    expect(decodeAnswer(answer).outcome).toHaveProperty(
+  it('that could not be sent is the error in its place', () => {
+    expect(decodeAnswer(TOO_LONG).outcome).toHaveProperty(
       'line',
       expect.stringMatching(/^ERR the command was run, but .*\w$/),
     );

@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
 import type { Visit } from '../../../cluster/blocking/index.js';
-import { Failure, NO_ROOM, TOO_LONG } from '../../../cluster/rpc/index.js';
+import { Failure, TOO_LONG } from '../../../cluster/rpc/index.js';
 import {
   joinLazily,
   lengthOfParts,
@@ -101,13 +101,6 @@ export type RemoteRequest = { settings: RemoteSettings } & (
 );
 
 export const GARBLED = Failure.of('ERR received a malformed answer from another node');
-/**
- * The answer of version 0.18.0 and older to a long script. They expect its sender to run it, and apply
- * nothing.
- */
-export const SCRIPT_TOO_LONG = encodeOutcome(
-  Failure.of('ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied'),
-);
 /** The reason for refusing a step that does not begin in the slot of its `firstKey`. */
 export const STRAYED =
   'TRYAGAIN the script declares no key, and its first key differs between nodes: pass its keys in KEYS';
@@ -273,7 +266,7 @@ export function encodeReply(reply: ReplyBytes): string {
 }
 
 export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {
-  if (answer === TOO_LONG || answer === NO_ROOM) return { outcome: Failure.inReply(answer)! };
+  if (answer === TOO_LONG) return { outcome: Failure.inReply(answer)! };
   const parts = unpackStrings(answer);
   if (parts?.[0] === 'ok') return { outcome: parts.slice(1) };
   if (parts?.[0] === 'reported' && parts.length > 1)

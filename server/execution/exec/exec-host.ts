@@ -24,8 +24,6 @@ export abstract class ExecHost {
     /** Runs a piece of a long write, at once or after a delay if RocksDB is falling behind. */
     readonly disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
     readonly defer: Clock['defer'] = setImmediate,
-    /** Makes this node the leader of an unsharded cluster. */
-    readonly takeLead: () => void = () => {},
   ) {
     this.coordinator = node.coordinator;
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });

@@ -130,7 +130,7 @@ export class Executor extends ExecHost {
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.
-    if (isLong(call) && new WorkingSet(this.server).keysRefusal(true, (argv.length - 1) / row.spec.keys.step))
+    if (isLong(call) && new WorkingSet(this.server).keysRefusal((argv.length - 1) / row.spec.keys.step))
       return false;
     // A read can become a step only if it is pipelined, is a script or SORT, or has several keys. Being
     // pipelined counts only if the read's level is exactly a majority: a read at ALL must ask every replica.

@@ -71,7 +71,7 @@ import {
   type Value,
 } from '../../services/table/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import { expectKinds, hasChunks, LongValue } from './long-value.js';
+import { LongValue } from './long-value.js';
 import { STAGE_FIRST, type Staging, type Supply } from './staging.js';
 import type { OwnCall, Whole } from './whole.js';
 
@@ -296,7 +296,6 @@ export abstract class KeyAccess {
 
   /** With `KEEP_EXPIRY`, `old` must be the key's value. */
   private writeText(index: number, type: TextType, text: NewText, expireAt: number, old?: Value): void {
-    if (isKind(type)) expectKinds(this.server);
     const keeps = expireAt === KEEP_EXPIRY;
     if (typeof text === 'string' && !keeps) return this.writeAt(index, type, text, expireAt);
     const until = keeps ? (old?.expireAt ?? 0) : expireAt;
@@ -322,7 +321,7 @@ export abstract class KeyAccess {
     let padding = length - oldLength;
     for (const patch of patches) padding -= patch[1].length;
     const isLong = Math.max(length, oldLength) > longestWhole(type) || padding > CHUNKS.abovePadding;
-    if (value?.chunks === undefined && !(isLong && hasChunks(this.server))) {
+    if (value?.chunks === undefined && !isLong) {
       if (padding > 0) this.whole.workingSet.pad(padding);
       const text = patchedText(value?.payload ?? '', patches, length);
       return this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);
@@ -361,7 +360,7 @@ export abstract class KeyAccess {
   private mayInherit({ type }: LargeVersion): boolean {
     const topology = this.server.topology()!;
     const isOrdered = topology.alone || (topology.hasSteps && this.operation!.request.serial);
-    return isOrdered && type !== STREAM && hasChunks(this.server);
+    return isOrdered && type !== STREAM;
   }
 
   increment(key: string, amount: Addition, db = this.db): void {

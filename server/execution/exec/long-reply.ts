@@ -7,7 +7,6 @@ import { Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
 import { bytesIn, type Elements, type Meter, TEXT_SLICE } from '../../services/table/index.js';
 import { requestBytes } from '../../settings/config/index.js';
 import type { KeyAccess } from './key-access.js';
-import { hasChunks } from './long-value.js';
 import { NEEDS_MEMORY } from './working-set.js';
 
 /** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
@@ -75,8 +74,7 @@ export function replyFromText(
 function declineIfLong(command: Replying, bytes: number, valueBytes: number): void {
   const { server, isWrite, keys, call } = command;
   if (call!.serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
-  // An older node would pass the refusal on to its client.
-  if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share || !hasChunks(server)) return;
+  if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share) return;
   throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
 }
 

@@ -44,8 +44,7 @@ export function measure(host: ExecHost, request: Routable, commands: Queue, done
   const meter = new WorkingSet(server);
   const goOn = (from: number, stored: number): void => {
     const needed = stepBytes(keys.count, sent + stored);
-    const refusal =
-      (serial ? meter.keysRefusal(true, keys.count, needed) : null) ?? meter.valuesRefusal(stored);
+    const refusal = (serial ? meter.keysRefusal(keys.count, needed) : null) ?? meter.valuesRefusal(stored);
     const end = (): void => {
       request.now = server.nowMs();
       done(refusal && Failure.parse(refusal.message), sent + stored);

@@ -10,7 +10,7 @@ import {
   type Step,
 } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { type Payload, type Queue, SCRIPT_TOO_LONG } from './call-codec.js';
+import type { Payload, Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { measure, needsMeasuring } from './measure.js';
 import type { Routable } from './routable.js';
@@ -110,13 +110,6 @@ export class Forwarded extends ForwardedRequest {
     request.demote();
     request.onFinish = () => done('answered');
     this.host.coordinator.begin(request);
-  }
-
-  /** During an upgrade a long script needs a leader of this version. This node offers to be that leader. */
-  override isDeclinedBy(answer: string): boolean {
-    if (answer !== SCRIPT_TOO_LONG || !this.serial) return false;
-    this.host.takeLead();
-    return true;
   }
 
   answered(answer: string): void {

@@ -1,5 +1,4 @@
 import type { Operation } from '../../../cluster/replication/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { largeSiblings } from '../../../storage/records/index.js';
 import {
   CHUNKS,
@@ -28,7 +27,7 @@ import type { Routable } from './routable.js';
 
 /** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
 const ALWAYS_BYTES = 1 << 20;
-/** By default every cluster can store this many elements in one write, whatever the versions of its nodes. */
+/** By default every cluster can store this many elements in one write, whatever its memory. */
 const ALWAYS_STORED = 400_000;
 /**
  * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
@@ -56,7 +55,6 @@ const UNMEASURED_SHARE = 1 / 32;
 const DEFERRED_BYTES = 200;
 /** The start of the refusal at `max-command-memory`. Nodes recognise it in their peers' replies. */
 export const NEEDS_MEMORY = 'ERR this needs at least';
-const TOO_MANY_KEYS = `ERR more than ${SMALL_STEP_KEYS} keys in one linearizable operation are not allowed until all nodes are upgraded`;
 
 /**
  * A large collection or a string stored in chunks counts as a value of this many bytes. `WorkingSet` counts
@@ -174,7 +172,7 @@ export class WorkingSet {
     const isAll = more > SMALL_STEP_KEYS || (serial && this.server.topology()!.shards === 0);
     const proposed = isAll ? count : serial ? (overlay?.size ?? 0) : 0;
     this.ofKeys = stepBytes(count, textBytes, proposed);
-    const tooMany = this.keysRefusal(serial, count, this.ofKeys);
+    const tooMany = this.keysRefusal(count, this.ofKeys);
     if (tooMany !== null) throw tooMany;
     return portion;
   }
@@ -235,13 +233,9 @@ export class WorkingSet {
     return needsMemory(needed, `for ${bytes} bytes of values`, limitText(this.server));
   }
 
-  /**
-   * Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys, and either exceeds
-   * `max-command-memory` or goes through the register of a member that is too old for that many.
-   */
-  keysRefusal(serial: boolean, keys: number, needed = stepBytes(keys, 0)): Refusal | null {
+  /** Returns a refusal if a request has more than `SMALL_STEP_KEYS` keys and exceeds `max-command-memory`. */
+  keysRefusal(keys: number, needed = stepBytes(keys, 0)): Refusal | null {
     if (keys <= SMALL_STEP_KEYS) return null;
-    if (serial && hasOlderPeers(this.server)) return new Refusal(TOO_MANY_KEYS);
     const most = commandBytes(this.server.settings.values);
     return needed <= most ? null : needsMemory(needed, `for ${keys} keys`, `max-command-memory is ${most}`);
   }
@@ -275,10 +269,9 @@ export class WorkingSet {
     const most = server.settings.values.maxStoredElements;
     if (count <= Math.min(most, ALWAYS_STORED) || !this.refuses || !hasPeers(server)) return;
     if (count <= most && !server.settings.isDefault('max-stored-elements')) return;
-    if (count <= most && !hasOlderPeers(server)) return this.expect(key, count * PROPOSED_ELEMENT_BYTES);
-    const limit = count > most ? most : `${ALWAYS_STORED} until all nodes are upgraded`;
+    if (count <= most) return this.expect(key, count * PROPOSED_ELEMENT_BYTES);
     throw new Refusal(
-      `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${limit}: write them in smaller batches`,
+      `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller batches`,
     );
   }
 
@@ -363,14 +356,6 @@ function needsMemory(bytes: number, cause: string, limit: string, advice = 'use 
 export function stepBytes(keys: number, textBytes: number, proposed = keys): number {
   if (keys <= SMALL_STEP_KEYS) return 0;
   return Math.ceil(proposed * KEY_BYTES + (keys - proposed) * READ_KEY_BYTES + textBytes * COPIES.value);
-}
-
-/**
- * Whether a member runs an older version, which would declare a node dead while that node works on a large
- * step.
- */
-function hasOlderPeers(server: ServerContext): boolean {
-  return hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.LargeSteps;
 }
 
 /**

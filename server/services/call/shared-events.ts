@@ -1,5 +1,4 @@
 import { type FactWorld, SharedFact } from '../../../cluster/facts/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { metaKey } from '../../../storage/records/index.js';
 import type { Settings } from '../../settings/config/index.js';
 
@@ -42,7 +41,7 @@ export class SharedEvents {
         row: EVENTS_ROW,
         merge: (own, told) =>
           (told.setAt === own.setAt ? told.classes > own.classes : told.setAt > own.setAt) ? told : own,
-        isWorthTelling: ({ setAt }) => setAt > 0 && this.isShared,
+        isWorthTelling: ({ setAt }) => setAt > 0 && world.node.ready,
         tell: (peer, { setAt, classes }, done) =>
           world.node.query(peer, TELL_EVENTS, `${setAt} ${classes}`, (answer) => done(answer === '1')),
       },
@@ -63,17 +62,12 @@ export class SharedEvents {
     const setAt = Math.max(this.nowMs(), fact.value.setAt + 1);
     const value = { setAt, classes: this.settings.values.notifyKeyspaceEvents };
     // The value applies on this node even without a majority. The other members get it when they return.
-    fact.take(value, () => (this.isShared ? fact.change(value, done) : done()));
+    fact.take(value, () => (world.node.ready ? fact.change(value, done) : done()));
   }
 
   answer(payload: string, reply: (answer: string) => void): void {
     const [setAt, classes = ''] = payload.split(' ');
     this.fact.take({ setAt: Number(setAt), classes }, (failure) => reply(failure === null ? '1' : '0'));
-  }
-
-  private get isShared(): boolean {
-    const { node } = this.world;
-    return node.ready && node.topology.clusterLevel >= ClusterLevel.SharedEvents;
   }
 
   private apply(): void {

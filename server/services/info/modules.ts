@@ -1,6 +1,5 @@
 // The modules of Redis whose commands are built in. Libraries look for them before they use these commands.
 
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { CommandGroup } from '../table/index.js';
@@ -29,7 +28,6 @@ export function moduleOfGroup(group: CommandGroup): string | undefined {
 /** Leaves out the modules whose writes the cluster refuses, so that a program keeps using its fallback. */
 function modulesOf(server: ServerContext): readonly Module[] {
   const topology = server.topology();
-  if (topology !== null && topology.clusterLevel < ClusterLevel.Modules) return [];
   return MODULES.filter(({ group }) => group !== 'search' || topology?.unsharded !== false);
 }
 

@@ -11,7 +11,6 @@ import {
   type PubSubOptions,
   type Subscription,
 } from '../../../cluster/pubsub/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { type PeerId, SELF, type Transport } from '../../../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../../../cluster/transport/index.js';
 import type { Turn } from '../../../cluster/turn.js';
@@ -56,7 +55,6 @@ export class Subscribers implements Audience {
       isUsable: (peer) => node.ready && node.isUp(peer),
       matches: globMatch,
       members: () => node.topology.peers,
-      resends: () => node.topology.clusterLevel >= ClusterLevel.ResentMessages,
       boot: node.membership.greeting().boot,
     });
     node.addPart(subscribers.cluster);

@@ -28,10 +28,7 @@ export const HEAP_BYTES = heapLimit();
 /** The part of the heap that is reserved for the program and its requests, and not for the record cache. */
 const BASE_HEAP_BYTES = 64 * MB;
 
-/**
- * The number of keys that one linearizable operation may always have, whatever the memory and versions of the
- * nodes.
- */
+/** The number of keys that one linearizable operation may always have, whatever the memory of the nodes. */
 export const SMALL_STEP_KEYS = 20_000;
 
 /** The longest value that is not stored in parts, and so is loaded with its key. */

@@ -99,14 +99,14 @@ describe('the level of a cluster', () => {
     expect(
       c.instance!.node.members['membership'].objection(a.instance!.node.members['membership'].greeting()),
     ).toBe(
-      'the cluster is at level 8, and n3:1 runs a version of RingKV that supports level 7 at most: upgrade it',
+      'the cluster is at level 16, and n3:1 runs a version of RingKV that supports level 15 at most: upgrade it',
     );
     restart(world, c, NEW);
     expect(world.runUntil(() => world.whole)).toBe(true);
   });
 });
 
-describe('a folder from before 0.14.0', () => {
+describe('a folder from before 0.25.0', () => {
   const membershipOf = (node: SimNode) => node.instance!.node.members['membership'];
   const savedLevelOf = (node: SimNode) => membershipOf(node).saved(membershipOf(node).ring!).clusterLevel;
 
@@ -121,7 +121,7 @@ describe('a folder from before 0.14.0', () => {
     return world;
   }
 
-  it('works at level 7, but keeps its own level on the disk until it meets a member', () => {
+  it('works at level 15, but keeps its own level on the disk until it meets a member', () => {
     const world = stoppedAt(4);
     const [a, b, c] = world.nodes;
     restart(world, a, NEW);
@@ -139,14 +139,14 @@ describe('a folder from before 0.14.0', () => {
   });
 
   it('judges a peer by the level that it supports, not by its current one', () => {
-    const world = stoppedAt(6);
+    const world = stoppedAt(14);
     restart(world, world.nodes[0], NEW);
     const own = membershipOf(world.nodes[0]);
     const objectionTo = (current: number, supported: number) =>
       own.objection({ ...own.greeting(), busAddress: 'n2:1', levels: { current, supported } });
-    expect(objectionTo(1, 7)).toBeNull();
-    expect(objectionTo(6, 6)).toMatch(
-      /^n2:1 runs .* before 0.14.0: upgrade all nodes to 0.14.0 first, or stop/,
+    expect(objectionTo(7, 15)).toBeNull();
+    expect(objectionTo(14, 14)).toMatch(
+      /^n2:1 runs .* before 0.25.0: upgrade all nodes to 0.25.0 first, or stop/,
     );
   });
 });

@@ -2,7 +2,6 @@ import { slotOf, tagOf } from '../../../../cluster/ring/index.js';
 import { Effect, Failure } from '../../../../cluster/rpc/index.js';
 import { freeArgumentUpTo, type ReplyBytes, sliceOfArgument } from '../../../protocol/resp/index.js';
 import type { CommandRun } from '../command-run.js';
-import { hasChunks } from '../long-value.js';
 import { CommandPieces } from './pieces.js';
 
 /**
@@ -14,7 +13,7 @@ export const LONG_SET = { aboveBytes: 4 << 20, pieceBytes: 1 << 20 };
 /** Whether the command's value is written in pieces. Such a command runs alone on its connection. */
 export function isLongSet({ row, argv, server, isStaged }: CommandRun): boolean {
   const bytes = row.spec.valueAt === undefined ? 0 : argv[row.spec.valueAt].length;
-  return bytes > LONG_SET.aboveBytes && !isStaged && hasChunks(server);
+  return bytes > LONG_SET.aboveBytes && !isStaged && server.topology() !== null;
 }
 
 /**

@@ -274,7 +274,7 @@ export class ExecRun extends AtomicRun {
   get mayRestartLarge(): boolean {
     if (this.operation!.mayWait ? this.step === undefined : this.input.call === undefined) return false;
     const topology = this.executor.server.topology();
-    if (topology === null || topology.clusterLevel < ClusterLevel.OutgrownSteps) return false;
+    if (topology === null) return false;
     return (topology.alone || topology.hasSteps) && !this.isTrial && !this.isTried && !this.needs.hasRoom;
   }
 
