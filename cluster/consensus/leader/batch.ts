@@ -38,6 +38,8 @@ export interface BatchWorld extends LeaderWorld {
 
 /** The leader's state that a batch uses. */
 export interface BatchState {
+  /** The number of the leader's group of slots. */
+  readonly group: number;
   /**
    * The reply logs in memory, by id. The leader of a shard keeps them between batches, including
    * replies that are not saved in their keys. In a slot's own register, each batch starts with none.
@@ -294,6 +296,9 @@ export abstract class Batch {
 
   protected propose(entry: RecordEntry, record: KeyRecord, writer: number, hlc: number): void {
     const { db, key, record: own = null } = entry;
+    // Ballots order only the proposals of one register. Another shard's leader would not see this write in
+    // time, and both could answer from the same old record. `refusal` and `reachKey` keep such keys out.
+    assert(this.isOwn(entry), 'a proposal holds only keys of its own shard');
     assert(hlc > seenOf(own, writer), 'no dot is issued twice');
     const isChange = isHuge(record)
       ? own !== null && canBuildOn(own, record)
@@ -375,10 +380,18 @@ export abstract class Batch {
       return 'the command timed out while it was queued on the node that coordinates its key: try again';
     const now = world.now();
     for (const entry of entries) {
+      // `Registers.begin` has checked only the declared keys. A script may have added one since, for example
+      // if an older node sent it without any key while the cluster was getting shards.
+      if (!this.isOwn(entry)) return 'the command needs a key of another shard: try again';
       const reason = keyRefusal(entry, world, now);
       if (reason !== null) return reason;
     }
     return null;
+  }
+
+  private isOwn({ slot }: RecordEntry): boolean {
+    const topology = this.world.topology();
+    return topology.groupOf(slot) === topology.groupOf(this.state.group);
   }
 
   private view(entry: RecordEntry): KeyRecord | null {

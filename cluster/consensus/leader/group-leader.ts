@@ -193,6 +193,7 @@ export class GroupLeader extends Leader {
     const tasks = this.queue.first();
     const replyLogEntries = pinReplyLogs(world.store, tasks, this.slot);
     const batch = new ReadBatch(world, tasks, {
+      group: this.slot,
       replyLogs,
       replyLogEntries,
       knows: this.knowsSettled,
@@ -346,6 +347,7 @@ export class GroupLeader extends Leader {
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
     const batch = new GroupBatch(world, tasks, {
+      group: this.slot,
       replyLogs,
       replyLogEntries,
       knows,

@@ -94,6 +94,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
     const batch = new SlotStepBatch(world, tasks, {
+      group: this.slot,
       replyLogs: new Map(),
       replyLogEntries,
       knows,
@@ -151,6 +152,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
     const batch = new SlotBatch(world, tasks, {
+      group: this.slot,
       replyLogs: new Map(),
       replyLogEntries,
       knows,

@@ -9,6 +9,7 @@ import {
   drawnFirstKeys,
   KEYLESS_INCR,
   keylessAnswerLost,
+  keyOfAnotherShard,
   LAST,
   Shards,
 } from './scenes.js';
@@ -44,6 +45,10 @@ describe('a script that declares no key', () => {
 
   it.each(Object.entries(DRAWN_KEYS))('is served in Dynamo mode if its first key comes from %s', (_, key) => {
     expect(drawnFirstKeys(1, key, new ThreeNodes(1, { sharding: 'yes' }))).toEqual([]);
+  });
+
+  it("is refused by a register that is not its key's", () => {
+    expect(keyOfAnotherShard(1)).toEqual([]);
   });
 
   it('takes the key that RANDOMKEY gave it', () => {

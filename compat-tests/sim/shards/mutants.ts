@@ -1,3 +1,4 @@
+import { Batch } from '../../../cluster/consensus/leader/batch.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { AntiEntropy } from '../../../cluster/healing/anti-entropy/anti-entropy.js';
 import { SlowMembers } from '../../../cluster/membership/slow-members.js';
@@ -9,6 +10,7 @@ import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
 import {
   drawnFirstKeys,
   keylessAnswerLost,
+  keyOfAnotherShard,
   lastingBrokenLink,
   leaseOfLaterShard,
   outsiderDies,
@@ -46,6 +48,9 @@ export const shardMutants: readonly Mutant[] = [
           follow(topology);
         },
       ),
+  ),
+  inScene('shards: foreign key', 'a register writes a key of another shard', keyOfAnotherShard, () =>
+    replace(Batch.prototype, 'isOwn', () => () => true),
   ),
   inScene('shards: chance drawn anew', 'each try of a script gets other random numbers', drawnFirstKeys, () =>
     around<{ request: { needs?: { draws?: { forget(): void } } } }, [Topology]>(

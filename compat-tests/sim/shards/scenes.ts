@@ -1,6 +1,7 @@
 // Directed runs of clusters with several shards. Each returns its violations.
 import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import { slotOf, type Topology, tagOf } from '../../../cluster/ring/index.js';
+import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { grow } from '../growth/cut-scenes.js';
@@ -170,6 +171,35 @@ export function lastingBrokenLink(seed: number): readonly string[] {
 }
 
 export const KEYLESS_INCR = `EVAL return(redis.call('INCR','${LAST}')) 0`;
+
+/**
+ * A script arrives without its first key, as from a node of 0.26.0, and so at the register of the first
+ * shard. Meanwhile the key's own register counts it up.
+ */
+export function keyOfAnotherShard(seed: number): readonly string[] {
+  const scene = new Shards(seed);
+  const [leader, sender] = scene.world.replicasOf(LAST);
+  const undo = around<{ payload(): unknown; request: { encode(withKey: boolean): unknown } }, [Topology]>(
+    ForwardedRequest.prototype,
+    'followGroups',
+    (self, follow, topology) => {
+      self.payload = () => self.request.encode(false);
+      follow(topology);
+    },
+  );
+  const counts: string[] = [];
+  try {
+    for (let i = 0; i < 10; i++) {
+      const replies = [scene.send(sender, KEYLESS_INCR), scene.send(sender, `INCR ${LAST}`)];
+      counts.push(...replies.map((reply) => reply()).filter((reply) => !reply.includes('another shard')));
+    }
+  } finally {
+    undo();
+  }
+  scene.expect('the counts', counts.join(), counts.map((_, i) => i + 1).join());
+  scene.expect('the counter', scene.ask(leader, `GET ${LAST}`), String(counts.length));
+  return scene.violations;
+}
 
 /** The leader applies the lines, which count `LAST` up, and dies before its answer reaches their node. */
 export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2'): readonly string[] {
