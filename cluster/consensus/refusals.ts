@@ -13,3 +13,7 @@ export const DAMAGED =
   "NOQUORUM the key's stored value is damaged on one node, and too few replicas with an intact copy answered: start any nodes that are down, and try again";
 export const NOT_REPLICA =
   'NOQUORUM the command reached a node that no longer coordinates its key: try again';
+
+export function tooFewVoters(answers: number, needed: number): string {
+  return `NOQUORUM ${answers} of ${needed} needed replicas were able to confirm the command: check for nodes that are down, are still refilling a new disk, or have a disk or clock problem`;
+}

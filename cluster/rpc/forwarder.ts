@@ -261,6 +261,7 @@ export class Forwarder {
     const owner = this.ownerOf(request);
     if (request.isStep && this.needsReplyLog(request, owner)) return this.attemptStep(request, owner);
     const { laneEntry } = request;
+    // No reply log orders this write. Sent after a later one of its connection, it would overwrite that.
     if (laneEntry?.lane.isOvertaken(laneEntry, request.doubtful)) return this.fail(request, OVERTAKEN);
     if (laneEntry?.lane.admits(laneEntry, owner) === false) return this.waitInLane(request);
     if (owner === SELF) this.runPlainly(request);
@@ -327,11 +328,13 @@ export class Forwarder {
   }
 
   private idOf(request: ForwardedRequest, window: StepWindow): StepId {
+    // Every attempt has the same log and number, by which any leader recognises a step that was applied.
     if (request.window === null) {
       request.window = window;
       request.number = window.take();
     }
     const { laneEntry, number, doubtful, isOfSlot, shards } = request;
+    // The leader runs the step only if its log has this one. Steps that have ended need no such check.
     const after = laneEntry?.lane.lastStep ?? 0;
     if (laneEntry !== null) laneEntry.step = number;
     const { replyLog, floor } = window;
@@ -360,6 +363,7 @@ export class Forwarder {
       if (answer === null) this.failed(request, owner, failure!, id !== undefined);
       else if (isBounce(answer)) this.declined(request, owner, answer);
       else {
+        // Leaders may forget the reply only from here on. They then refuse late copies by the log's floor.
         request.window?.end(request.number);
         if (id !== undefined && laneEntry !== null) laneEntry.lane.answeredMs = this.elapsedMs();
         if (answer !== ALREADY_ANSWERED) request.answered(answer);
@@ -426,8 +430,10 @@ export class Forwarder {
    */
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
     if (bounce === OUTGROWN) return this.outgrown(request);
+    // The caller goes on with a plain write. After an attempt in doubt, that could apply the write twice.
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, JOINT_REFUSED);
+    // Every other bounce says that this attempt has not run, so even a request that is no step may go again.
     if (bounce === IN_DOUBT) request.lose();
     // A node that returns a step may have been deposed by one that had declined it.
     if (bounce === OUT_OF_TURN) request.passedBy?.clear();
@@ -446,6 +452,7 @@ export class Forwarder {
 
   private isLate(request: ForwardedRequest): boolean {
     const lane = request.laneEntry?.lane;
+    // A step deep in a pipeline is not late while the ones before it are being answered.
     if (lane !== undefined)
       request.deadline = Math.max(request.deadline, lane.answeredMs + this.requestTimeout());
     return request.deadline <= this.progress.cutoff();
@@ -467,11 +474,13 @@ export class Forwarder {
   }
 
   private failed(request: ForwardedRequest, owner: PeerId, failure: CallFailure, isStep: boolean): void {
+    // The request has not left this node.
     if (failure === 'crowded') {
       this.retryAt = 0;
       return this.wait(request, CALL_FAILURES[failure]);
     }
     const mayResend = isStep && !this.suspicion.crashesLeaders(request);
+    // The leader may have applied the step, or may yet. The reply log lets only one attempt take effect.
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
       request.lose();
       // Restart the timeout once, because most of it was spent on detecting that the leader is silent.
@@ -479,8 +488,11 @@ export class Forwarder {
         request.deadline = this.elapsedMs() + this.requestTimeout();
       request.hasLostLeader = true;
     } else if (!isStep && failure === 'connection-lost' && request.repeatable !== 'no') {
+      // Repeating is harmless, and the old coordinator asks before it starts a call of a lost connection
+      // (`IncomingCalls`). But no later error may say "not applied".
       if (request.repeatable === 'yes') request.doubtful = true;
     } else if (failure !== 'not-sent' && failure !== 'slow')
+      // Anything else may go again only if it never left, or is a read: `slow` ends no plain write.
       return this.fail(request, CALL_FAILURES[failure]);
     if (this.isLate(request)) return this.fail(request, CALL_FAILURES[failure]);
     this.counters.retried++;
@@ -511,17 +523,20 @@ export class Forwarder {
 
   private hasSteps({ isOfSlot, slot, shards }: ForwardedRequest): boolean {
     const topology = this.topology();
+    // With other groups the keys have another reply log, which knows nothing of earlier attempts.
     return isOfSlot ? hasSlotSteps(topology, slot) : topology.hasSteps && topology.shards === shards;
   }
 
   private fail(request: ForwardedRequest, failure: Failure): void {
     const { awaitsOutcome, doubtful, isStep } = request;
+    // A blocking pop may have taken an element, which an error would lose.
     if (awaitsOutcome && doubtful && isStep && this.hasSteps(request) && this.mayRetry(request)) {
       request.deadline = this.elapsedMs() + this.requestTimeout();
       return this.askAllAgain(request);
     }
     const { laneEntry } = request;
     request.window?.end(request.number);
+    // The failure describes only the last attempt. An earlier one may have been applied.
     const told = request.doubtful ? failure.doubted() : failure;
     laneEntry?.lane.leave(laneEntry, told.isNotApplied ? 'not applied' : 'in doubt');
     request.failed(told);

@@ -144,6 +144,7 @@ export class CommitLog {
   private syncFiles(end: Done): void {
     if (!this.otherUnsynced) return this.file.sync(end);
     const { file, other, turnedAt } = this;
+    // Recovery stops at a gap, so a synced frame is safe only if the end of the older file is synced too.
     other.sync((error) => {
       if (error !== null) return end(error);
       if (this.turnedAt === turnedAt) this.otherUnsynced = false;
@@ -246,8 +247,11 @@ export class CommitLog {
       let isAny = false;
       for (let frame = reader.next(); frame !== undefined; frame = reader.next()) {
         isAny = true;
+        // A frame is missing. Those behind it may build on it, as the deletion of a proposal does on its data
+        // rows, so they are dropped although they are intact.
         if (seqBefore(frame) >= next)
           return rest?.isTornTail === false ? rest : reader.behindGap(frame, next - 1);
+        // The database has this frame already, or it is a sync mark.
         if (frame.seq < next) continue;
         yield frame;
         next++;

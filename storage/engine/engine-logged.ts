@@ -120,6 +120,7 @@ export class LoggedEngine implements StorageEngine {
       const { seq, needsLog } = parseLogged(logged);
       this.seq = seq;
       this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
+      // A clean stop removes the log too. Only the database's row tells that from a log that was deleted.
       const absent = needsLog ? this.absentFiles() : [];
       if (absent.length === 0) return this.recover(done);
       // Opening the log creates its files, so the loss must be on the disk before that.
@@ -145,9 +146,12 @@ export class LoggedEngine implements StorageEngine {
       if (error !== null) this.log.close();
       done(error);
     };
+    // The database lacks no frame up to `seq`, because its own log was cut at the first hole
+    // (`recovery/cut-at-hole.ts`).
     this.replay(this.log.framesAfter(this.seq), (error) => {
       if (error !== null) return end(error);
       this.backlog = this.newBacklog();
+      // New frames must not follow a torn end, where the next recovery would stop before them.
       this.renew(end);
     });
   }
@@ -299,6 +303,7 @@ export class LoggedEngine implements StorageEngine {
     const appended = (error: Error | null): void => {
       if (error !== null || !sync) return end(error);
       log.sync((failure) => {
+        // The caller is told that the batch failed, so a replay must not find it.
         if (failure !== null) log.cut(from);
         end(failure);
       });
@@ -350,6 +355,8 @@ export class LoggedEngine implements StorageEngine {
     // An earlier sync may fail during the repair.
     const repaired: Done = (error) =>
       error === null && this.log.isBroken ? this.whenSound(done) : done(error);
+    // After a failed sync nobody knows which bytes of the log are on the disk. The rows are still in memory,
+    // so the database syncs them and the log begins anew.
     if (this.log.isBroken) this.renew(repaired);
     else this.backlog.settle(repaired);
   }
@@ -376,6 +383,8 @@ export class LoggedEngine implements StorageEngine {
       isOver = this.fill(batch, frames);
     });
     if (unreadable !== null || this.log.bytes === 0) return done(unreadable);
+    // The number shares a batch with its rows, and the log stays until `renew` has synced them. So this write
+    // needs no sync, and a crash during the replay only repeats a part of it.
     putLogged(batch, this.seq);
     batch.write(false, (error) => (error !== null || isOver ? done(error) : this.replay(frames, done)));
   }
@@ -401,6 +410,7 @@ export class LoggedEngine implements StorageEngine {
    * log is about to be emptied and later starts must still know.
    */
   private noteMissing(missing: DroppedLog | null, batch: WriteBatch): void {
+    // A harmless torn end must not hide earlier damage that is not repaired yet.
     if (missing === null || this.missing?.isTornTail === false) return;
     this.missing = missing;
     if (!missing.isTornTail) batch.put(MISSING_ROW, Buffer.from(JSON.stringify(missing), 'latin1'));

@@ -54,10 +54,13 @@ export class LogReader {
    */
   rest(recovered = this.last): DroppedLog | null {
     const left = this.file.size - this.at;
+    // Space is reserved ahead as zeros, so this is the normal end of a file.
     if (this.isZeroFrom(this.at)) return null;
     const length = this.nextLength() ?? 0;
     const end = this.at + Math.max(length, FRAME_HEADER_BYTES);
     const lastPage = Math.floor((this.at + length - 1) / PAGE_BYTES) * PAGE_BYTES;
+    // A power loss takes only unsynced bytes, on which no vote rests, and leaves zeros or a short file.
+    // Damage may have taken synced ones, so the node must then stop trusting its votes.
     const isTornTail =
       left < FRAME_HEADER_BYTES ||
       length > left ||

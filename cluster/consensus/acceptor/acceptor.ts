@@ -124,6 +124,7 @@ export class Acceptor {
       const proposal = decodeProposal(bytes, slot, ballot, this.store.writers);
       if (proposal !== undefined) this.held.hold(proposal);
       else if (changedKeys(bytes).length > 0) changes.push(saved);
+      // This node may have voted for the unreadable proposal, so it must recover its votes from the others.
       else doubt(slot);
     }
     if (changes.length > 0) this.restoreChanges(changes, doubt);
@@ -169,12 +170,16 @@ export class Acceptor {
   }
 
   prepare(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
+    // A node that has forgotten votes could be the only link between two majorities, and would hide a chosen
+    // proposal. Abstaining is always safe: to Paxos it is a lost message.
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
+    // Lower ballots are refused from here on, before the sync. If the sync fails, that was only too strict.
     promised.ballot = ballot;
     const answer = (vote: Vote): void => this.beforePromise(slot, ballot.proposer, () => done(vote));
+    // A leader prepares the same ballot again for each new key. That promise already survives a crash.
     if (compareBallots(promised.safe, ballot) >= 0) return answer({ vote: 'yes', promised: ballot });
     this.persist(slot, promised, promised.checking(answer));
   }
@@ -184,16 +189,23 @@ export class Acceptor {
     const { slot, ballot } = proposal;
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
+    // A ballot carries one proposal, so this is a resend, which the promise of the next ballot would refuse.
+    // The old vote holds even after a promise to a rival: that rival is told of the proposal or its records.
     if (compareBallots(ballot, promised.accepted) === 0)
       return this.acceptAgain(promised, promised.checking(done));
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
+    // A proposal that is held already takes no more room, and only deciding it can make room.
     if (this.isFull(slot, encoded.length) && !this.held.knows(proposal)) return done(NO_VOTE);
     const hasChanges = changedKeys(encoded).length > 0;
+    // A yes promises that the proposal survives a crash. A change does so only if its base is on disk too.
     const isSafe = !hasChanges || this.bases.areSafe(proposal);
     const row = isSafe ? { proposal, bytes: encoded } : ifReadable(() => rebased(proposal, this.store));
     if (row === undefined) return done(NO_VOTE);
     assert(compareBallots(ballot, promised.safe) >= 0, 'no ballot below a promise is accepted');
+    // A yes also promises the leader's next ballot, which saves that prepare phase. The leader needs no
+    // report, because this node accepts nothing between the two ballots. The proposal's row implies the
+    // promise.
     promised.ballot = nextBallot(ballot);
     promised.accepted = ballot;
     promised.kept = false;
@@ -206,7 +218,10 @@ export class Acceptor {
         // Do not vote yes on a proposal that this node has dropped as an orphan (one that can never be
         // chosen). That judgement may rest on versions that the proposer knows to be flushed.
         const vote = held.orphan ? NO_VOTE : kept;
+        // After a later ballot, these fields describe that ballot's vote.
         if (promised.waiting === waiting) {
+          // Readers may pass a proposal that this node never voted for (`WaitingReaders`). A failed write
+          // does not take back a vote under an earlier ballot.
           if (isFirstVote && kept === NO_VOTE) held.refused ??= 'vote';
           promised.waiting = null;
           promised.kept = vote.vote === 'yes';
@@ -321,6 +336,7 @@ export class Acceptor {
   /** Puts the promise into the commit that is about to delete a proposal's row, which may imply it. */
   private savePromise(slot: number): void {
     const promised = this.promises.get(slot);
+    // The slot was given up, and its promise with it (`forget`).
     if (promised === undefined) return;
     if (promised.savedSeq === this.store.rowsSeq && promised.saved === promised.ballot) return;
     promised.saved = promised.ballot;

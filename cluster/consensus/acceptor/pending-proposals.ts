@@ -37,13 +37,8 @@ import { WaitingReaders } from './waiting-readers.js';
 
 /**
  * Holds the proposals that this node has accepted until their outcome is known and stored. Data rows contain
- * only chosen versions and plain writes, so they reveal the outcome:
- * - If a record of one of its keys has seen its dot, the proposal was chosen. All of it is merged into the
- *   data rows.
- * - If a record has a serial version that the proposal has not seen, and has not seen the proposal, the
- *   proposal is an orphan. Had it been chosen, every later proposer would have built on it; and it had itself
- *   seen all that was chosen before.
- * - Otherwise the outcome is unknown, and a leader must propose it again (`leader.ts`).
+ * only chosen versions and plain writes, so they may reveal that a proposal was chosen, or that it is an
+ * *orphan*, which can never be chosen (`judge`). Otherwise a leader must propose it again (`leader.ts`).
  *
  * Guarantee: a chosen proposal's records are in data rows on disk before the proposal's own row is deleted.
  */
@@ -156,8 +151,10 @@ export class PendingProposals {
   hold(proposal: Proposal, isChange = false, row?: Buffer): Pending {
     const same = this.openWith(proposal);
     if (same === undefined) return this.holdNew(proposal, isChange, row);
+    // A new vote is on its way to the disk, so readers must wait for the proposal again.
     if (same.refused === 'vote') same.refused = null;
     const order = compareBallots(same.proposal.ballot, proposal.ballot);
+    // The caller has already put the new row, so one of the two rows always stands for the vote.
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
     if (order < 0)
       Object.assign(same, { proposal, isChange, row: undefined }).releases.push(...this.holdPages(proposal));
@@ -189,6 +186,8 @@ export class PendingProposals {
     this.bySlot.set(proposal.slot, plus(this.of(proposal.slot), alone));
     for (const entry of entries) {
       stateOf(entry).proposals = plus(proposalsOf(entry), alone);
+      // The proposal may be chosen and acknowledged before this node hears of it. So quorum reads of all its
+      // keys wait, and see neither an older state nor a part of it.
       entry.unsettled = true;
     }
     this.loadAndCheck(held);
@@ -239,6 +238,7 @@ export class PendingProposals {
    */
   chosen(round: Pick<Proposal, 'slot' | 'ballot'>, spreads: boolean): void {
     const held = this.under(round);
+    // This node has missed the round, or is done with it. Missed records come as a replicated write.
     if (held === undefined) return;
     // Set this even if the proposal is merged already: if the disk refuses the data rows, it is merged again.
     held.spreads ||= spreads;
@@ -362,7 +362,8 @@ export class PendingProposals {
     if (!held.open) return;
     held.checkedMs = this.elapsedMs();
     held.lacking = entries.findLastIndex(({ record }) => record === undefined);
-    // A record is damaged or not loaded. The proposal is checked again when that record arrives.
+    // A record is damaged or not loaded. It may be the one that proves the outcome, and a proposal is merged
+    // whole or not at all. The proposal is checked again when that record arrives.
     if (held.lacking !== -1) return;
     const outcome = held.chosen ? 'chosen' : this.judge(proposal.keys, entries);
     if (outcome === 'chosen') this.settle(held);
@@ -376,7 +377,14 @@ export class PendingProposals {
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
       const own = entries[i].record;
+      // A dot gets into a record only through its chosen proposal, or a later version of the same writer.
+      // That proves as much, because a key gets a new writer name after an orphan (`serial-names.ts`). One
+      // key decides for all, and outweighs newer versions of the others, which then came after the proposal.
       if (seenOf(own, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
+      // Serial versions in records are chosen. Had this proposal been chosen first, that version's leader
+      // would have built on it; to be chosen later, it would have to have seen that version. Versions that
+      // most replicas have forgotten prove nothing: flushed ones are ignored, and a client's old context
+      // cannot bring back a collected one (`admit-context.ts`). The writer's own earlier ones are all seen.
       if (own != null && !(hasOneWriter(own) && own.writer === writer))
         isOrphan ||= knowsMoreSerial(own.context, record.context, store.writers, store.flushedUpTo(db));
       isVoid &&= store.admit(db, record) === null;
@@ -387,6 +395,7 @@ export class PendingProposals {
   }
 
   private settle(held: Pending): void {
+    assert(!held.orphan, 'an orphan is never merged');
     held.open = false;
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
     // written. Records are committed promptly only if they must be sent to other replicas, hold much memory,
@@ -411,6 +420,7 @@ export class PendingProposals {
     this.whenKept(entries, (error) => {
       ended?.();
       assert(lastSeq <= this.store.committedSeq, 'a chosen proposal is kept until its data rows are logged');
+      // A majority must keep what was chosen, either as the proposal's row or as data rows.
       if (error === null) this.remove(held);
       else this.reopen(held);
     });
@@ -451,6 +461,8 @@ export class PendingProposals {
     const done: Done = (error) => {
       if (error !== null) this.undeleted.push({ proposal, held });
     };
+    // The row may be the only trace of a promise. The deletion itself needs no sync: a row that comes back
+    // after a crash is judged again.
     store.quietly(() => this.beforeDeletion(proposal.slot));
     // A long row waits in memory for a synced deletion, which keeps it out of the database (`SHORT_LIVED`).
     if (held.bytes + row.length > LONG_BYTES) store.whenOver(store.deleteSynced(row), done);

@@ -90,6 +90,8 @@ export class ProposalBases {
       const proposal = decodeProposal(bytes, slot, ballot, store.writers, rebuild);
       if (proposal === undefined || !isWhole) end(undefined);
       else if (this.areSafe(proposal)) end(proposal);
+      // If that commit fails, `Acceptor.accept` finds the base unsafe, and writes a row that does not need
+      // it.
       else whenLogged(store, entries, () => end(proposal));
     });
   }

@@ -54,12 +54,15 @@ export class Voter {
     const { request, epoch, slot, ballot, keys, since } = asked;
     const refuse = (vote: Vote): void => this.wire.sendPromise(peer, request, vote, [], [], []);
     if (!this.isAcceptorFor(slot, epoch)) return refuse(NO_VOTE);
+    // A recovery read promises nothing, and no leader counts it as a vote.
     if (ballot.round === 0)
       return this.acceptor.whenFewChangesWait(() => this.answerRecoveryRead(peer, asked));
+    // The leader's own rounds under this tenure were chosen with its vote, so it has their records.
     const isKnown = ({ ballot: { proposer, round } }: Proposal): boolean =>
       since !== undefined && proposer === ballot.proposer && round >= since;
     this.acceptor.prepare(slot, ballot, (vote) => {
       if (vote.vote !== 'yes') return refuse(vote);
+      // The report is made after the promise, so it has everything that this node accepts below the ballot.
       const entries = pinKeys(store, keys);
       const loaded = (): void => {
         // Report only undecided proposals. Those known to be chosen are already in the records.
@@ -109,6 +112,7 @@ export class Voter {
     const { slot, proposal } = proposed;
     if (proposal !== undefined && !this.inOrder.isBusy(peer, slot)) this.accept(peer, proposed, proposal);
     else {
+      // To Paxos the wait is a slow network: the ballot and the ring are checked when the vote is cast.
       const kept = { ...proposed, bytes: keepBuffer(proposed.bytes) };
       const handle = (done: () => void): void =>
         this.complete(peer, kept, MAX_FETCHES, () => {
@@ -187,6 +191,7 @@ export class Voter {
     const answer = (vote: Vote): void => this.wire.sendVote(peer, request, vote);
     if (!this.isAcceptorFor(slot, epoch)) answer(NO_VOTE);
     else if (proposal === undefined) answer({ vote: 'lacks', promised: NO_BALLOT });
+    // Storing the timestamp would drag this node's clock along with one that is wrong.
     else if (!this.admits(proposal)) answer(NO_VOTE);
     else this.acceptor.accept(proposal, bytes, answer);
   }
@@ -201,6 +206,7 @@ export class Voter {
     const voted = this.wire.readSettled(body);
     if (voted === undefined) return false;
     this.acceptor.whenVoted(voted.slot, voted.ballot, ({ vote }) => {
+      // Two votes are a majority only in the ring for which the leader checked that (`votesFirst`).
       if (vote === 'yes' && epoch === this.world.topology().epoch) this.acceptor.held.chosen(voted, false);
     });
     return true;
@@ -209,6 +215,8 @@ export class Voter {
   private onSettled(peer: number, body: FrameReader): boolean {
     const settled = this.wire.readSettled(body);
     if (settled === undefined) return false;
+    // Chosen is final, so the notice holds even from a deposed leader. If it is dropped, the records or a
+    // later round decide the proposal.
     this.runInOrder(peer, settled.slot, () => this.acceptor.held.chosen(settled, false));
     return true;
   }
@@ -234,6 +242,7 @@ export class Voter {
    */
   private isAcceptorFor(slot: number, epoch: number): boolean {
     const topology = this.world.topology();
+    // Majorities overlap only among replicas, never fallbacks, and only between neighbouring epochs.
     return topology.isReplica[slot] === 1 && topology.sizeOf(slot) > 1 && !topology.isPast(epoch);
   }
 }

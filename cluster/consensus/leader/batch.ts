@@ -244,6 +244,7 @@ export abstract class Batch {
     const isChanged = (entry: RecordEntry, i: number): boolean => {
       const [read, own] = [operation.places[i].found, this.view(entry)];
       if (own === read || own === null) return false;
+      // Only a write through the register spoils the run. A plain one becomes a sibling (`withPlainWrites`).
       return knowsMoreSerial(own.context, read?.context ?? [], store.writers, store.flushedUpTo(entry.db));
     };
     if (operation.suspension !== null && (!operation.suspension.isIntact || entries.some(isChanged)))
@@ -290,6 +291,7 @@ export abstract class Batch {
     const { wrote } = this.running;
     this.running = undefined;
     const { committedSeq } = this.world.store;
+    // A crash could still undo such a plain write, so the reply waits for its commit (`endTask`).
     task.sawUnlogged = !wrote && entries.some((entry) => entry.dirtySeq > committedSeq && !isChosen(entry));
     return wrote;
   }
@@ -300,6 +302,7 @@ export abstract class Batch {
     // time, and both could answer from the same old record. `refusal` and `reachKey` keep such keys out.
     assert(this.isOwn(entry), 'a proposal holds only keys of its own shard');
     assert(hlc > seenOf(own, writer), 'no dot is issued twice');
+    // Either form gives the same record. A replica that lacks the base of a change does not vote for it.
     const isChange = isHuge(record)
       ? own !== null && canBuildOn(own, record)
       : (isLarge(record) && isLarge(own)) || (keepsString(own, record) && this.mayLeaveOutString);
@@ -340,6 +343,7 @@ export abstract class Batch {
     const writer = names.of(db, key);
     const record = entry.record ?? null;
     const reading = hlc.next(now(), highestHlc(record));
+    // A missing key has no record to carry the dot. Its tombstone is marked, so that `WATCH` sees no change.
     const touched =
       record === null
         ? supersede(null, writer, reading, TOMBSTONE, NEVER_WRITTEN, 0, store.writers)

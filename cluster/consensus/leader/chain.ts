@@ -36,6 +36,7 @@ export class Chain {
   /** Adds the write of the chain key to the batch. */
   link(batch: Batch): void {
     const [root, head, next] = this.entries;
+    // The proposal that changes keys writes both, so it conflicts with those before it and those after it.
     batch.put(head, '');
     if (next === undefined) return;
     batch.put(next, '');

@@ -31,11 +31,14 @@ export class ReadBatch extends GroupBatch {
 
   private mayRunEarly({ operation, entries }: Task): boolean {
     const { knows, replyLogs, replyLogEntries } = this.state;
+    // Here `knows` also excludes keys with a pending proposal, which other clients may already have seen.
     if (!isRead(operation) || !entries.every(knows)) return false;
     const id = operation.request.step?.id;
     if (id === undefined) return true;
+    // A retry saves its reply in the log, which takes a round.
     if (id.isRetry || !(replyLogs.has(id.replyLog) || knows(replyLogEntries.get(id.replyLog)!))) return false;
     const replyLog = this.replyLogOf(id);
+    // Any other earlier step of the connection may be in the undecided round, and may have to run again.
     return !replyLog.hasRun(id.number) && (id.after === 0 || replyLog.noteOf(id.after)?.isEarly === true);
   }
 }

@@ -56,12 +56,14 @@ export class GroupBatch extends Batch {
     const { operation } = task;
     const id = operation.request.step?.id;
     const mustWait = task.isHeld || this.state.isBlocked(task, task.entries);
+    // A step waits with the one before it, or it would overtake that one.
     if (mustWait || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
       return this.hold(task, id);
     task.replay = undefined;
     task.publishes = false;
     this.checkSuspension(task);
     const replyLog = id && this.replyLogOf(id);
+    // The reply log comes before any refusal: "not applied" would be a lie after an earlier attempt.
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task);
     if (refusal !== null) return this.refuse(task, refusal);
@@ -71,6 +73,7 @@ export class GroupBatch extends Batch {
     operation.request.now = this.world.now();
     operation.obtain = null;
     const wrote = this.runOne(task);
+    // The run lacked something and has written nothing. It keeps its place in its connection's order.
     if (operation.obtain !== null) {
       pinAdded(task, this.world.store);
       this.state.lacks(task);
@@ -82,6 +85,7 @@ export class GroupBatch extends Batch {
     this.waiting.push(task);
     if (replyLog === undefined) return;
     task.publishes = operation.request.notices != null && !isRead(operation);
+    // The reply travels in the same proposal as the writes. So any later leader finds both or neither.
     this.noteAnswer(operation, replyLog, wrote || task.publishes);
   }
 
@@ -90,6 +94,8 @@ export class GroupBatch extends Batch {
    * out of order. Returns false if the step has to run.
    */
   private isDecided(task: Task, id: StepId, replyLog: ReplyLog): boolean {
+    // This is a late copy of a step that its sender is done with. The log may have forgotten its reply, so
+    // running it could apply it twice.
     if (!replyLog.admits(id)) {
       this.world.end(task, GIVEN_UP);
       return true;
@@ -104,13 +110,17 @@ export class GroupBatch extends Batch {
       return true;
     }
     if (task.replay !== undefined) {
+      // The reply may be only in memory. Unless it is saved, a late first attempt could run under the next
+      // leader, and change something there.
       if (id.isRetry) replyLog.keep(id.number);
+      // Even a logged reply waits for the round or confirmation, since it may come from this very batch.
       this.waiting.push(task);
       return true;
     }
     // The log may have forgotten the previous step if its sender is done with it. A suspended script has
     // passed this check when it began.
     if (id.after < replyLog.floor || task.operation.suspension !== null) return false;
+    // A read whose reply was dropped may run again, and must not see a later write of its connection.
     const isTooEarly = task.operation.isWrite && replyLog.isDropped(id.after);
     if (id.after === 0 || (replyLog.hasRun(id.after) && !isTooEarly)) return false;
     this.world.move(task, GIVEN_UP, OUT_OF_TURN);

@@ -125,8 +125,10 @@ export class GroupLeader extends Leader {
     const seesAll = world.topology().liveReplicas(this.slot) === world.topology().sizeOf(this.slot);
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
+    // The catch-up needs a majority of replicas that have promised, and only a new prepare phase gets them.
     if (!this.hasOwnPromise || !isMajority(world.topology(), this.slot, this.promised)) {
       if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.slot)) return;
+      // Ending the tenure would take it from under tasks that have run and are not yet answered.
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
       this.endTenure();
@@ -147,6 +149,7 @@ export class GroupLeader extends Leader {
   }
 
   private get isLinked(): boolean {
+    // Under one tenure the ballot rises only when a round is chosen.
     return this.ballot.round > this.linkRound;
   }
 
@@ -167,6 +170,8 @@ export class GroupLeader extends Leader {
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
     else giveBack(world, this.queue, (task) => isStep(task) && task.sinceMs < this.ledMs);
+    // Too few disks can store a vote, so no round will end. Reads that are sent again do without the register
+    // (`diskless-read.ts`), but a retry must first look into the reply log.
     if (lacksWriters(world.topology(), this.slot)) {
       this.doubts.returnSteps(world);
       giveBack(
@@ -188,6 +193,8 @@ export class GroupLeader extends Leader {
   private readEarly(): void {
     const { world, replyLogs, isBlocked, lacks } = this;
     this.hasNewReads = false;
+    // Unless the leader is steady, its records may lack a write that is or will be chosen. The reads then
+    // keep their places, and run in a normal batch.
     if (!this.isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this))
       return;
     const tasks = this.queue.first();
@@ -221,6 +228,7 @@ export class GroupLeader extends Leader {
   private confirm(tasks: readonly Task[]): void {
     const isFirst = this.confirming.length === 0;
     this.confirming = this.confirming.concat(tasks);
+    // Tasks that already wait may have to run again, and would then show a newer state than these later ones.
     if (isFirst) this.answerLeased();
     if (this.confirming.length > 0) this.checkTenure();
   }
@@ -232,6 +240,7 @@ export class GroupLeader extends Leader {
   }
 
   private checkTenure(): void {
+    // The running check began too early for the newer tasks. `confirmed` starts the next one.
     if (this.tenureCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
     this.beforeCheck = this.confirming.length;
@@ -243,6 +252,8 @@ export class GroupLeader extends Leader {
    */
   private answerLeased(): void {
     const { confirming, world } = this;
+    // The lease is checked after the tasks ran. While it holds, a majority withholds its promises from every
+    // rival (`read-lease/grants.ts`), so no other leader can have written.
     const asking = confirming.findIndex(({ operation }) => !world.isLeased(operation.request));
     const tasks = this.takeConfirming(asking === -1 ? confirming.length : asking);
     noteProgress(world, tasks[0]);
@@ -255,6 +266,7 @@ export class GroupLeader extends Leader {
       isMajority(this.world.topology(), this.slot, answers),
       'a majority confirms the tenure for a read',
     );
+    // A majority had promised no rival after these tasks ran, so no rival had chosen a write before they ran.
     const tasks = this.takeConfirming(this.beforeCheck);
     noteProgress(this.world, tasks[0]);
     for (const task of tasks) this.world.end(task, null);
@@ -305,6 +317,7 @@ export class GroupLeader extends Leader {
 
   /** The leader of a shard always catches up, as soon as its first proposal is chosen. */
   protected missed(): void {
+    // Before that, an earlier leader's proposal could still be chosen behind the comparison.
     if (this.isLinked) this.catchUp.goOn(this.tenure, this.promised);
   }
 
@@ -312,7 +325,9 @@ export class GroupLeader extends Leader {
     super.endTenure();
     this.isLinkWanted = false;
     this.tenureCheck.drop();
+    // These tasks may have read stale records. They wrote nothing, so they can run again.
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
+    // The logs in memory may have replies of a round that is never chosen, and lack those of a rival.
     this.replyLogs.clear();
     this.linkRound = Number.POSITIVE_INFINITY;
   }
@@ -337,6 +352,8 @@ export class GroupLeader extends Leader {
     const tasks = this.readyTasks(first, own);
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
+    // The next version of the chain key must be newer than its last. Following a timestamp that is far ahead
+    // would drag this node's clock along.
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
     const { replyLogs, isBlocked, lacks, lagging } = this;
@@ -363,6 +380,7 @@ export class GroupLeader extends Leader {
   private conclude(batch: GroupBatch, chain: Chain): void {
     batch.writeReplyLogs();
     if (batch.isTooLarge) {
+      // The writes vanish with the batch. The logs in memory and a suspended run may already rest on them.
       this.replyLogs.clear();
       this.suspended?.spoil();
       // The last operation made the batch too large. Fail it, and run the others again.
@@ -370,10 +388,14 @@ export class GroupLeader extends Leader {
       this.queue.putFirst(batch.waiting);
       return this.world.plan(this);
     }
+    // Before the first link even reads need a round. A replica outside the majority may hold an earlier
+    // leader's proposal, which could otherwise take effect after a read has shown that it did not.
     if (batch.written.size === 0 && this.isLinked) {
       this.confirm(batch.waiting);
       return this.world.plan(this);
     }
+    // Any two proposals then share a key, so choosing this one makes orphans of all that it has not seen. The
+    // same protects this batch's reads, whose keys therefore need not be proposed.
     chain.link(batch);
     assert(batch.written.has(chain.entries[1]), 'every proposal writes the chain key');
     this.beforeRound = this.confirming.length;
@@ -393,6 +415,7 @@ export class GroupLeader extends Leader {
     if (count > 0 && this.hasFetched) return tasks.slice(0, count);
     this.hasFetched = true;
     const unknown = [...own, ...entriesOf(tasks)].filter((entry) => !knows(entry));
+    // After the catch-up this node's disk has every chosen write. Before it, only a majority has.
     if (this.catchUp.isDone(this.tenure)) this.isLoading(unknown);
     else this.askFor(unknown);
     return [];

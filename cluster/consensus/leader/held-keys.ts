@@ -30,6 +30,8 @@ export class HeldKeys {
     const { hasSteps } = world.topology();
     const writes = hasSteps ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
     const now = world.now();
+    // Other reads are ordered before the script. But a reader must not find a key expired that the script
+    // still sees alive, and may extend.
     const isBlocked = entries.some(
       (entry) =>
         stateOf(entry).held && (writes || hold.hides(entry, now) || (!hasSteps && stateOf(entry).unstable)),

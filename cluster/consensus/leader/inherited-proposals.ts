@@ -77,6 +77,8 @@ export function adoptable(
 ): readonly ProposalKey[] {
   const contexts = entries.map(({ record }) => record?.context ?? []);
   const unseen = keys.filter(({ writer, hlc }, i) => hlcIn(contexts[i], writer) < hlc);
+  // One dot in the records proves that the whole proposal was chosen, whatever was written afterwards.
+  // Otherwise a serial version that it has not seen was chosen without it, and so in its place.
   const isOrphan =
     unseen.length === keys.length &&
     keys.some(({ db, record }, i) =>

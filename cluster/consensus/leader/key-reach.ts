@@ -34,6 +34,7 @@ export function reachKey(
   recordOf: (entry: RecordEntry) => KeyRecord | null | undefined,
 ): boolean {
   const { store } = world;
+  // Another slot may have another register, at the latest after the next split of the shards.
   if (slot !== entries[0]?.slot && !world.topology().unsharded) return false;
   const entry = store.pin(db, slot, key);
   const record = store.loadNow(entry) ? recordOf(entry) : undefined;

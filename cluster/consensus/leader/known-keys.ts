@@ -55,11 +55,14 @@ export class KnownKeys {
       // A failed group commit has dropped this record from the cache. It will be requested again.
       if (entry.record === undefined) continue;
       const tellers = countIntact(ask, i);
+      // The damaged record may be this majority's only copy of a chosen write.
       if (tellers < topology.majorityOf(slot)) {
         untold.push(entry);
         continue;
       }
       this.learn(entry, tenure);
+      // The record is safe if a majority holds it and no replica can hide a proposal. Otherwise it is written
+      // again if only a minority holds it, and once for each tenure if waiting has not brought all replicas.
       if (isHeld && isWhole && tellers === ask.answers.size) stateOf(entry).unstable = false;
       else if (!isHeld || (isHeard && !stateOf(entry).heard)) stateOf(entry).unstable = true;
       stateOf(entry).heard ||= isHeard;

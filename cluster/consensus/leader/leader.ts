@@ -8,7 +8,7 @@ import type { Vote } from '../acceptor/acceptor.js';
 import { isOpen } from '../acceptor/pending.js';
 import { loadLogged } from '../load-logged.js';
 import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
-import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
+import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING, tooFewVoters } from '../refusals.js';
 import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
@@ -115,10 +115,7 @@ export abstract class Leader {
       takeId: () => world.takeId(this),
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
-      hopeless: (answers, needed) =>
-        this.backOff(
-          `NOQUORUM ${answers} of ${needed} needed replicas were able to confirm the command: check for nodes that are down, are still refilling a new disk, or have a disk or clock problem`,
-        ),
+      hopeless: (answers, needed) => this.backOff(tooFewVoters(answers, needed)),
     });
   }
 
@@ -157,7 +154,10 @@ export abstract class Leader {
     this.queue.add(task);
   }
 
-  /** Starts the leader's next piece of work, unless it is still waiting for the previous one. */
+  /**
+   * Starts the leader's next piece of work, unless it is still waiting for the previous one. Any replica may
+   * lead, since ballots keep rivals apart. The pauses for a rival only let one of them finish.
+   */
   advance(): void {
     const hasYielded = this.suspended !== null && yieldLongScript(this.world, this.slot, this.queue);
     // A sender that cannot reach the coordinator sends the script here again. It needs a new ballot then.
@@ -181,12 +181,13 @@ export abstract class Leader {
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
     if (this.world.tenureVersion(this.slot) !== this.membershipVersion) {
-      // Other nodes may have coordinated plain writes. A new tenure number makes the leader read every key
-      // from a majority again.
+      // A replica came or went, so other nodes may have coordinated plain writes, which no ballot shows. The
+      // promises still hold. A new tenure number makes the leader read every key from a majority again.
       this.membershipVersion = this.world.tenureVersion(this.slot);
       if (this.tenure !== 0) this.tenure = this.world.takeTenure();
     }
     if (this.tenure === 0) return this.askFor(entriesOf(this.queue.first()));
+    // A client may have the reply to an inherited proposal, so nothing runs on records that lack it.
     if (this.inherited.any) return this.resolve();
     this.wanted = false;
     this.senders.parkUnanswered();
@@ -202,16 +203,14 @@ export abstract class Leader {
     this.heldKeys.park(this.queue, this.suspended !== null);
   }
 
-  // --- the prepare phase ---
-
   protected askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
     const { world, slot } = this;
     if (this.tenure === 0) {
-      // With a failing disk this node cannot vote. Preparing would only take the tenure from other leaders,
-      // again and again.
+      // With a failing disk this node cannot vote. Preparing would only keep deposing other leaders.
       if (world.store.writeError !== null) return this.handOn(NO_VOTES);
       const round = Math.max(this.ballot.round, world.acceptor.promised(slot).round) + this.backoff.lead;
+      // No other process has this ballot: `proposer` names the node and its synced count of starts.
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
     }
@@ -233,6 +232,11 @@ export abstract class Leader {
     this.backoff.wait(now);
   }
 
+  /**
+   * Takes the promises of a majority, which overlaps every majority that has chosen a proposal. The common
+   * acceptor accepted before it promised, or it would have refused. So each chosen write is among the
+   * reported proposals or in the records.
+   */
   private askEnds(ask: Ask): void {
     const { world } = this;
     assert(isMajority(world.topology(), this.slot, ask.answers), 'a tenure is promised by a majority');
@@ -253,6 +257,7 @@ export abstract class Leader {
     if (this.kept.some((entry) => untold.has(entry))) return this.backOff(DAMAGED);
     if (untold.size > 0) this.failWaiting(DAMAGED, needing(this.queue.waiting, untold));
     const asked = new Set(ask.entries);
+    // Only tasks that arrived before the question count. A later one may follow a rival's write.
     for (const task of ask.tasks) {
       task.confirmed = task.entries.every((entry) => asked.has(entry));
       task.isFresh ||= task.confirmed;
@@ -267,8 +272,6 @@ export abstract class Leader {
     this.inherited.add(proposal);
   }
 
-  // --- proposals inherited from earlier leaders ---
-
   /**
    * Resolves inherited proposals, highest ballot first. If a majority's records do not decide one, it may
    * have been chosen, so it is proposed again before anything else.
@@ -277,10 +280,12 @@ export abstract class Leader {
     const { store } = this.world;
     const entries = this.inherited.inOrder().flatMap(({ keys }) => pinKeys(store, keys));
     this.keep(entries);
+    // This needs no majority: a dot gets into this node's records only if its proposal was chosen.
     if (this.inherited.dropCovered(entries)) {
       this.keep([]);
       return this.advance();
     }
+    // This does: the write that makes a proposal an orphan may be one that this node has missed.
     const unknown = [...new Set(entries)].filter((entry) => !this.isKnown(entry));
     if (unknown.length > 0) return this.askFor(unknown);
     const adopted = this.inherited.takeNext(entries, store);
@@ -300,8 +305,6 @@ export abstract class Leader {
     for (const entry of before) this.world.store.unpin(entry);
   }
 
-  // --- running ---
-
   /**
    * Runs the next queued operations, or fetches the records that they need. Called only when the leader holds
    * a tenure and is not busy.
@@ -312,7 +315,11 @@ export abstract class Leader {
   private readonly isKnown = (entry: RecordEntry): boolean =>
     stateOf(entry).tenure === this.tenure && entry.record !== undefined;
 
-  /** Whether the entry holds the key's latest record, as all do once the leader has caught up. */
+  /**
+   * Whether the entry holds the key's latest record, as all do once the leader has caught up. A rival may
+   * have written the key since. But then a majority refuses this ballot, and the round or confirmation that
+   * precedes a reply fails. Under a read lease no rival gets that far.
+   */
   protected readonly knows = (entry: RecordEntry): boolean => {
     if (entry.record === undefined || this.tenure === 0) return false;
     if (stateOf(entry).tenure === this.tenure) return true;
@@ -394,18 +401,22 @@ export abstract class Leader {
     return left.length > 0;
   }
 
+  /**
+   * Starts a round. This node's acceptor gets the proposal before any other. So it holds whatever may be
+   * chosen, and can report the outcome after a lost round (`resolved`).
+   */
   protected propose(keys: Proposal['keys'], tasks: Task[]): void {
     const { world } = this;
     assert(this.tenure !== 0, 'a leader proposes only under a tenure');
     assert(compareBallots(this.ballot, this.lastProposed) > 0, 'a ballot carries only one proposal');
+    assert(tasks.length === 0 || !this.inherited.any, 'inherited proposals are resolved before new ones');
     this.lastProposed = this.ballot;
     const proposal = { slot: this.slot, ballot: this.ballot, keys };
     const round = new LeaderRound(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
     this.wanted = false;
-    // Queued tasks need a new confirmation of the tenure by a majority, because theirs may be stale after
-    // this round.
+    // Queued tasks need a new confirmation of the tenure, because theirs may be stale after this round.
     for (const task of this.queue.waiting) task.confirmed = false;
     let refused: Vote | null = null;
     let isNow = true;
@@ -419,6 +430,7 @@ export abstract class Leader {
       else this.voted(round, world.topology().self, vote);
     });
     isNow = false;
+    // The acceptor may have decided the proposal at once, which has ended the round.
     if (this.round !== round) return;
     if (refused !== null) return this.refusedHere(round, refused);
     if (!isVoteFirst) round.send(bytes, false);
@@ -445,10 +457,15 @@ export abstract class Leader {
 
   private voted(round: LeaderRound, peer: number, { vote, promised }: Vote): void {
     if (this.round !== round) return;
+    // The others might still choose the proposal. Giving up is safe, because its tasks wait for the outcome.
     if (vote === 'no') return this.lose(promised);
     if (round.count(peer, vote)) this.roundMayEnd(round);
   }
 
+  /**
+   * A majority counts only while its votes are fresh. A voter that has lost its disk recovers from the others
+   * once old rounds are over. If its vote counted after that, only a minority might hold a chosen proposal.
+   */
   private roundMayEnd(round: LeaderRound): void {
     if (this.round !== round) return;
     if (round.time.hasMajority) {
@@ -464,21 +481,22 @@ export abstract class Leader {
     const { world } = this;
     assert(isMajority(world.topology(), this.slot, round.yes), 'a proposal is chosen by a majority');
     this.leave('proposing');
+    // Each yes has also promised the next ballot, so the tenure goes on without a prepare phase.
     this.ballot = nextBallot(round.proposal.ballot);
     noteProgress(world, round.tasks[0] ?? this.queue.waiting[0]);
     const isTold = this.commitNotifier.chosen(round);
     world.acceptor.held.chosen(round.proposal, !isTold);
+    // The replies need not wait for data rows: a majority has synced the proposal, and keeps it until then.
     for (const task of outOfDoubt(round.tasks)) world.end(task, null);
     this.queue.recall();
     world.plan(this);
   }
 
-  // --- losing ---
-
   /**
    * Gives up the tenure, for example because another node leads or the round cannot finish. `promised` is the
    * rival's ballot, or `NO_BALLOT` if none is known. The outcome of the current round, if any, is then in
-   * doubt.
+   * doubt. Any later leader may adopt its proposal. Until that is decided, running its tasks again could
+   * apply them twice, and "not applied" could be a lie.
    */
   protected lose(promised: Ballot): void {
     const { world, round } = this;
@@ -486,6 +504,7 @@ export abstract class Leader {
     if (round !== null) world.over(round.id);
     this.leave('proposing');
     this.endTenure();
+    // The acceptors still hold these, and report them again to the next tenure.
     this.inherited.clear();
     this.keep([]);
     if (round !== null) {
@@ -517,7 +536,8 @@ export abstract class Leader {
 
   /**
    * Passes all waiting tasks on to another replica, because this node cannot lead. Tasks that can go nowhere
-   * else fail with `reason`.
+   * else fail with `reason`. "Not applied" is true of queued tasks: those whose proposal may be chosen are in
+   * `round` or `doubts`.
    */
   protected handOn(reason: string): void {
     this.wanted = false;
@@ -528,16 +548,15 @@ export abstract class Leader {
 
   /**
    * Called when a proposal that this node holds turns out to be chosen, or to be an orphan, which can never
-   * be chosen.
+   * be chosen. An orphan's tasks can therefore run again.
    */
   resolved(proposal: Proposal, chosen: boolean): void {
-    // The current round's proposal was decided before its votes came in, normally by another leader.
+    // The round was decided before its votes came in, normally by a rival. Its tasks join the doubts.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
     this.duel.end();
     const tasks = outOfDoubt(this.doubts.takeOut(() => true, proposal));
     if (tasks.length === 0) return;
     if (chosen) for (const task of tasks) this.world.end(task, null);
-    // The proposal is an orphan and was certainly not applied, so run its tasks again.
     else this.queue.putFirst(tasks);
     this.world.plan(this);
   }

@@ -138,6 +138,7 @@ export class PreparePhase implements Question {
       const proposals = world.acceptor.held.of(slot).map(({ proposal }) => proposal);
       this.take(ask, world.topology().self, { ...vote, proposals, records: [] });
     });
+    // This node's own acceptor may have refused at once.
     if (this.ask !== ask) return;
     for (const peer of otherReplicas(world.topology(), slot)) this.send(ask, peer);
     this.mayEnd(ask);
@@ -189,9 +190,13 @@ export class PreparePhase implements Question {
   }
 
   protected take(ask: Ask, peer: number, answer: AskAnswer): void {
+    // A resend brings duplicates. The first promise stands: a later rival shows when the next round is
+    // refused.
     if (this.ask !== ask || ask.answers.has(peer)) return;
     ask.time.heard(peer);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
+    // This node cannot rebuild a proposal that the replica has reported. It may be a chosen one, so the
+    // promise does not count without it.
     if (answer.vote === 'lacks' && this.wasAskedWhole(peer)) this.fetchBases(ask, peer, answer.changes!);
     else if (answer.vote === 'lacks') this.askWhole(ask, peer);
     else if (answer.vote === 'yes') {
@@ -274,11 +279,14 @@ export class PreparePhase implements Question {
     if (ask.time.hasMajority) {
       const { lasted } = ask.time;
       const { slot } = this;
+      // Both waits may end at any time. Without the further replicas, `KnownKeys` has a record written again
+      // before it is shown, and refuses a key that has no majority of intact records.
       if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), slot, ask)) return;
       const isUntold =
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
         ask.entries.some((_, i) => countIntact(ask, i) < needed);
       if (isUntold && awaited(topology(), slot, ask).length > 0) return;
+      // An old promise may be that of a replica that has lost its disk since, and has recovered without it.
       if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;
       for (const entry of ask.entries) entry.pins++;
       this.drop();

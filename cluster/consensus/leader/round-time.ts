@@ -77,6 +77,8 @@ export class RoundTime {
   /** Whether a majority that includes this node has voted yes. */
   get hasMajority(): boolean {
     const topology = this.world.topology();
+    // Paxos would take any majority. But the leader runs the next operations on its own records, and judges
+    // lost rounds by its own acceptor, so that acceptor must miss nothing.
     return this.voted.size >= topology.majorityOf(this.slot) && this.voted.has(topology.self);
   }
 

@@ -137,7 +137,8 @@ export class LeaderRound {
       this.yes.add(peer);
     } else {
       this.failed.add(peer);
-      // This node's disk may not have the proposal, so its keys need new writer names.
+      // This node's disk may not have the proposal. A later version under the same writer name would claim to
+      // have seen it, and acceptors would take that as proof that it was chosen.
       if (peer === world.topology().self) world.names.orphaned(proposal.keys);
     }
     return true;

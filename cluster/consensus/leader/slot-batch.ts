@@ -73,6 +73,7 @@ export class SlotBatch extends Batch {
     // A joint write gets an overlay of its own, which is discarded if the write turns out to be too large.
     if (request.isJoint) this.written = new Overlay(written);
     const wrote = this.runOne(task);
+    // A later leader may adopt this proposal. It must become an orphan if a key that was only read changes.
     if (wrote) for (const entry of entries) if (!this.written.has(entry)) this.touch(entry);
     const isTooLarge = request.isJoint && this.bytes - bytes > MAX_JOINT_BYTES;
     if (request.isJoint && !isTooLarge) this.written.commit();
@@ -124,6 +125,8 @@ export class SlotBatch extends Batch {
       !confirmed ||
       (!isJoint && entries.some((entry) => !stateOf(entry).heard && !this.written.has(entry)))
     ) {
+      // No round covers this read. A rival may have written its keys, or a replica that the leader has not
+      // waited for may hold a write in doubt. So it runs again after the next prepare request.
       task.confirmed = false;
       task.readsOnly = true;
       task.passedOver = true;

@@ -69,8 +69,11 @@ export class SlotLeader extends Leader {
    */
   private freshTasks(tasks: readonly Task[]): readonly Task[] {
     const { hasSerialWrites, hasSloppyMajorities, clusterLevel } = this.world.topology();
+    // In a cluster that sharded itself before 0.26.0, all writes at a majority go through the register.
     if (hasSerialWrites && !hasSloppyMajorities && clusterLevel >= ClusterLevel.SerialOverwrites)
       return tasks;
+    // The leader must ask first. A voter's objection to the proposal would come too late: this node has
+    // accepted it by then, and a successor could not tell it from a chosen one.
     const count = tasks.findIndex(({ isFresh, operation }) => !isFresh && !operation.request.isJoint);
     if (count === -1) return tasks;
     const mayRun = count > 0 && !this.hasRunSinceAsk;
@@ -164,6 +167,7 @@ export class SlotLeader extends Leader {
     this.queue.putAside(batch.beaten);
     if (batch.isTooLarge) return this.refuseLast(batch);
     if (batch.written.size > 0) return this.proposeAll(batch);
+    // `SlotBatch.place` has let only confirmed tasks through, and none of their records needed a rewrite.
     for (const task of batch.waiting) world.end(task, null);
     if (!batch.lacksRoom) this.advance();
   }

@@ -47,6 +47,7 @@ export class SuspendedTask implements KeySource {
 
   reach(db: number, slot: number, key: string): boolean {
     return reachKey(this.task, this.world, db, slot, key, (entry) =>
+      // A pending proposal may still change the key. Once the run holds it, no later batch does (`HeldKeys`).
       !entry.unsettled && this.host.knows(entry) ? entry.record : undefined,
     );
   }

@@ -94,6 +94,8 @@ function cutsOfLogs(logs: readonly string[], syncedSeq: SyncedSeq): Cut[] {
   const applied = appliedAround(logs, hole);
   // A hole among synced batches is damage. A cut would add to the loss, since the commit log lacks them.
   if (applied !== undefined && synced !== undefined && applied.seq < synced) return [];
+  // A power loss leaves no wrong bytes. A cut there is still harmless if the commit log is known to have
+  // everything behind it. Later logs are emptied too, since their batches lie behind the hole.
   const isUnsynced = hole.kind !== 'garbled' || (applied?.isBefore === true && synced !== undefined);
   return isUnsynced ? logs.slice(hole.index).map((path, i) => [path, i === 0 ? hole.at : 0]) : [];
 }
