@@ -49,6 +49,8 @@ export const ClusterLevel = {
   RawRows: 21,
   /** From this level, a node that copies asks the members how slow their clients are (`healing/pace/`). */
   Slowdowns: 21,
+  /** From this level, a stream compares the sums of slots before their leaves (`Depth.Present`). */
+  SlotSums: 22,
 } as const;
 
 /**
