@@ -211,14 +211,15 @@ export class ClusterKeyspace implements NodePart {
     const slot = Math.floor(cursor / HASHES);
     if (slot >= SLOTS) return done(null, 0, []);
     const hash = cursor % HASHES;
-    const { membershipVersion } = this.node.topology;
+    const { membershipVersion, epoch } = this.node.topology;
     const server = this.serverOf(slot);
     if (server === NOBODY) return done(unreachable(slot), 0, []);
     const end = Math.min(endSlot, this.endOfRun(slot, server));
     if (server === SELF) {
       this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, keys, next) => {
-        // After a local read error, retry if another replica has taken over some of these slots.
-        if (failure !== null && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
+        // After a read error or a ring change, retry if another replica has taken over some of these slots.
+        const isDoubtful = failure !== null || this.node.topology.epoch !== epoch;
+        if (isDoubtful && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
           return this.scanBefore(endSlot, db, cursor, count, done, until, filter);
         done(failure, next, keys);
       });
@@ -304,7 +305,11 @@ export class ClusterKeyspace implements NodePart {
       end();
     };
     for (const [server, slots] of slotsOf) {
-      if (server === SELF) this.local.size(db, slots, add);
+      if (server === SELF)
+        this.local.size(db, slots, (keys) => {
+          moved ||= this.hasLost(slots);
+          add(keys);
+        });
       else
         this.askSize(server, db, slots, (answer, failure) => {
           if (answer === FILLING) learnt = true;
@@ -364,7 +369,7 @@ export class ClusterKeyspace implements NodePart {
       if (objection !== null) return reply(objection);
       const request = { db, from: slot * HASHES + hash, end, count, type: type as VersionType | undefined };
       this.local.scan(request, (failure, keys, next) => {
-        if (failure === null) reply(foundText(next, keys));
+        if (failure === null && !this.hasLost(slots)) reply(foundText(next, keys));
         else reply(this.objection(slots, kind === Query.ScanAnyway) ?? '');
       });
     } else if (kind === Query.ScanSlots) {
@@ -380,7 +385,7 @@ export class ClusterKeyspace implements NodePart {
       if (db === undefined) return reply('');
       const objection = this.objection(slots, kind === Query.SizeAnyway);
       if (objection !== null) return reply(objection);
-      this.local.size(db, slots, (keys) => reply(JSON.stringify(keys)));
+      this.local.size(db, slots, (keys) => reply(this.hasLost(slots) ? MOVED : JSON.stringify(keys)));
     } else if (kind === Query.CoordinatorScan) {
       this.walks.answerScan(payload, reply);
     } else if (kind === Query.CoordinatorSize) {
@@ -415,8 +420,14 @@ export class ClusterKeyspace implements NodePart {
    */
   private objection(slots: readonly number[], anyway: boolean): string | null {
     const { node } = this;
-    if (!node.ready || slots.some((slot) => slot >= SLOTS || !isPlaced(node.topology, slot))) return MOVED;
+    if (!node.ready || this.hasLost(slots)) return MOVED;
     return anyway || slots.every((slot) => node.topology.isSource(slot)) ? null : FILLING;
+  }
+
+  /** A walk asks again at its end, because a ring change may have dropped rows under it. */
+  private hasLost(slots: readonly number[]): boolean {
+    const { topology } = this.node;
+    return slots.some((slot) => slot >= SLOTS || !isPlaced(topology, slot));
   }
 
   private isFilling(peer: number): boolean {
