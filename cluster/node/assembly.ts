@@ -381,7 +381,7 @@ export class Assembly {
   private makePace(): StreamPace {
     return new StreamPace({
       settings: this.inputs.settings,
-      limit: this.add(new LatencyLimit(this.context, this.node.latency)),
+      limit: this.add(new LatencyLimit(this.context, this.node.latency, this.node.coordinator.counters)),
       served: () => servedBy(this.node.coordinator, this.node.replica) + this.registers.held.taken,
       busy: this.inputs.busy,
     });

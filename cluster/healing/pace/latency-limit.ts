@@ -1,4 +1,4 @@
-import type { NodeContext } from '../../node-part.js';
+import { type NodeContext, TICK_MS } from '../../node-part.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
 import { type LatencyMeter, UNMEASURED } from './latency-meter.js';
@@ -29,6 +29,9 @@ export class LatencyLimit {
   private rate = FIRST_RATE;
   private isMeasured = false;
   private copiedBytes = 0;
+  /** It is infinite after a rest, whose gap is no delay. */
+  private tickDueMs = Number.POSITIVE_INFINITY;
+  private isResting = false;
   private windowFromMs = 0;
   private copyingUntilMs = 0;
   /** Until then a copy on some member may be slowing down this node's commands. */
@@ -38,6 +41,7 @@ export class LatencyLimit {
   constructor(
     private readonly context: Pick<NodeContext, 'topology' | 'transport' | 'clock'>,
     private readonly meter: LatencyMeter,
+    private readonly counters: { readonly shortReads: number },
   ) {}
 
   /** Undefined while no member is known to have commands whose latency can be measured. */
@@ -49,7 +53,14 @@ export class LatencyLimit {
     this.copiedBytes += bytes;
   }
 
+  restChanged(isResting: boolean): void {
+    this.isResting = isResting;
+    this.tickDueMs = Number.POSITIVE_INFINITY;
+  }
+
   tick(_nowMs: number, elapsedMs: number): void {
+    this.meter.addShortReads(this.counters.shortReads, elapsedMs - this.tickDueMs);
+    if (!this.isResting) this.tickDueMs = elapsedMs + TICK_MS;
     const tookMs = elapsedMs - this.windowFromMs;
     if (tookMs < WINDOW_MS) return;
     if (this.copiedBytes >= COPY_BYTES) this.copyingUntilMs = elapsedMs + FRESH_MS;

@@ -21,15 +21,25 @@ export class LatencyMeter {
   slowdown = UNMEASURED;
   private readonly counts = new Uint32Array(BUCKETS);
   private commands = 0;
+  private shortReads = 0;
   private thinWindows = 0;
   /** An average of buckets, and so a geometric mean, which a single stall hardly moves. */
   private usualBucket = 0;
   private usualWindows = 0;
 
-  add(tookMs: number): void {
+  add(tookMs: number, commands = 1): void {
     const bucket = Math.floor(BUCKETS_PER_DOUBLING * Math.log2(1 + Math.max(0, tookMs)));
-    this.counts[Math.min(BUCKETS - 1, bucket)]++;
-    this.commands++;
+    this.counts[Math.min(BUCKETS - 1, bucket)] += commands;
+    this.commands += commands;
+  }
+
+  /**
+   * Call this on each tick, with the number of reads that the short way has answered so far. Such a read
+   * waits only in its socket, where nothing can time it. The tick has waited for the same thread.
+   */
+  addShortReads(total: number, tickLateMs: number): void {
+    if (total > this.shortReads) this.add(tickLateMs, total - this.shortReads);
+    this.shortReads = total;
   }
 
   /** Ends a window. `isUsual` is false if a copy may have slowed its commands down. */
