@@ -78,6 +78,22 @@ describe('slots that come to a node', () => {
     expect(new Set(streams.map(({ peer }) => peer)).size).toBeGreaterThan(2);
   });
 
+  it('come from three replicas at once without clients, and all arrive though one of them fails', () => {
+    const { ring, slots } = joining();
+    const node = ring.nodes[3];
+    const filled = slots.filter((_, i) => i % 200 === 0);
+    fill(ring, filled);
+    Object.assign(node.pace, { allowsLongBatches: true, isAutomatic: true });
+    ring.lost = (from) => from === 1;
+    ring.pass(3000);
+    expect(node.migrationTasks.facts()).toMatchObject({ done: false, left: 256 });
+    ring.down(1);
+    ring.pass(1000);
+    expect(node.migrationTasks.facts()!.done).toBe(true);
+    expect(filled.filter((slot) => node.keys(slot) === 0)).toEqual([]);
+    expect(node.streams.flatMap(({ slots }) => slots)).toHaveLength(slots.length + 256);
+  });
+
   it('come from those that are up, and wait for a replica if there is none', () => {
     const { ring, slots } = joining();
     fill(ring, slots.slice(0, 4));

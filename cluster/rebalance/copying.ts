@@ -24,6 +24,8 @@ const SHORT_MS = 60_000;
  */
 const STEADY_SHARE = 0.5;
 const MAX_PASSES = 5;
+/** Without clients, so many replicas send at once. Some then read their disks while this node stores rows. */
+const SOURCES_IF_IDLE = 3;
 
 /**
  * Copies the slots that this node gains, while their old replicas keep serving alone. Each slot is compared
@@ -36,14 +38,15 @@ const MAX_PASSES = 5;
 export class Copying implements MigrationTask {
   done: boolean;
   readonly total: number;
-  /** The slots that the current pass over all gained slots has not copied yet. */
+  /** The slots that the current pass over all gained slots has yet to ask for. */
   private todo: Set<number>;
   private pass = 1;
   private found = 0;
   /** When the current pass began. */
   private beganMs: number | undefined;
   private tookBeforeMs = Number.POSITIVE_INFINITY;
-  private busy = false;
+  /** The number of slots in the running stream with each peer. */
+  private readonly running = new Map<number, number>();
   private elapsedMs = 0;
   private readonly slots: readonly number[];
   private readonly backoff = new PeerBackoff();
@@ -62,35 +65,50 @@ export class Copying implements MigrationTask {
 
   /** The number of slots that have not been copied even once. */
   get left(): number {
-    return this.pass === 1 ? this.todo.size : 0;
+    return this.pass === 1
+      ? [...this.running.values()].reduce((sum, slots) => sum + slots, this.todo.size)
+      : 0;
   }
 
   tick(elapsedMs: number): void {
     this.elapsedMs = elapsedMs;
     this.beganMs ??= elapsedMs;
-    if (!this.done && !this.busy) this.next();
+    this.next();
   }
 
   private next(): void {
+    const { allowsLongBatches, isAutomatic } = this.world.pace;
+    const most = allowsLongBatches && isAutomatic ? SOURCES_IF_IDLE : 1;
+    for (let free = most - this.running.size; free > 0 && !this.done; free--) this.beginStream();
+  }
+
+  private beginStream(): void {
     const topology = this.world.topology();
     const may = (one: number): boolean =>
-      topology.alive[one] === 1 && !topology.gone.has(one) && this.backoff.isOver(one, this.elapsedMs);
+      !this.running.has(one) &&
+      topology.alive[one] === 1 &&
+      !topology.gone.has(one) &&
+      this.backoff.isOver(one, this.elapsedMs);
     const peer = peerWithMostSlots(this.todo, (slot) => topology.sources(slot), may);
     if (peer === undefined) return;
     const some = nextBatch(this.todo, (slot) => topology.sources(slot).includes(peer));
-    this.busy = this.world.streams.streamWith(peer, some, 'pull', (end) => this.ended(peer, some, end));
+    if (!this.world.streams.streamWith(peer, some, 'pull', (end) => this.ended(peer, some, end))) return;
+    this.running.set(peer, some.length);
+    for (const slot of some) this.todo.delete(slot);
   }
 
   private ended(peer: number, slots: readonly number[], end: StreamEnd): void {
-    this.busy = false;
+    this.running.delete(peer);
     this.backoff.ended(peer, end, this.elapsedMs);
     this.found += end.keysDiffering;
-    if (end.failure !== null) return;
+    if (end.failure !== null) {
+      this.todo = new Set([...slots, ...this.todo]);
+      return;
+    }
     // Leave failed keys to the `sealed` phase. Repairing a damaged key might need the very replicas that this
     // change removes.
-    for (const slot of slots) this.todo.delete(slot);
-    if (this.todo.size === 0) this.endPass();
-    if (!this.done) this.next();
+    if (this.todo.size + this.running.size === 0) this.endPass();
+    this.next();
   }
 
   private endPass(): void {

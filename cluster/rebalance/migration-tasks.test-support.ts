@@ -36,6 +36,7 @@ export class MigrationNode extends ReplicaBench {
   readonly streams: { readonly peer: number; readonly slots: readonly number[] }[] = [];
   /** Is told the number of each stream as it begins. */
   onStream: (number: number) => void = () => {};
+  readonly pace = new TokenBucket(() => this.streamThrottle);
   isWhole = true;
   writeQuorum: Level = QUORUM;
 
@@ -64,7 +65,7 @@ export class MigrationNode extends ReplicaBench {
       identityOf: (peer) => this.identities[peer] ?? '',
       writeQuorum: () => this.writeQuorum,
       requestTimeout: () => REQUEST_MS,
-      pace: new TokenBucket(() => this.streamThrottle),
+      pace: this.pace,
       forgot: (record) => this.forgotten.push(record),
       log: QUIET,
     });

@@ -101,7 +101,7 @@ const range = (out: FrameWriter, what: number, slot: number, from = 0, to = 0xff
 
 describe('an invalid repair message closes the connection', () => {
   it.each<[string, number, (out: FrameWriter) => void]>([
-    ['a depth that does not exist', Message.TreeAsk, (out) => out.u8(5)],
+    ['a depth that does not exist', Message.TreeAsk, (out) => out.u8(6)],
     ['a root of places', Message.TreeAsk, (out) => [out.u8(Depth.Root), out.u16(1)]],
     ['a group that does not exist', Message.TreeAsk, (out) => [out.u8(Depth.Slots), out.u16(128)]],
     ['a slot that does not exist', Message.TreeAsk, (out) => [out.u8(Depth.Leaves), out.u16(16384)]],

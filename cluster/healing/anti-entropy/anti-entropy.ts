@@ -104,8 +104,8 @@ const RING_CHANGED = 'the ring has changed';
  * cost grows with the differences, not with the amount of data. In each pair, the node whose name sorts first
  * starts the rounds. A node leads one session at a time, and answers one other.
  *
- * In addition, one *stream* can run at a time. A stream compares slots that move to or from this node with
- * one of their replicas (see `rebalance`).
+ * In addition, one *stream* can run with each peer. A stream compares slots that move to or from this node
+ * with one of their replicas (see `rebalance`).
  */
 export class AntiEntropy {
   readonly rests = true;
@@ -128,7 +128,7 @@ export class AntiEntropy {
   private readonly sharedWith: SharedSlots[] = [];
   private orders: Order[] = [];
   private session: RepairSession | undefined;
-  private stream: RepairSession | undefined;
+  private readonly streams = new Map<PeerId, RepairSession>();
   private readonly streamer: Worker;
   private stopped = false;
 
@@ -160,6 +160,7 @@ export class AntiEntropy {
       isIdle: () => options.pace.allowsLongBatches === true,
       asksAhead: () => options.pace.isAutomatic === true && topology().clusterLevel >= ClusterLevel.RawRows,
       sendsRows: () => topology().clusterLevel >= ClusterLevel.RawRows,
+      comparesSums: () => topology().clusterLevel >= ClusterLevel.SlotSums,
       exact: () => options.ready() && options.exact() && options.hasFlushedValues?.() !== true,
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),
       shared: (peer: PeerId) => this.shared(peer),
@@ -207,18 +208,18 @@ export class AntiEntropy {
 
   /**
    * Compares these slots with a peer that is a replica of them, and copies the differences in one or both
-   * directions. Returns false if no stream was started: another one is running, this node is not ready, the
+   * directions. Returns false if no stream was started: the peer has one already, this node is not ready, the
    * peer is down, or the stream failed at once.
    */
   streamWith(peer: PeerId, slots: readonly number[], way: Way, done: (end: StreamEnd) => void): boolean {
-    if (this.stream !== undefined || this.stopped || !this.options.ready()) return false;
+    if (this.streams.has(peer) || this.stopped || !this.options.ready()) return false;
     if (this.context.topology().alive[peer] === 0) return false;
     const session = this.newSession(peer, { slots, isStream: true, way }, (failure) => {
-      this.stream = undefined;
+      this.streams.delete(peer);
       const { keysDiffering, slotsFailed } = session.progress;
       done({ failure, slotsFailed, keysDiffering });
     });
-    this.stream = session;
+    this.streams.set(peer, session);
     session.start();
     // If the session failed at once, `done` has already been called.
     return !session.closed;
@@ -325,7 +326,7 @@ export class AntiEntropy {
     const bytes = body.left;
     this.wire.bytes(peer).received += bytes;
     const request = body.u32();
-    const session = this.sessions.find((one) => one.peer === peer && one.awaits(request));
+    const session = this.sessionAwaiting(peer, request);
     switch (type) {
       case Message.TreeAsk:
         return this.responder.onTreeAsk(peer, request, body);
@@ -352,6 +353,12 @@ export class AntiEntropy {
     }
   }
 
+  private sessionAwaiting(peer: PeerId, request: number): RepairSession | undefined {
+    const stream = this.streams.get(peer);
+    if (stream?.awaits(request)) return stream;
+    return this.session?.peer === peer && this.session.awaits(request) ? this.session : undefined;
+  }
+
   private onEnd(
     peer: PeerId,
     session: RepairSession | undefined,
@@ -375,9 +382,9 @@ export class AntiEntropy {
     this.options.complete(peer, entry, end, (bytes, next) => by.goOn(bytes, next));
   }
 
-  /** The running sessions that this node leads: at most one repair and one stream. */
+  /** The running sessions that this node leads: at most one repair, and the streams. */
   private get sessions(): readonly RepairSession[] {
-    return [this.session, this.stream].filter((one) => one !== undefined);
+    return [this.session, ...this.streams.values()].filter((one) => one !== undefined);
   }
 
   private newSession(

@@ -30,6 +30,8 @@ const CACHED_COPIES = 10_000;
 
 /** Raw rows are decoded and cached too, until they have taken this share of the cache. */
 const CACHED_SHARE = 1 / 64;
+/** Or this many bytes. With more, V8 optimizes the code for decoded rows just before it falls out of use. */
+const CACHED_BYTES = 256 << 10;
 
 /** Merges records received through repair into the local store. */
 export class Intake {
@@ -82,7 +84,8 @@ export class Intake {
   takeRaw(row: DataKey, value: Buffer): Taken | undefined {
     const { raw, cache, forgotten } = this.store;
     this.rawBytes += value.length;
-    if (this.rawBytes <= cache.limit() * CACHED_SHARE || !raw.allows(row)) return undefined;
+    if (this.rawBytes <= Math.min(CACHED_BYTES, cache.limit() * CACHED_SHARE) || !raw.allows(row))
+      return undefined;
     const outline = raw.outlineOf(row, value);
     if (outline === undefined) return undefined;
     // The key may have been deleted, and its tombstone collected, while the row was on its way.

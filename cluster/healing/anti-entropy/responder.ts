@@ -14,7 +14,7 @@ import { around, type Found, walkHashes } from './hash-walk.js';
 import type { Intake, Taken } from './intake.js';
 import { NAMES_DATABASE } from './leaf-compare.js';
 import { RowBatch } from './row-batch.js';
-import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH } from './shared-slots.js';
+import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH, sumOfSlot } from './shared-slots.js';
 import type { TreeSnapshots } from './tree-snapshots.js';
 import {
   Ask,
@@ -22,7 +22,7 @@ import {
   Depth,
   End,
   MAX_HASHES,
-  MAX_PLACES,
+  mostPlaces,
   type Offer,
   type Out,
   type SentRecord,
@@ -118,6 +118,8 @@ export interface RepairContext {
   readonly isIdle: () => boolean;
   /** Whether all members understand `Message.RepairRows` and `End.Later`. */
   readonly sendsRows: () => boolean;
+  /** Whether all members understand `Depth.Present`. */
+  readonly comparesSums: () => boolean;
   /**
    * Whether many empty ranges may be asked for at once. Their answers would overshoot an operator's throttle.
    */
@@ -164,8 +166,7 @@ export class Responder {
     const places: number[] = [];
     while (body.ok && body.left > 0) places.push(body.u16());
     const below = depth === Depth.Slots ? BRANCHES : SLOTS;
-    const wanted = depth >= Depth.Slots ? MAX_PLACES : 0;
-    if (!body.finished || depth > Depth.Past || places.length > wanted) return false;
+    if (!body.finished || depth > Depth.Present || places.length > mostPlaces(depth)) return false;
     if (places.some((place) => place >= below)) return false;
     const { wire, ready } = this.ground;
     const isStream = depth >= Depth.Leaves && places.every((slot) => this.ground.isMoving(peer, slot));
@@ -336,6 +337,8 @@ export class Responder {
       for (const branch of places)
         for (let i = 0; i < SLOTS_PER_BRANCH; i++) put(shared.slot(branch * SLOTS_PER_BRANCH + i));
     } else if (depth === Depth.Past) for (const slot of places) put(this.ground.past.of(slot));
+    else if (depth === Depth.Present)
+      for (const slot of places) put(sumOfSlot(this.ground.summaries.trees, slot));
     else {
       const { databases } = this.ground.summaries.trees;
       const first = databases.filter((db) => db < INTERNAL_DB);

@@ -9,8 +9,17 @@ import {
 import type { Taken } from './intake.js';
 import { type DifferingRange, leavesOf, readDiffering } from './leaf-compare.js';
 import { countStreamed, type RepairContext } from './responder.js';
-import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH, type Sum, same } from './shared-slots.js';
-import { Depth, End, MAX_PLACES, type Offer, type RawRow, type SentRecord, type Wire } from './wire.js';
+import { BRANCHES, type SharedSlots, SLOTS_PER_BRANCH, type Sum, same, sumOfSlot } from './shared-slots.js';
+import {
+  Depth,
+  End,
+  MAX_PLACES,
+  mostPlaces,
+  type Offer,
+  type RawRow,
+  type SentRecord,
+  type Wire,
+} from './wire.js';
 import type { Job, Worker } from './worker.js';
 
 /** A session fails if the peer sends nothing in answer to a request for this long. */
@@ -118,7 +127,9 @@ export class RepairSession {
     const { slots } = this.plan;
     if (slots === null) return this.askTree(Depth.Root, [], (body) => this.onRoot(readSums(body, 1)));
     this.progress.slotsCompared = slots.length;
-    if (this.plan.way === 'push') this.skipAlreadyCopied(slots, []);
+    if (this.plan.way === 'push') this.skipAlreadyCopied(Depth.Past, slots, []);
+    else if (this.plan.isStream && this.ground.comparesSums())
+      this.skipAlreadyCopied(Depth.Present, slots, []);
     else this.repairSlots(slots);
   }
 
@@ -298,18 +309,18 @@ export class RepairSession {
   }
 
   /**
-   * Repairs slots that move away from this node, but skips those whose records the peer already had in full
-   * (see `tree-snapshots.ts`).
+   * Repairs moving slots, but skips those whose sum is the peer's. A slot that moves away is compared with
+   * the peer's past sum (see `tree-snapshots.ts`).
    */
-  private skipAlreadyCopied(slots: readonly number[], others: readonly number[]): void {
-    const some = slots.slice(0, MAX_PLACES);
+  private skipAlreadyCopied(depth: number, slots: readonly number[], others: readonly number[]): void {
+    const some = slots.slice(0, mostPlaces(depth));
     if (some.length === 0) return this.repairSlots(others);
-    this.askTree(Depth.Past, some, (body) => {
-      const past = readSums(body, some.length);
-      if (past === undefined) return false;
+    this.askTree(depth, some, (body) => {
+      const theirs = readSums(body, some.length);
+      if (theirs === undefined) return false;
       const { trees } = this.ground.summaries;
-      const differ = some.filter((slot, i) => !same(past[i], { a: trees.slotA(slot), b: trees.slotB(slot) }));
-      this.skipAlreadyCopied(slots.slice(MAX_PLACES), [...others, ...differ]);
+      const differ = some.filter((slot, i) => !same(theirs[i], sumOfSlot(trees, slot)));
+      this.skipAlreadyCopied(depth, slots.slice(some.length), [...others, ...differ]);
       return true;
     });
   }

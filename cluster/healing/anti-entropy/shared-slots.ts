@@ -22,6 +22,10 @@ export function same(one: Sum, other: Sum): boolean {
   return one.a === other.a && one.b === other.b;
 }
 
+export function sumOfSlot(trees: SlotTrees, slot: number): Sum {
+  return { a: trees.slotA(slot), b: trees.slotB(slot) };
+}
+
 /** The Merkle tree over the slots that both this node and a peer replicate. */
 export class SharedSlots {
   /** Indexed by slot: 1 if both nodes are replicas of the slot. */

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { fnv1a } from '../../../storage/values/writers.js';
 import { membersOf } from '../../kit.test-support.js';
+import { ClusterLevel } from '../../ring/cluster-level.js';
 import { Topology } from '../../ring/topology.js';
 import { Message } from '../../rpc/messages.js';
 import type { StreamEnd } from './anti-entropy.js';
@@ -36,6 +37,22 @@ describe('a stream', () => {
     expect([0, 1, 2].map((i) => ring.nodes[2].keys(slots[i]))).toEqual([100, 100, 0]);
     expect(ring.nodes[2].repair.streamed.received).toBeGreaterThan(200 * 100);
     expect(ring.nodes[0].repair.streamed.sent).toBeGreaterThan(200 * 100);
+  });
+
+  it.each([
+    [ClusterLevel.SlotSums, false],
+    [ClusterLevel.SlotSums - 1, true],
+  ])('finds the one slot that differs; at level %i it gets the leaves of all: %s', (level, getsAll) => {
+    const some = slots.slice(0, 200);
+    for (const node of ring.nodes) {
+      node.topology.clusterLevel = level;
+      node.putAll(some, 'key', 'x', 1);
+    }
+    ring.nodes[0].put(some[150], 'late', 'y', 2);
+    stream(2, 0, some);
+    ring.pass(500);
+    expect(ring.nodes[2].get(some[150], 'late')).toBe('y');
+    expect(ring.nodes[2].repair.totals()['bytesReceived'] > 20 * some.length).toBe(getsAll);
   });
 
   it('counts new keys and changed keys separately', () => {
@@ -99,11 +116,12 @@ describe('a stream', () => {
     },
   );
 
-  it('runs one at a time, and only once the Merkle trees are built', () => {
+  it('runs one at a time with each peer, and only once the Merkle trees are built', () => {
     expect(stream(2, 0, [slots[0]])).toBe(true);
-    expect(stream(2, 1, [slots[0]])).toBe(false);
+    expect(stream(2, 0, [slots[1]])).toBe(false);
+    expect(stream(2, 1, [slots[1]])).toBe(true);
     ring.deliver();
-    expect(stream(2, 1, [slots[0]])).toBe(true);
+    expect(stream(2, 0, [slots[0]])).toBe(true);
   });
 
   it('in push mode stores the missing records on the replica, and fetches nothing', () => {

@@ -23,6 +23,8 @@ export const Depth = {
    * `tree-snapshots.ts`).
    */
   Past: 4,
+  /** Asks for the slots' sums as they are. */
+  Present: 5,
 } as const;
 
 /** The kinds of request for a range of keys. The numbers are part of the wire format and must not change. */
@@ -66,6 +68,13 @@ export const UNREADABLE = 1;
  * Maximum number of tree branches or slots in one request. The answer for this many branches is about 130 KB.
  */
 export const MAX_PLACES = 128;
+
+/** How many branches or slots a request at this depth may name. */
+export function mostPlaces(depth: number): number {
+  if (depth === Depth.Present) return MAX_HASHES;
+  return depth >= Depth.Slots ? MAX_PLACES : 0;
+}
+
 /** Maximum number of key hashes in one message. */
 export const MAX_HASHES = 4096;
 
