@@ -50,9 +50,8 @@ class Foreign {
   isSafe = false;
   a = 0;
   b = 0;
-
-  /** `notBeforeMs` is the earliest time at which the slot's rows are scanned, compared or dropped. */
-  constructor(public notBeforeMs: number) {}
+  /** The earliest time at which the slot's rows are scanned, compared or dropped. */
+  notBeforeMs = 0;
 }
 
 /**
@@ -87,6 +86,8 @@ export class Clearing implements MigrationTask {
   private comparing = false;
   private scanned = false;
   private scanAtMs = 0;
+  /** The rows stay until then, to answer nodes that do not know the new ring yet. */
+  private keepsUntilMs = 0;
   private lookAtMs = 0;
   private elapsedMs = 0;
 
@@ -127,15 +128,14 @@ export class Clearing implements MigrationTask {
   private scan(): void {
     const topology = this.world.topology();
     const isClearing = topology.ring.phase === 'clearing';
-    // Keep the rows for one request timeout, to answer nodes that do not know the new ring yet.
-    const wait = isClearing && !this.scanned ? this.world.requestTimeout() : 0;
+    if (isClearing && !this.scanned) this.keepsUntilMs = this.elapsedMs + this.world.requestTimeout();
     const used = new Uint8Array(SLOTS);
     this.world.trees.markUsed(used);
     for (const slot of this.world.registers.rememberedSlots()) used[slot] = 1;
     for (const slot of slotsIn(used)) {
       if (topology.ownsRows(slot) || this.foreign.has(slot)) continue;
       if (!this.hasRowsToClear(slot) && !this.world.registers.remembers(slot)) continue;
-      this.foreign.set(slot, new Foreign(this.elapsedMs + wait));
+      this.foreign.set(slot, new Foreign());
       this.total++;
     }
     this.scanned = true;
@@ -164,8 +164,21 @@ export class Clearing implements MigrationTask {
 
   private next(): void {
     if (this.world.topology().epoch !== this.epoch) return;
+    if (this.elapsedMs < this.keepsUntilMs && !this.mayBeginEarly()) return;
     if (this.world.hints.count > 0) this.scanSomeSlots();
     if (!this.comparing && this.looking === 0) this.compare();
+  }
+
+  /**
+   * Once all members use this ring, none sends a new request for the rows. A step that is still under way is
+   * repeated if the next ring refuses it. A plain write would fail, so a cluster without shards waits. So
+   * does a node that leaves, for its own clients.
+   */
+  private mayBeginEarly(): boolean {
+    // Shards have just moved to leaders with cold caches. Drops would add to their clients' delay.
+    if (this.world.pace.allowsLongBatches !== true) return false;
+    const { shards, isLeaving, peers } = this.world.topology();
+    return shards > 1 && !isLeaving && peers.every((peer) => this.world.epochOf(peer) >= this.epoch);
   }
 
   /** Yields the slots that match the predicate, still have rows, and are past their waiting time. */

@@ -154,6 +154,8 @@ export class Sealing implements MigrationTask {
     // store, might be the only copy of an acknowledged write.
     for (const slot of end.slotsFailed) todo.add(slot);
     this.compareNext();
+    // That may have been the last stream.
+    if (!this.busy) this.lookAtMs = this.elapsedMs;
   }
 
   private checkProgress(): void {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
-import { copyBesideClients, copyBesideSlowerDisks, MB, PacedCopy } from './paced-copy.js';
+import { promptClearing, walksOverDroppedRows } from './early-clearing.js';
+import { copyBesideClients, copyBesideSlowerDisks, heldUpCachedReads, MB, PacedCopy } from './paced-copy.js';
 import {
   refillOfIndexedKeys,
   stalledWideCopy,
@@ -28,7 +29,21 @@ it('a copy of many slots at once waits for a disk that stalls', () => {
   expect(stalledWideCopy(1)).toEqual([]);
 });
 
+describe('the old owners of shards', () => {
+  it('drop them as soon as all members know the ring, if they are idle', () => {
+    expect(promptClearing(1)).toEqual([]);
+  });
+
+  it('hide no key from a walk that began before', () => {
+    expect(walksOverDroppedRows(1)).toEqual([]);
+  });
+});
+
 describe('the throttle of a copy', () => {
+  it('sees clients that only read cached keys', () => {
+    expect(heldUpCachedReads(1)).toEqual([]);
+  });
+
   it.each([4, 100])(
     "follows the latency of another node's clients, who can spare %i MB a second",
     (spare) => {

@@ -1,5 +1,7 @@
 import { AskedRanges } from '../../../cluster/healing/anti-entropy/asked-ranges.js';
 import { LatencyLimit, LatencyMeter } from '../../../cluster/healing/index.js';
+import { ClusterKeyspace } from '../../../cluster/keyspace/index.js';
+import { Clearing } from '../../../cluster/rebalance/clearing.js';
 import { type Outline, readOutline } from '../../../storage/records/commit/outline.js';
 import { RawRows } from '../../../storage/records/commit/raw-rows.js';
 import { GroupCommit } from '../../../storage/records/group-commit.js';
@@ -7,7 +9,8 @@ import { type DataKey, dataKey, type RecordStore } from '../../../storage/record
 import { SingleRecord } from '../../../storage/values/index.js';
 import { interruptedRefill } from '../growth/refill.js';
 import { around, inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
-import { copyBesideClients } from './paced-copy.js';
+import { promptClearing, walksOverDroppedRows } from './early-clearing.js';
+import { copyBesideClients, heldUpCachedReads } from './paced-copy.js';
 import { refillOfIndexedKeys, stalledWideCopy, troubledJoin, writesOverUnloggedRows } from './raw-rows.js';
 
 const join = (seed: number): readonly string[] => troubledJoin(seed, 'writes');
@@ -67,6 +70,18 @@ export const moveMutants: readonly Mutant[] = [
       const { writer, hlc, type, payload, stamps, context } = outline;
       drop(row, new SingleRecord(writer, hlc, type, 0, payload, stamps, context));
     }),
+  ),
+  inScene(
+    'clearing: walk goes on',
+    'a walk answers for slots that were dropped under it',
+    walksOverDroppedRows,
+    () => replace(ClusterKeyspace.prototype, 'hasLost', () => () => false),
+  ),
+  inScene('pace: cached reads unseen', 'reads on the short way have no latency', heldUpCachedReads, () =>
+    replace(LatencyMeter.prototype, 'addShortReads', () => () => {}),
+  ),
+  inScene('clearing: timed wait', 'old owners wait though all members know the ring', promptClearing, () =>
+    replace(Clearing.prototype, 'mayBeginEarly', () => () => false),
   ),
   inScene('pace: own clients only', 'a node that copies asks no other member', copyBesideClients, () =>
     replace(LatencyLimit.prototype, 'askPeers', () => () => {}),

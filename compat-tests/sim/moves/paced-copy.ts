@@ -1,3 +1,4 @@
+import { UNMEASURED } from '../../../cluster/healing/pace/latency-meter.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimSettings } from '../world/sim-instance.js';
@@ -56,6 +57,26 @@ export function copyBesideClients(seed: number, spareMB = 4): readonly string[] 
   const scene = new PacedCopy(seed);
   scene.spareRate = spareMB * MB;
   return scene.expectBetween(scene.rateAfter(20), 0.6 * spareMB, 1.8 * spareMB);
+}
+
+/** Clients only read a cached key. Their node's thread is held up, and the meter must show that. */
+export function heldUpCachedReads(seed: number): readonly string[] {
+  const scene = new ThreeNodes(seed);
+  const { world, first } = scene;
+  const slowdownAt = (heldMs: number, rounds: number): number => {
+    for (let i = 0; i < rounds; i++) {
+      scene.ask(first, ...Array<string>(5).fill('GET begun'));
+      first.freeze();
+      world.runFor(heldMs);
+      first.thaw();
+      world.runFor(30 - heldMs);
+    }
+    return first.instance!.node.latency.slowdown;
+  };
+  const [calm, held] = [slowdownAt(0, 300), slowdownAt(25, 35)];
+  if (calm === UNMEASURED || calm > 1.4 || held < 3)
+    world.checker.violation(`the slowdown is ${calm}, and then ${held}`);
+  return scene.violations;
 }
 
 /** The disks become slower for another reason. The copy must not stay at its lowest rate. */
