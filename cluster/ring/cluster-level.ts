@@ -51,6 +51,8 @@ export const ClusterLevel = {
   Slowdowns: 21,
   /** From this level, a stream compares the sums of slots before their leaves (`Depth.Present`). */
   SlotSums: 22,
+  /** From this level, members agree to forget a range of records by its sums (`healing/ranges/`). */
+  RangeClaims: 22,
 } as const;
 
 /**
