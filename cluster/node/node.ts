@@ -79,6 +79,8 @@ const IDLE_MESSAGES: ReadonlySet<number> = new Set([
   Message.Probe,
   Message.ProbeAnswer,
   Message.Progress,
+  Message.ExpiryAsk,
+  Message.ExpiryAnswer,
 ]);
 /**
  * A node with a shorter `request-timeout` never rests, because the call that ends a rest counts as up to a
@@ -93,6 +95,8 @@ const LEAST_RESTING_TIMEOUT_MS = 5 * BEAT_MS;
 export class Node {
   readonly coordinator: Coordinator;
   readonly replica: Replica;
+  /** Whether the node is writing for work that needs no ticks, so that a commit does not end its rest. */
+  hasChore: () => boolean = () => false;
   readonly forwarder: Forwarder;
   readonly members: Members;
   readonly calls: Calls;
@@ -170,7 +174,7 @@ export class Node {
       },
       commitSent: (seq) => shipments.commitSent(seq),
       commitEnds: (seq, error) => {
-        this.ticker.wake();
+        if (!this.hasChore()) this.ticker.wake();
         this.coordinator.commitEnds(seq, error);
         this.replica.commitEnds(seq, error);
       },

@@ -1,4 +1,4 @@
-import type { Clock } from '../../environment.js';
+import { BEAT_MS, type Clock } from '../../environment.js';
 import type { PeerId } from '../../rpc/index.js';
 
 /** The sweeper waits this many ms for a coordinator's next message, and then makes tombstones after all. */
@@ -12,12 +12,19 @@ export const MOST_BEHIND_MS = 30_000;
  */
 export class SweepDelays {
   private readonly delays = new Map<PeerId, { readonly from: number; readonly endsAt: number }>();
+  private notedAt = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly clock: Clock) {}
 
   /** Notes that the coordinator has reached this time of its expiry index. */
   note(coordinator: PeerId, from: number): void {
-    this.delays.set(coordinator, { from, endsAt: this.clock.elapsed() + SILENCE_MS });
+    this.notedAt = this.clock.elapsed();
+    this.delays.set(coordinator, { from, endsAt: this.notedAt + SILENCE_MS });
+  }
+
+  /** Whether a phase of a round has begun within the last beat. */
+  get isInRound(): boolean {
+    return this.delays.size > 0 && this.clock.elapsed() < this.notedAt + BEAT_MS;
   }
 
   /** The time of the expiry index from which on the sweeper leaves the rows alone. It may be infinite. */
