@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { SlotTrees } from '../../storage/indexes/slot-trees.js';
 import { dataKeyFrom, parseTombstoneKey, SLOTS, tombstoneRange } from '../../storage/records/key-layout.js';
 import { afterCollecting } from '../../storage/values/collectable.js';
 import type { KeyRecord } from '../../storage/values/record.js';
@@ -21,6 +22,7 @@ import { hlcFromMs } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { tombstoneSince } from './grace.js';
+import { OtherSlots } from './ranges/other-slots.js';
 import { TombstoneCollector } from './tombstone-collector.js';
 import { DROP, KEYS_PER_ASK, MARKED } from './tombstone-vote.js';
 
@@ -65,7 +67,12 @@ class CollectorBench {
     this.disk.now = tombstoneSince(START, GRACE);
     const topology = (): Topology => this.topology;
     const context = testContext({ store: this.store, topology, transport });
+    const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
     this.tombstoneCollector = new TombstoneCollector(context, {
+      // These tests are of lists. Ranges need real peers, which the simulator has.
+      bulkAt: Number.POSITIVE_INFINITY,
+      trees,
+      otherSlots: new OtherSlots({ trees, areTreesExact: () => false, busyKeys: () => [] }),
       grace: this.grace,
       marks: new FolderMarks('a'.repeat(32), this.store, context.clock, undefined),
       keysInUse: () => (key) => this.inUse.has(key),

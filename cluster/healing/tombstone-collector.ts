@@ -1,6 +1,8 @@
 import type { Entry } from '../../storage/engine/index.js';
 import {
+  behindRow,
   dataKey,
+  indexedSlot,
   parseTombstoneKey,
   type RecordEntry,
   sinceOf,
@@ -8,17 +10,18 @@ import {
   tombstoneRange,
   visitRecords,
 } from '../../storage/records/index.js';
-import {
-  afterCollecting,
-  isCollectable,
-  isGone,
-  type KeyRecord,
-  newestOf,
-} from '../../storage/values/index.js';
+import { afterCollecting, isGone, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from './collector.js';
 import { tombstoneSince, USUAL_GRACE_MS } from './grace.js';
-import { isSettled, KEYS_PER_ASK, LOADS_AT_ONCE, TombstoneVote } from './tombstone-vote.js';
+import {
+  AHEAD_BYTES,
+  isSettled,
+  isStale,
+  KEYS_PER_ASK,
+  LOADS_AT_ONCE,
+  TombstoneVote,
+} from './tombstone-vote.js';
 
 /**
  * Number of passes over the tombstone index per grace period. The next two constants bound the pause between
@@ -38,8 +41,6 @@ const LOOK_BACK_MS = 10_000;
  * coordinator handles it first.
  */
 const COORDINATOR_FIRST_MS = 2000;
-/** Bytes of the tombstone index that one disk read fetches. */
-const AHEAD_BYTES = 256 * 1024;
 
 /**
  * A tombstone to forget, or a record whose long context is to be pruned. This node coordinates its key, its
@@ -60,7 +61,7 @@ interface Indexed extends Candidate {
  * versions (riak_core#613). If only some replicas prune it, merging restores the entry.
  */
 export class TombstoneCollector extends Collector<Indexed> {
-  readonly counters = { reaped: 0, pruned: 0, refused: 0, staleRows: 0 };
+  readonly counters = { reaped: 0, byRange: 0, pruned: 0, refused: 0, staleRows: 0 };
   /** The index row at which the current pass continues; null between passes. */
   private cursor: Buffer | null = null;
   /**
@@ -108,7 +109,10 @@ export class TombstoneCollector extends Collector<Indexed> {
     const isWhole = !grace.isHurried || this.elapsedMs >= this.wholeWalkAt;
     if (isWhole) this.wholeWalkAt = this.elapsedMs + USUAL_GRACE_MS;
     this.from = isWhole ? 0 : Math.max(this.firstLeft, this.until - LOOK_BACK_MS);
-    this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - grace.ms));
+    const { firstLive, self } = this.context.topology();
+    // A node that coordinates nothing would only skip the latest rows, and most are gone when it comes later.
+    const waitMs = grace.ms + (grace.isHurried && !firstLive.includes(self) ? COORDINATOR_FIRST_MS : 0);
+    this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - waitMs));
     this.firstLeft = this.until;
   }
 
@@ -118,36 +122,37 @@ export class TombstoneCollector extends Collector<Indexed> {
    */
   private pickCandidates(rows: readonly Entry[], areLast: boolean): void {
     const { store } = this.context;
-    const due = rows.flatMap((row) => {
-      const { db, slot, key } = parseTombstoneKey(row.key);
-      const since = sinceOf(row.key);
-      return this.isLeftToCoordinator(slot, since) ? [] : { db, slot, key, since, row };
-    });
+    const due = rows.filter(({ key }) => !this.isLeftToCoordinator(indexedSlot(key), sinceOf(key)));
     const isInUse = this.options.keysInUse();
     const candidates = new Map<RecordEntry, Indexed>();
     let bytes = 0;
     const visit = (entry: RecordEntry, i: number): boolean => {
-      const { row, since } = due[i];
+      const row = due[i];
+      const since = sinceOf(row.key);
       if (candidates.has(entry) || isStale(entry, row.value)) {
         this.counters.staleRows++;
         store.putRow(row.key, null);
       } else if (this.waitsLonger(entry)) this.postpone(row);
       else if (isInUse(entry.key) || !this.isDue(entry)) this.leave(since);
       else {
-        store.pin(entry.db, entry.slot, entry.key);
+        entry.pins++;
         candidates.set(entry, { entry, record: entry.record!, row: row.key, since, agreed: true });
         bytes += entry.bytes;
       }
       return bytes < ROUND_BYTES;
     };
     const visited = (count: number): void => {
-      if (count < due.length) this.visitedUpTo(due[count - 1].row.key);
+      if (count < due.length) this.visitedUpTo(due[count - 1].key);
       else this.visitedUpTo(areLast ? null : rows[rows.length - 1].key);
-      if (candidates.size > 0) return this.prepare([...candidates.values()]);
+      if (candidates.size > 0) {
+        const source = { from: due[0].key, to: behindRow(due[count - 1].key), rows: rows.length };
+        return this.prepare([...candidates.values()], source);
+      }
       this.walking = false;
       this.goOn();
     };
-    visitRecords(store, due, visit, visited, false, LOADS_AT_ONCE);
+    const keys = due.map(({ key }) => parseTombstoneKey(key));
+    visitRecords(store, keys, visit, visited, false, LOADS_AT_ONCE);
   }
 
   private isLeftToCoordinator(slot: number, since: number): boolean {
@@ -168,7 +173,7 @@ export class TombstoneCollector extends Collector<Indexed> {
 
   /** Moves the cursor past this index row. null ends the pass and starts the pause before the next one. */
   private visitedUpTo(row: Buffer | null): void {
-    this.cursor = row === null ? null : Buffer.concat([row, NEXT]);
+    this.cursor = row === null ? null : behindRow(row);
     const pause = this.options.grace.ms / PASSES_PER_GRACE;
     if (row === null)
       this.pauseUntilMs = this.elapsedMs + Math.max(SHORTEST_PAUSE_MS, Math.min(LONGEST_PAUSE_MS, pause));
@@ -202,7 +207,8 @@ export class TombstoneCollector extends Collector<Indexed> {
     return isGone(record);
   }
 
-  protected collect({ entry, record, row }: Indexed): void {
+  protected collect({ entry, record, row }: Indexed, isByRange: boolean): void {
+    if (isByRange) this.counters.byRange++;
     this.counters[isGone(record) ? 'reaped' : 'pruned']++;
     this.context.store.put(entry, afterCollecting(record));
     this.context.store.putRow(row, null);
@@ -216,12 +222,4 @@ export class TombstoneCollector extends Collector<Indexed> {
   protected roundEnded(isAnswered: boolean): void {
     if (isAnswered) this.goOn();
   }
-}
-
-const NEXT = Buffer.from([0]);
-
-/** Whether the index row is outdated, because it was made for another record than the entry holds. */
-function isStale({ record }: RecordEntry, newest: Buffer): boolean {
-  if (record === undefined) return false;
-  return record === null || !isCollectable(record) || newestOf(record) !== newest.readDoubleBE(0);
 }

@@ -1,8 +1,10 @@
+import type { Registers } from '../consensus/index.js';
 import {
   ExpiryCollector,
   type Filling,
   OldFolder,
   OldFolderWitness,
+  OtherSlots,
   type Sweeper,
   SweepWrites,
   TombstoneCollector,
@@ -21,6 +23,7 @@ interface OtherParts {
   readonly isClockRight: () => boolean;
   readonly filling: Filling;
   readonly sweeper: Sweeper;
+  readonly registers: Registers;
 }
 
 /**
@@ -39,9 +42,15 @@ export class ForgettingParts {
   ) {
     const { settings, clock, saved } = inputs;
     const { node, records, isClockRight, filling, sweeper } = others;
-    const { grace, folderMarks: marks, hlc, counts } = records;
+    const { grace, folderMarks: marks, hlc, counts, trees } = records;
+    const otherSlots = new OtherSlots({
+      trees,
+      areTreesExact: () => records.recounter.isRight && records.isUnharmed,
+      busyKeys: () => this.busyKeys(),
+    });
     const options = {
-      ...{ grace, marks, isClockRight },
+      ...{ grace, marks, isClockRight, trees, otherSlots },
+      bulkAt: settings.bulkAt,
       requestTimeout: settings.requestTimeout,
       keysInUse: () => {
         const read = node.coordinator.reads.keysRead();
@@ -52,9 +61,9 @@ export class ForgettingParts {
     node.addPart(this.collector);
     const writes = new SweepWrites(clock, node.coordinator);
     const unfinished = new UnfinishedDrops(context, sweeper, writes, saved.unfinishedDrops);
-    const { bulkAt } = settings;
-    this.expiries = new ExpiryCollector(context, { ...options, sweeper, unfinished, counts, bulkAt });
+    this.expiries = new ExpiryCollector(context, { ...options, sweeper, unfinished, counts });
     node.addPart(this.expiries);
+    node.hasChore = () => sweeper.delays.isInRound;
     node.addPart(new OldFolder({ ...context, marks, settings, members: node.members }));
     const witness = new OldFolderWitness({
       ...{ ...context, marks },
@@ -65,6 +74,15 @@ export class ForgettingParts {
     });
     node.addPart(witness);
     filling.onAllLost = () => witness.allLost();
+  }
+
+  private busyKeys(): string[] {
+    const { node, registers } = this.others;
+    const keys = [...node.watched.all, ...node.coordinator.reads.keysRead()];
+    registers.held.forEach(({ entries }) => {
+      for (const { key, slot } of entries) if (node.topology.isReplica[slot] === 0) keys.push(key);
+    });
+    return keys;
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { Done, WriteBatch } from '../engine/index.js';
+import type { KeyRecord } from '../values/index.js';
 import type { BodyFormat } from './bodies.js';
 import type { DerivedRows } from './derived/derived-rows.js';
 import type { RecordEntry } from './record-cache.js';
@@ -32,7 +33,7 @@ export interface GroupCommitOptions {
    * Returns the time (Unix ms) under which a tombstone, or a record with a long context, is filed in the
    * tombstone index. See `tombstone-collector.ts`.
    */
-  readonly tombstoneSince: () => number;
+  readonly tombstoneSince: (record: KeyRecord) => number;
   /**
    * Whether the deleted key needs no tombstone, as on a node without peers. If so, its row is removed from
    * disk, and neither the tombstone nor its index row is written.

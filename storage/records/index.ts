@@ -42,6 +42,7 @@ export {
   hintKey,
   hintRange,
   INTERNAL_DB,
+  indexedSlot,
   metaKey,
   parseDataKey,
   parseElementKey,

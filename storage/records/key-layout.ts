@@ -162,6 +162,11 @@ export function parseTombstoneKey(bytes: Buffer): DataKey {
   return parseDataKey(bytes, 9);
 }
 
+/** Extracts the slot from a row key of the tombstone index. */
+export function indexedSlot(row: Buffer): number {
+  return row.readUInt16BE(10);
+}
+
 /** Extracts the time (Unix ms) from a row key of the tombstone index. */
 export function sinceOf(tombstoneRow: Buffer): number {
   return tombstoneRow.readDoubleBE(1);

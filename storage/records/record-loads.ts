@@ -53,6 +53,8 @@ export class MendingWaiter implements LoadWaiter {
  * large value, the root pages and the journal are read next.
  */
 export class RecordLoads {
+  /** The entry whose waiters are being notified. Its load still pins it. */
+  ending: RecordEntry | null = null;
   private misses: RecordEntry[] = [];
   private isReading = false;
   private bodies = 0;
@@ -199,7 +201,9 @@ export class RecordLoads {
   private loaded(entry: RecordEntry): void {
     const waiters = entry.waiters ?? [];
     entry.waiters = null;
+    this.ending = entry;
     for (const waiter of waiters) waiter.loaded(entry);
+    this.ending = null;
     entry.loadError = null;
     this.host.unpin(entry);
   }

@@ -210,6 +210,11 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
+  /** The entry's pins, without that of a load which has just ended. */
+  usersOf(entry: RecordEntry): number {
+    return entry.pins - (this.loads.ending === entry ? 1 : 0);
+  }
+
   unpin(entry: RecordEntry): void {
     if (--entry.pins > 0) return;
     if (entry.passing) this.cache.remove(entry);

@@ -65,6 +65,10 @@ export class Expiring extends Forgetting {
     return this.sum(({ expiryCollector }) => expiryCollector.counters.dropped);
   }
 
+  get byRange(): number {
+    return this.sum(({ tombstoneCollector }) => tombstoneCollector.counters.byRange);
+  }
+
   heal(): void {
     this.world.network.healAll();
     this.world.startAll();

@@ -13,25 +13,27 @@ import type { Done } from '../../../storage/engine/engine.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import * as scenes from './scenes.js';
 
-interface Part {
+export interface Part {
   readonly context: NodeContext;
   readonly round: { readonly candidates: readonly Candidate[] };
 }
 
-const returning = (prototype: object, name: string, result?: boolean) => (): Undo =>
+export const returning = (prototype: object, name: string, result?: unknown) => (): Undo =>
   replace(prototype, name, () => () => result);
 
-/** Lets rounds of expired keys run whoever is down, and leaves some members out of them. */
-function askingOnly(isAsked: (topology: Topology, peer: number, slot: number) => boolean): Undo {
+/** Lets a collector's rounds run whoever is down, and leaves some members out of them. */
+export function askingOnly(
+  isAsked: (topology: Topology, peer: number, slot: number) => boolean,
+  kind: object = ExpiryCollector,
+): Undo {
   const undoWait = replaceGetter(Collector.prototype, 'mayCollect', () => true);
   const undoAsk = around<Part, [boolean, Candidate[], Map<number, unknown>]>(
     Collector.prototype,
     'ask',
     (self, ask, drop, candidates, waiting) => {
-      if (self instanceof ExpiryCollector)
+      if (self.constructor === kind)
         for (const peer of waiting.keys())
-          if (!isAsked((self as Part).context.topology(), peer, candidates[0].entry.slot))
-            waiting.delete(peer);
+          if (!isAsked(self.context.topology(), peer, candidates[0].entry.slot)) waiting.delete(peer);
       ask(drop, candidates, waiting);
     },
   );

@@ -1,23 +1,20 @@
 // Scenes in which many keys expire. Each returns the violations that it found.
 import { slotOf } from '../../../cluster/ring/slot.js';
-import { FrameReader } from '../../../cluster/rpc/frame-reader.js';
-import { FrameWriter } from '../../../cluster/rpc/frame-writer.js';
-import { RecordScratch } from '../../../storage/values/record-scratch.js';
-import { fnv1a } from '../../../storage/values/writers.js';
 import { AHEAD_MS } from '../clocks/scenes.js';
 import { ClientLink } from '../commands/client-link.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
+import { lateCopy } from '../scenarios/healing/forgetting-scenes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { CALM_MS, DOTS_MS, Expiring, type Layout } from './expiring.js';
 
 export const KEYS = Array.from({ length: 20 }, (_, i) => `{k}${i}`);
 const [KEY] = KEYS;
 /** What a replica has missed stays missed. */
-const NO_HEALING = { maxHintsBytes: 0, repairIntervalSeconds: 0 };
+export const NO_HEALING = { maxHintsBytes: 0, repairIntervalSeconds: 0 };
 /** Longer than it takes to see that a node is gone, or to sweep an expired key. */
-const LONG_MS = 5000;
+export const LONG_MS = 5000;
 
-function expectLive(scene: Expiring, node: SimNode, count: number): readonly string[] {
+export function expectLive(scene: Expiring, node: SimNode, count: number): readonly string[] {
   scene.expect('the number of live keys', scene.send(node, `KV.AT ALL EXISTS ${KEYS.join(' ')}`), count);
   return scene.violations;
 }
@@ -119,18 +116,9 @@ export function repairComesLate(seed: number): readonly string[] {
   const { nodes } = scene.world;
   scene.subscribe(nodes[0]);
   scene.send(nodes[0], `KV.AT ALL SET ${KEY} value PX ${CALM_MS}`);
-  const { store } = nodes[0].instance!;
-  const out = new FrameWriter(1 << 20);
-  out.begin();
-  out.u8(COMMANDS_DB);
-  out.u16(slotOf(KEY));
-  out.latin1(KEY);
-  out.bytes(new RecordScratch(store.writers).encode(store.peek(COMMANDS_DB, KEY)!.record!, fnv1a(KEY)));
-  out.end();
-  const late = Buffer.from(out.take());
+  const deliver = lateCopy(nodes[0], KEY);
   scene.until('the key is dropped', () => scene.dropped === 1);
-  for (const { instance } of nodes)
-    instance!.node.replica.onRepair(new FrameReader().reset(late, 4, late.length));
+  for (const node of nodes) deliver(node);
   scene.world.runFor(LONG_MS);
   scene.expect('the list of events', scene.events, [KEY]);
   return scene.violations;
@@ -200,4 +188,36 @@ export function writtenMeanwhile(seed: number): readonly string[] {
   first.crash();
   scene.expect('the counter', scene.send(third, `INCR ${KEY}`), 2);
   return scene.violations;
+}
+
+export const MOMENTS = ['asks', 'has told one follower', 'has told both followers', 'has dropped'] as const;
+
+/** The leader loses power at this moment of a round, and returns when its successor has swept. */
+export function leaderDies(seed: number, moment: (typeof MOMENTS)[number]): readonly string[] {
+  const scene = new Expiring(seed);
+  const { world } = scene;
+  const [first, second, third] = world.replicasOf(KEY);
+  const dueAt = scene.timeIn(CALM_MS);
+  scene.subscribe(third);
+  scene.sendEach(first, KEYS, 'SET $ old');
+  scene.sendEach(first, KEYS, `SET $ new PXAT ${dueAt}`);
+  scene.runTo(dueAt);
+  world.network.lag(first.address, second.address, 50);
+  const { counters } = first.instance!.assembly.expiryCollector;
+  const progress = (): number =>
+    [counters.rounds, expiredOn(third), expiredOn(second), scene.events.length][MOMENTS.indexOf(moment)];
+  scene.expect(
+    'that the moment comes',
+    scene.creepUntil(() => progress() > 0),
+    true,
+  );
+  scene.expect('the number of rounds', counters.rounds, 1);
+  scene.cut(first);
+  first.crash(true);
+  world.runFor(LONG_MS);
+  scene.expect('the number of live keys', scene.send(second, `EXISTS ${KEYS.join(' ')}`), 0);
+  scene.heal();
+  world.runFor(3 * CALM_MS);
+  scene.expect('the number of repeated events', scene.events.length - new Set(scene.events).size, 0);
+  return expectLive(scene, first, 0);
 }

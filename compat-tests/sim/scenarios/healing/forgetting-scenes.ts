@@ -5,6 +5,7 @@ import { RecordScratch } from '../../../../storage/values/record-scratch.js';
 import { fnv1a } from '../../../../storage/values/writers.js';
 import { holdings } from '../../checks/replicas.js';
 import { ClientLink, type Reply } from '../../commands/client-link.js';
+import { COMMANDS_DB } from '../../commands/sim-server.js';
 import { AUTO_GRACE, type SimSettings } from '../../world/sim-instance.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
@@ -258,25 +259,29 @@ export function oldProposalReturns(seed: number): readonly string[] {
   return scene.end();
 }
 
+/** Copies the node's record of the key. The returned function delivers it as a repair. */
+export function lateCopy({ instance }: SimNode, key: string): (to: SimNode) => void {
+  const { store } = instance!;
+  const out = new FrameWriter(1 << 20);
+  out.begin();
+  out.u8(COMMANDS_DB);
+  out.u16(slotOf(key));
+  out.latin1(key);
+  out.bytes(new RecordScratch(store.writers).encode(store.peek(COMMANDS_DB, key)!.record!, fnv1a(key)));
+  out.end();
+  const late = Buffer.from(out.take());
+  return (to) => void to.instance!.node.replica.onRepair(new FrameReader().reset(late, 4, late.length));
+}
+
 /** The value of a deleted key was still on its way to a replica. */
 export function valueComesLate(seed: number): readonly string[] {
   const scene = new Forgetting(seed, 3);
   const { nodes } = scene.world;
   const [key] = DELETED;
   scene.fill(nodes[0]);
-  const [{ db }] = [...holdings(nodes).values()].filter((one) => one.key === key);
-  const { store } = nodes[0].instance!;
-  const out = new FrameWriter(1 << 20);
-  out.begin();
-  out.u8(db);
-  out.u16(slotOf(key));
-  out.latin1(key);
-  out.bytes(new RecordScratch(store.writers).encode(store.peek(db, key)!.record!, fnv1a(key)));
-  out.end();
-  const late = Buffer.from(out.take());
+  const deliver = lateCopy(nodes[0], key);
   scene.forget(nodes[0]);
-  for (const { instance } of nodes)
-    instance!.node.replica.onRepair(new FrameReader().reset(late, 4, late.length));
+  for (const node of nodes) deliver(node);
   return scene.end();
 }
 
