@@ -15,7 +15,7 @@ import type { FrameWriter } from '../../rpc/index.js';
 import { type Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from '../collector.js';
 import type { Grace } from '../grace.js';
 import type { Sweeper } from '../sweeper.js';
-import { isSettled, LOADS_AT_ONCE } from '../tombstone-vote.js';
+import { AHEAD_BYTES, isSettled, LOADS_AT_ONCE } from '../tombstone-vote.js';
 import { ExpiryVote } from './expiry-vote.js';
 import { loneExpiry } from './lone-expiry.js';
 import { MOST_BEHIND_MS } from './sweep-delays.js';
@@ -26,15 +26,13 @@ interface ExpiryCollectorOptions extends CollectorOptions {
   readonly sweeper: Sweeper;
   readonly unfinished: UnfinishedDrops;
   readonly counts: LiveCounts;
-  /** See `ClusterSettings`. */
-  readonly bulkAt: number | undefined;
 }
 
 /**
  * A pass begins every `PASS_EVERY_MS`, and takes the keys that expired at least `BEHIND_MS` ago, which allows
  * for the usual differences between clocks. So it comes before the sweepers, which wait for a second.
  */
-const PASS_EVERY_MS = 500;
+const PASS_EVERY_MS = 750;
 const BEHIND_MS = 150;
 /** After a round that has dropped nothing, expired keys get tombstones for this many ms. */
 const PAUSE_MS = 5000;
@@ -45,7 +43,6 @@ const LEAST_KEYS_PER_MEMBER = 16;
  * reads a thousand at a time, if they fit into `AHEAD_BYTES`.
  */
 const ROWS_PER_ROUND = 2000;
-const AHEAD_BYTES = 256 * 1024;
 
 /**
  * Drops expired keys in bulk, without tombstones. A tombstone only has to suppress older versions, and a
@@ -89,7 +86,9 @@ export class ExpiryCollector extends Collector<Candidate> {
 
   private get mayDrop(): boolean {
     const { alone, clusterLevel, firstLive, self } = this.context.topology();
-    const { sweeper, unfinished } = this.options;
+    const { sweeper, unfinished, grace } = this.options;
+    // A `gc-grace` that is set promises to remember a key for so long after its end, which takes a tombstone.
+    if (!grace.isShort) return false;
     // A single node needs no agreement to leave out tombstones.
     if (alone || clusterLevel < ClusterLevel.BulkExpiry || !firstLive.includes(self)) return false;
     if (this.stopped || this.context.store.writeError !== null) return false;

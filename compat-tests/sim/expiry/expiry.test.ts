@@ -5,7 +5,7 @@ import { hunt } from '../mutants/hunt.js';
 import type { SimNode } from '../world/sim-node.js';
 import { CALM_MS, Expiring } from './expiring.js';
 import { expiryMutants } from './mutants.js';
-import { KEYS, manyExpire } from './scenes.js';
+import { KEYS, leaderDies, MOMENTS, manyExpire } from './scenes.js';
 import { Waves } from './waves.js';
 
 it.each(expiryMutants)('$name is found, in a scene that passes without it', ({ name }) => {
@@ -82,13 +82,18 @@ it('expired keys get tombstones while a member may run an older version', () => 
   expect([scene.dropped, scene.rows(KEYS)]).toEqual([0, 3 * KEYS.length]);
 });
 
-it.each([
-  [CALM_MS / 2, KEYS.length],
-  [CALM_MS * 2, 0],
-])('a gc-grace of %i ms counts from the write of an expired key', (gcGraceMs, dropped) => {
+it('a gc-grace that is set counts from the expiry, however old the write is', () => {
+  const gcGraceMs = 8000;
   const scene = new Expiring(1, 'unsharded', { gcGraceMs });
-  expireKeys(scene);
-  expect(scene.dropped).toBe(dropped);
+  scene.sendEach(scene.world.nodes[0], KEYS, `SET $ value PX ${CALM_MS}`);
+  scene.world.runFor(CALM_MS + gcGraceMs);
+  expect(scene.rows(KEYS)).toBe(3 * KEYS.length);
+  scene.world.runFor(gcGraceMs);
+  expect([scene.rows(KEYS), scene.byRange]).toEqual([0, KEYS.length]);
+});
+
+it.each(MOMENTS)('no key expires twice or comes back if the leader dies when it %s', (moment) => {
+  expect(leaderDies(1, moment)).toEqual([]);
 });
 
 it('a follower whose writes are paused keeps its expired keys', () => {
@@ -98,4 +103,12 @@ it('a follower whose writes are paused keeps its expired keys', () => {
   scene.send(third, `CLIENT PAUSE ${2 * CALM_MS} WRITE`);
   scene.world.runFor(CALM_MS + 4000);
   expect(third.instance!.assembly.sweeper.counters.expired).toBe(0);
+});
+
+it('nodes without clients rest while they drop expired keys', () => {
+  const scene = new Expiring(1, 'unsharded', { rests: true });
+  const dueAt = KEYS.map((_, i) => scene.timeIn(2 * CALM_MS + 400 * i));
+  scene.send(scene.world.nodes[0], ...KEYS.map((key, i) => `SET ${key} value PXAT ${dueAt[i]}`));
+  scene.runTo(dueAt.at(-1)! + 1200);
+  expect([scene.dropped, scene.sum(({ node }) => Number(node.isResting))]).toEqual([KEYS.length, 3]);
 });
