@@ -120,7 +120,7 @@ export abstract class Collector<One extends Candidate> {
   constructor(
     protected readonly context: NodeContext,
     protected readonly options: CollectorOptions,
-    private readonly judge: TombstoneVote,
+    protected readonly judge: TombstoneVote,
   ) {
     this.messages = [judge.askType, judge.answerType];
     this.calls = new PeerCalls(context.requests, () => this.abandon());

@@ -41,6 +41,8 @@ const LOOK_BACK_MS = 10_000;
  * coordinator handles it first.
  */
 const COORDINATOR_FIRST_MS = 2000;
+/** After a drop by range, a replica leaves the later rows to the coordinators for this many ms. */
+const NEXT_CLAIM_MS = 5000;
 
 /**
  * A tombstone to forget, or a record whose long context is to be pruned. This node coordinates its key, its
@@ -109,10 +111,11 @@ export class TombstoneCollector extends Collector<Indexed> {
     const isWhole = !grace.isHurried || this.elapsedMs >= this.wholeWalkAt;
     if (isWhole) this.wholeWalkAt = this.elapsedMs + USUAL_GRACE_MS;
     this.from = isWhole ? 0 : Math.max(this.firstLeft, this.until - LOOK_BACK_MS);
+    this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - grace.ms));
     const { firstLive, self } = this.context.topology();
-    // A node that coordinates nothing would only skip the latest rows, and most are gone when it comes later.
-    const waitMs = grace.ms + (grace.isHurried && !firstLive.includes(self) ? COORDINATOR_FIRST_MS : 0);
-    this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - waitMs));
+    // A node that coordinates nothing need not read rows only to skip them.
+    if (!firstLive.includes(self)) this.until = Math.min(this.until, this.claimedFrom - 1);
+    this.from = Math.min(this.from, this.until);
     this.firstLeft = this.until;
   }
 
@@ -155,10 +158,16 @@ export class TombstoneCollector extends Collector<Indexed> {
     visitRecords(store, keys, visit, visited, false, LOADS_AT_ONCE);
   }
 
+  /** The index time from which on further claims are expected to take the rows. It may be infinite. */
+  private get claimedFrom(): number {
+    const { since, at } = this.judge.lastDrop;
+    return this.elapsedMs < at + NEXT_CLAIM_MS ? since : Number.POSITIVE_INFINITY;
+  }
+
   private isLeftToCoordinator(slot: number, since: number): boolean {
     const { firstLive, self } = this.context.topology();
-    const isEarly = since > this.until - COORDINATOR_FIRST_MS;
-    if (!isEarly || firstLive[slot] === self || !this.options.grace.isHurried) return false;
+    const isEarly = this.options.grace.isHurried && since > this.until - COORDINATOR_FIRST_MS;
+    if (firstLive[slot] === self || !(isEarly || since >= this.claimedFrom)) return false;
     this.leave(since);
     return true;
   }

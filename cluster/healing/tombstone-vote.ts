@@ -5,6 +5,7 @@ import {
   parseTombstoneKey,
   type RecordEntry,
   type RecordStore,
+  sinceOf,
   tombstoneRange,
   visitRecords,
 } from '../../storage/records/index.js';
@@ -82,6 +83,8 @@ export function isStale({ record }: RecordEntry, newest: Buffer): boolean {
 export class TombstoneVote {
   readonly askType: number = Message.TombstoneAsk;
   readonly answerType: number = Message.TombstoneAnswer;
+  /** The index time of the last row that was dropped by range, and when that was, by `Clock.elapsed`. */
+  lastDrop = { since: 0, at: Number.NEGATIVE_INFINITY };
   /** The records behind this node's sums for each coordinator's latest claim. They are not pinned. */
   private readonly found = new Map<number, Found[]>();
 
@@ -230,6 +233,8 @@ export class TombstoneVote {
     const going = this.found.get(peer)?.filter(({ part }) => parts[part]);
     this.found.delete(peer);
     if (going === undefined) return reply(Array(PARTS).fill(false));
+    const last = going.at(-1);
+    if (last !== undefined) this.lastDrop = { since: sinceOf(last.row), at: this.context.clock.elapsed() };
     const verdicts = [...parts];
     const visit = (entry: RecordEntry, i: number): boolean => {
       if (entry.record != null && this.agrees(entry, going[i])) {
