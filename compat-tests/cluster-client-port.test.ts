@@ -313,10 +313,7 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
   });
 
   it('copying tools are told to use the ordinary port', async () => {
-    // Without shards the one master has all keys, and serves these (`plain-sync.test.ts`).
-    const streams = sharding === 'no' ? [] : [['PSYNC', '?', '-1'], ['SYNC']];
-    for (const argv of [...streams, ['KV.IMPORT']])
-      expect(await ours[0].command(...argv)).toMatch(/^-ERR .*ordinary port/);
+    expect(await ours[0].command('KV.IMPORT')).toMatch(/^-ERR .*ordinary port/);
     const tool = new TestProcess(process.execPath, [MAIN, 'export', '--port', `${ours[0].port}`]);
     expect(await tool.ended()).not.toBe(0);
     expect(tool.output).toContain('lists only the keys of one master');

@@ -8,92 +8,28 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import {
-  type Generation,
-  generationsIn,
-  LOG_FILE,
-  restorableSpans,
-  type Span,
-  spanOf,
-} from '../server/tools/history/generation.js';
+import { LOG_FILE, restorableSpans } from '../server/tools/history/generation.js';
 import { secondText } from '../server/tools/history/second-text.js';
+import {
+  expectEnd,
+  generations,
+  load,
+  loadIn,
+  recorded,
+  recording,
+  ringkv,
+  spans,
+  started,
+  thisSecond,
+} from './following/recording.js';
 import { hasSuccessors, leaderFirst } from './harness/cluster-sight.js';
 import { TestProcess } from './harness/process.js';
-import { bulk, parseReply } from './harness/replies.js';
-import { MAIN, RedisServer, RingCluster, type RingNode, temporaryFolder } from './harness/servers.js';
+import { bulk } from './harness/replies.js';
+import { MAIN, RedisServer, type RingNode } from './harness/servers.js';
 import { becomes, until } from './harness/waiting.js';
 
 const { NEWEST_REDIS } = process.env;
 const LATER = '4102444800000';
-
-const thisSecond = (): number => Math.floor(Date.now() / 1000);
-const generations = (dir: string): Generation[] => generationsIn(dir, () => {});
-const spans = (dir: string): Span[] => generations(dir).flatMap((one) => spanOf(one) ?? []);
-
-async function started(count: number, settings = {}): Promise<{ nodes: readonly RingNode[]; dir: string }> {
-  const [cluster, folder] = [await RingCluster.start(count, settings), temporaryFolder()];
-  onTestFinished(() => cluster.stop().then(folder.remove));
-  return { nodes: cluster.nodes, dir: folder.path };
-}
-
-function ringkv(node: { port: number }, ...args: string[]): TestProcess {
-  const program = new TestProcess(process.execPath, [MAIN, ...args, '--port', String(node.port)], {
-    TZ: 'UTC',
-  });
-  onTestFinished(async () => void (await program.stop('SIGKILL')));
-  return program;
-}
-
-async function recording(node: { port: number }, dir: string, ...flags: string[]): Promise<TestProcess> {
-  const recorder = ringkv(node, 'backup', '--follow', dir, ...flags);
-  await recorder.says(/has every second/);
-  return recorder;
-}
-
-/** Waits until the current second is recorded, and returns it. */
-async function recorded(dir: string): Promise<number> {
-  const second = thisSecond();
-  await until(() => spans(dir).some(({ to }) => to >= second));
-  return second;
-}
-
-async function expectEnd(program: TestProcess, code: number, said: string): Promise<void> {
-  expect([await program.ended(), program.output]).toEqual([code, expect.stringContaining(said)]);
-}
-
-/** Appends 0, 1, 2 and so on to a list, and counts them in another key. The result stops the load. */
-async function load(node: RingNode): Promise<() => Promise<{ sent: number; acknowledged: number }[]>> {
-  const client = await node.connect();
-  const writes: { sent: number; acknowledged: number }[] = [];
-  let isStopped = false;
-  const running = (async (): Promise<void> => {
-    for (; !isStopped; await pause(2)) {
-      const sent = thisSecond();
-      const replies = await client.pipeline([
-        ['MULTI'],
-        ['RPUSH', 'list', String(writes.length)],
-        ['INCR', 'count'],
-        ['EXEC'],
-      ]);
-      expect(replies[3]).toMatch(/^\*2/);
-      writes.push({ sent, acknowledged: thisSecond() });
-    }
-  })().finally(() => client.close());
-  running.catch(() => {});
-  return () => {
-    isStopped = true;
-    return running.then(() => writes);
-  };
-}
-
-/** Checks that each transaction of `load` is there once and whole, and returns their number. */
-async function loadIn(server: Pick<RingNode, 'command'>): Promise<number> {
-  const length = Number(parseReply(await server.command('GET', 'count')));
-  expect(parseReply(await server.command('LRANGE', 'list', '0', '-1'))).toEqual(
-    Array.from({ length }, (_, i) => String(i)),
-  );
-  return length;
-}
 
 it('three nodes undo a FLUSHALL under load, and are recorded across the deaths of nodes', {
   timeout: 180_000,

@@ -180,7 +180,7 @@ export class Frontend {
       save: (mapping, done) => {
         this.blocking.blocking.swapped();
         this.server.search.define();
-        this.replicas.feeds.stream?.recorder.swapped();
+        this.replicas.streams.swapped();
         store.putRow(DATABASES_ROW, jsonRow(mapping));
         store.whenSettled((error) => {
           done(

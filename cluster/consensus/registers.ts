@@ -139,6 +139,12 @@ export class Registers implements SerialOperations {
     return this.leaderOf(group) as GroupLeader;
   }
 
+  /** Like `Acceptor.follows`, but also while the registers are closed, when no promise can change. */
+  follows(group: number, proposer: string): boolean {
+    if (!this.isClosed) return this.acceptor.follows(group, proposer);
+    return this.acceptor.promised(group).proposer === proposer && this.options.mayVote(group);
+  }
+
   grantsOf(group: number): Grants {
     if (!this.grants.has(group)) this.grants.set(group, new Grants(this.options.clock, this.startedMs));
     return this.grants.get(group)!;

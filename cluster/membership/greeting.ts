@@ -75,6 +75,10 @@ export interface Greeting {
   readonly loads?: boolean | undefined;
   /** True if replicas follow the sender by PSYNC, or did so a moment ago. */
   readonly isFollowed?: boolean | undefined;
+  /** With shards: the streams of changes that the sender has, each with its generation. */
+  readonly streams?: Readonly<Record<string, number>> | undefined;
+  /** True while a follower is about to become able to continue one of the sender's streams. */
+  readonly awaitsMirrors?: boolean | undefined;
   /** The epoch of the ring that the sender uses; 0 if it has no ring yet. */
   readonly epoch: number;
   /**

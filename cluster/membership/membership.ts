@@ -69,11 +69,13 @@ export class Membership {
   private settling = false;
   private stopping = false;
   private readonly isNew: boolean;
-  /** This and the next five fields are copied into this node's `Greeting`, which explains them. */
+  /** This and the next seven fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
   tables: Greeting['tables'];
   isFollowed = false;
+  awaitsMirrors = false;
+  streams: Greeting['streams'];
   line: Line = NO_LINE;
   priority = DEFAULT_PRIORITY;
   /**
@@ -277,6 +279,8 @@ export class Membership {
       ...(this.stopping ? { stopping: true } : {}),
       ...(this.preferred ? { preferred: true } : {}),
       ...(this.isFollowed && { isFollowed: true }),
+      ...(this.streams && { streams: this.streams }),
+      ...(this.awaitsMirrors && { awaitsMirrors: true }),
       ...(this.lacks && { lacks: this.lacks }),
       ...(this.tables !== undefined && { tables: this.tables }),
       ...(this.line === NO_LINE ? {} : { line: this.line }),

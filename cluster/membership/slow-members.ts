@@ -123,6 +123,7 @@ export class SlowMembers implements NodePart {
   private hasLargeWork = false;
   private isCopying = false;
   private isUnfit = false;
+  private standsBack = false;
   /**
    * Set while this node's disk counts as slow because it delayed a round or a read. `batches` counts the
    * writes that had finished by then. `untilMs` is when this state ends, and is put off while the disk
@@ -155,9 +156,19 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    return this.hasDiskTrouble || this.isCopying || this.isUnfit || this.options.node.replica.isProvisional
+    const declines = this.isCopying || this.isUnfit || this.standsBack;
+    return this.hasDiskTrouble || declines || this.options.node.replica.isProvisional
       ? [this.options.topology().self, ...this.found]
       : this.found;
+  }
+
+  /** Leaves this node's leads to others, or takes them back. */
+  standBack(standsBack: boolean): void {
+    if (standsBack === this.standsBack) return;
+    this.standsBack = standsBack;
+    const topology = this.options.topology();
+    this.avoidSlowMembers(this.accusations(topology), topology);
+    this.options.tell();
   }
 
   answered(peer: PeerId, number: number): void {

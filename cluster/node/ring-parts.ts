@@ -112,6 +112,7 @@ export class RingParts {
       uses: this.uses,
       applicants: () => members.applicants,
       isFollowed: () => membership.members.some(({ name }) => membership.greetingOf(name)?.isFollowed),
+      awaitsMirrors: () => membership.members.some(({ name }) => membership.greetingOf(name)?.awaitsMirrors),
       whoWants: (sharding) => {
         const names = [...membership.members, ...members.applicants].map(({ name }) => name);
         return names.filter((name) => membership.greetingOf(name)?.sharding === sharding);

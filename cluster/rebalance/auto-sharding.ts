@@ -45,6 +45,8 @@ export interface AutoShardingWorld {
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
   /** Whether replicas follow the cluster by PSYNC. */
   readonly isFollowed: () => boolean;
+  /** Whether a split would cost those replicas a new copy, which a short wait avoids. */
+  readonly awaitsMirrors: () => boolean;
   /** Returns the connected nodes that are asking to join. */
   readonly applicants: () => readonly Member[];
   /**
@@ -92,8 +94,8 @@ export class AutoSharding {
       const more = all.length > NAMED_USES ? '; and more' : '';
       return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them by slot: ${waysOn}, but first see ringkv shard --check`;
     }
-    if (this.world.isFollowed())
-      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that: ${waysOn}, which does so anyway`;
+    if (this.world.topology().clusterLevel < ClusterLevel.ShardStreams && this.world.isFollowed())
+      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that until all nodes are upgraded: ${waysOn}, which does so anyway`;
     const against = whoWants('no');
     if (against.length === 0) return null;
     return `setting sharding is no on ${against.join(', ')}, and ${rule}: ${waysOn}, which overrules the setting`;
@@ -122,7 +124,8 @@ export class AutoSharding {
     if (!this.isFull) return null;
     const { objection } = this;
     if (objection !== null) return objection;
-    if (ring.phase === 'stable' && !this.isAsking && clock.elapsed() >= this.notBeforeMs) this.begin(name);
+    const isTime = clock.elapsed() >= this.notBeforeMs && !this.world.awaitsMirrors();
+    if (ring.phase === 'stable' && !this.isAsking && isTime) this.begin(name);
     return this.failure === null
       ? SHARDS_FIRST
       : `the cluster must switch to sharded mode to make room for this node, and retries by itself; the last attempt ended with: ${this.failure}`;
@@ -150,7 +153,7 @@ export class AutoSharding {
     if (rows === ring.shards && isJoinDue) return;
     const count = rows === ring.shards ? fittingShards(ring.current, this.replicas, rows) : rows;
     if (nextRingForShards(ring, count, { replicas: this.replicas }) === null) this.fittingEpoch = epoch;
-    else this.cut(count);
+    else if (!this.world.awaitsMirrors()) this.cut(count);
   }
 
   /**
@@ -159,7 +162,10 @@ export class AutoSharding {
   private splitForNewcomers(ring: RingState): string | null {
     const count = this.shardsWithNewcomers(ring);
     const isFirstTry = this.pauseMs === FIRST_PAUSE_MS;
-    if (this.mayCut && isFirstTry && count > ring.shards!) this.cut(count);
+    if (this.mayCut && isFirstTry && count > ring.shards!) {
+      if (this.world.awaitsMirrors()) return SPLITS_FIRST;
+      this.cut(count);
+    }
     return this.isAsking || ring.shardsToBe !== undefined ? SPLITS_FIRST : null;
   }
 

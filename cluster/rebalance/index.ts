@@ -5,7 +5,7 @@ export { AutoSharding, saferReplicas } from './auto-sharding.js';
 export { CROSS_SLOT_ROW, CrossSlotUses, isSplit, NOT_ATOMIC } from './cross-slot-uses.js';
 export { forgetMemory } from './forget-votes.js';
 export { MigrationTasks } from './migration-tasks.js';
-export { Regrouping } from './regrouping.js';
+export { Regrouping, regroupMs } from './regrouping.js';
 export { NO_VOTES_YET, RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
 export { WAIT } from './ring-changes.js';
 export { QUORUMS_UNTOLD, RingControl, type RingControlDone } from './ring-control.js';

@@ -15,6 +15,8 @@ const NOTHING_TO_DO: MigrationTask = { done: true, left: 0, total: 0, tick: () =
 /** Runs this node's task for each phase of a ring change, and reports its progress. It is a `NodePart`. */
 export class MigrationTasks {
   readonly rests = true;
+  /** Whether the phase must also wait for the streams of changes. The server sets this callback. */
+  isHeld: () => boolean = () => false;
   private migrationTask: MigrationTask = NOTHING_TO_DO;
   private clearing: Clearing | undefined;
   private before = { sent: 0, received: 0 };
@@ -37,12 +39,12 @@ export class MigrationTasks {
   tick(_: number, elapsedMs: number): void {
     this.migrationTask.tick(elapsedMs);
     if (this.migrationTask !== this.clearing) this.clearing?.tick(elapsedMs);
-    const isNews = this.said === undefined || this.said.done !== this.migrationTask.done;
+    const isNews = this.said === undefined || this.said.done !== this.isDone;
     if (isNews || elapsedMs >= this.sayAtMs) {
       this.sayAtMs = elapsedMs + SAY_EVERY_MS;
       this.said = this.progress();
     }
-    if (this.hasToldEnd || !this.migrationTask.done) return;
+    if (this.hasToldEnd || !this.isDone) return;
     // The next phase waits for this news, which rounds of gossip would take a second or two to spread.
     this.hasToldEnd = true;
     this.world.tell?.();
@@ -51,6 +53,10 @@ export class MigrationTasks {
   /** Returns the progress that this node gossips, or undefined before there is a ring. */
   facts(): RingProgress | undefined {
     return this.said !== undefined && this.world.topology().ring.regrouping ? this.progress() : this.said;
+  }
+
+  private get isDone(): boolean {
+    return this.migrationTask.done && !this.isHeld();
   }
 
   private begin(): void {
@@ -75,9 +81,9 @@ export class MigrationTasks {
   private progress(): RingProgress {
     const { epoch, ring } = this.world.topology();
     const { sent, received } = this.world.streams.streamed;
-    const { done, left, total } = this.migrationTask;
+    const { left, total } = this.migrationTask;
     const moved = received - this.before.received;
     const bytes = ring.phase === 'clearing' ? moved + sent - this.before.sent : moved;
-    return { epoch, done, left, total, bytes };
+    return { epoch, done: this.isDone, left, total, bytes };
   }
 }

@@ -53,6 +53,8 @@ export const ClusterLevel = {
   SlotSums: 22,
   /** From this level, members agree to forget a range of records by its sums (`healing/ranges/`). */
   RangeClaims: 22,
+  /** From this level, each shard has a stream of changes, and a followed cluster may shard itself. */
+  ShardStreams: 22,
 } as const;
 
 /**

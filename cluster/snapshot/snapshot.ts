@@ -75,6 +75,11 @@ export class Snapshot {
     else clock.setTimer(restMs, () => this.pull());
   }
 
+  /** Keeps the snapshot open although nothing is read. */
+  keep(): void {
+    this.pulledMs = this.host.clock.elapsed();
+  }
+
   /** Frees the views on all nodes. A pending `next` fails with `reason`. Closing twice is harmless. */
   close(reason = 'ERR the snapshot was closed'): void {
     if (this.ended !== null) return;

@@ -90,12 +90,17 @@ export class Snapshots implements NodePart {
   }
 
   /** Takes a snapshot of the rows in this node's log, with those that have expired. It asks no other node. */
-  openOwn(now: number, flushMarks: readonly number[], databases: readonly number[]): Snapshot {
+  openOwn(
+    now: number,
+    flushMarks: readonly number[],
+    databases: readonly number[],
+    { first, end } = { first: 0, end: SLOTS },
+  ): Snapshot {
     const { members, self, epoch } = this.context.topology();
     const rows = new RowView(this.context.store);
     const summary = new Summary(epoch, flushMarks);
-    for (let slot = 0; slot < SLOTS; slot++) summary.flag(slot, UNSUMMED);
-    const source = { name: members[self].name, summary, rows, isOwn: true };
+    for (let slot = first; slot < end; slot++) summary.flag(slot, UNSUMMED);
+    const source = { name: members[self].name, summary, rows, isOwn: true, isPartial: end < SLOTS };
     return this.read(this.readerOf([source], { now: BEFORE_ALL_EXPIRIES, databases }), now, [], (ask) => {
       if (ask === 'close') rows.close();
     });

@@ -8,6 +8,7 @@ export interface Source {
   readonly summary: Summary;
   readonly rows: RowReader;
   readonly isOwn: boolean;
+  readonly isPartial?: boolean;
 }
 
 /** A run of consecutive slots, up to but excluding `end`, that are all read from the same sources. */
@@ -57,7 +58,8 @@ export class Sources {
       const next = this.choose(end, preferred);
       if (typeof next === 'string') break;
       const isSame = next.length === sources.length && next.every((source) => sources.includes(source));
-      if (!isSame && next.length > 0) break;
+      // The view of one shard has other shards' rows in the slots that it calls empty.
+      if (!isSame && (next.length > 0 || sources.some(({ isPartial }) => isPartial))) break;
     }
     return { end, sources };
   }

@@ -93,6 +93,7 @@ export async function until(
 export function hasSuccessors(nodes: readonly RingNode[]): Promise<void> {
   return until('all followers have mirrors', async () => {
     const infos = await Promise.all(nodes.map((node) => node.command('INFO', 'replication')));
-    return infos.some((info) => info.includes(`psync_successors:${nodes.length - 1}`));
+    const counts = infos.flatMap((info) => /psync_successors:(\d+)/.exec(info)?.[1] ?? []);
+    return counts.length > 0 && counts.every((count) => count === '2');
   });
 }

@@ -10,8 +10,8 @@ const YES = '1';
 type Checked = (isTrue: boolean) => void;
 
 /**
- * Finds out whether this node may read all keys of an unsharded cluster from its own records, like Raft's
- * read index. It uses no clock.
+ * Finds out whether this node may read all keys of a shard from its own records, like Raft's read index.
+ * It uses no clock.
  *
  * Promise: after a `check` has succeeded, this node has every write that a majority had acknowledged when the
  * check began, and every confirmed change of `fact`.
@@ -19,10 +19,20 @@ type Checked = (isTrue: boolean) => void;
 export class ReadBarrier {
   constructor(
     private readonly node: Peers,
-    private readonly registers: Pick<Registers, 'acceptor' | 'groupLeader' | 'whenCurrent'>,
+    private readonly registers: Pick<Registers, 'follows' | 'groupLeader' | 'whenCurrent'>,
     private readonly proposer: string,
     private readonly fact: { refresh(done: Checked): void },
+    private readonly slot: number = ONLY_GROUP,
   ) {}
+
+  /** Returns the barrier of the shard that has this slot. */
+  of(slot: number): ReadBarrier {
+    return new ReadBarrier(this.node, this.registers, this.proposer, this.fact, slot);
+  }
+
+  private get group(): number {
+    return this.node.topology.groupOf(this.slot);
+  }
 
   /**
    * The member that should run reads. While a long script runs here, that is this node: another one would
@@ -30,11 +40,11 @@ export class ReadBarrier {
    */
   get leader(): PeerId {
     const { firstLive, self } = this.node.topology;
-    return this.hasLongScript ? self : firstLive[ONLY_GROUP];
+    return this.hasLongScript ? self : firstLive[this.group];
   }
 
   get hasLongScript(): boolean {
-    return this.node.topology.hasSteps && this.registers.groupLeader(ONLY_GROUP).hasLongScript;
+    return this.node.topology.hasSteps && this.registers.groupLeader(this.group).hasLongScript;
   }
 
   /** If the check fails on the `leader`, that node sets out to win a majority and to catch up. */
@@ -43,7 +53,7 @@ export class ReadBarrier {
     if (alone) return this.registers.whenCurrent(done);
     const tenure = this.steadyTenure();
     if (tenure === 0) {
-      if (hasSteps && this.leader === self) this.registers.groupLeader(ONLY_GROUP).becomeSteady(true);
+      if (hasSteps && this.leader === self) this.registers.groupLeader(this.group).becomeSteady(true);
       return done(false);
     }
     const results: boolean[] = [];
@@ -68,36 +78,38 @@ export class ReadBarrier {
 
   private get term(): number {
     const { alone, hasSteps } = this.node.topology;
-    return hasSteps && !alone ? this.registers.groupLeader(ONLY_GROUP).term : 0;
+    const isPromised = hasSteps && !alone && this.registers.follows(this.group, this.proposer);
+    return isPromised ? this.registers.groupLeader(this.group).term : 0;
   }
 
   answer(question: string): string {
     const proposer = question.slice(question.indexOf(' ') + 1);
-    const isSameRing = Number.parseInt(question, 10) === this.node.topology.epoch;
-    return isSameRing && this.registers.acceptor.follows(ONLY_GROUP, proposer) ? YES : '';
+    // Releases up to 0.31.0 name no group, and read only the epoch.
+    const [epoch, group = ONLY_GROUP] = question.slice(0, question.indexOf(' ')).split(':').map(Number);
+    return epoch === this.node.topology.epoch && this.registers.follows(group, proposer) ? YES : '';
   }
 
   private steadyTenure(): number {
-    return this.node.topology.hasSteps ? this.registers.groupLeader(ONLY_GROUP).steadyTenure : 0;
+    return this.node.topology.hasSteps ? this.registers.groupLeader(this.group).steadyTenure : 0;
   }
 
   private confirmLead(tenure: number | undefined, done: Checked): void {
     const { topology } = this.node;
-    const asked = otherReplicas(topology, ONLY_GROUP);
+    const asked = otherReplicas(topology, this.group);
     const voters = new Set([topology.self]);
     let left = asked.length + 1;
     const count = (): void => {
       if (left === 0) return;
-      const isConfirmed = isMajority(topology, ONLY_GROUP, voters);
+      const isConfirmed = isMajority(topology, this.group, voters);
       left = isConfirmed ? 0 : left - 1;
       if (left > 0) return;
       // A leader without writes learns in no other way that it was deposed.
       if (!isConfirmed && this.steadyTenure() === tenure)
-        this.registers.groupLeader(ONLY_GROUP).doubtTenure();
+        this.registers.groupLeader(this.group).doubtTenure();
       done(isConfirmed);
     };
     for (const peer of asked)
-      this.node.query(peer, FOLLOWS_QUERY, `${topology.epoch} ${this.proposer}`, (answer) => {
+      this.node.query(peer, FOLLOWS_QUERY, `${topology.epoch}:${this.group} ${this.proposer}`, (answer) => {
         if (answer === YES) voters.add(peer);
         count();
       });

@@ -108,7 +108,7 @@ export class GroupLeader extends Leader {
 
   /** Identifies the time since this node won the lead, whichever members came or went. It is 0 otherwise. */
   get term(): number {
-    return this.tenure !== 0 && this.hasOwnPromise ? this.first.round : 0;
+    return this.tenure !== 0 ? this.first.round : 0;
   }
 
   get hasLongScript(): boolean {

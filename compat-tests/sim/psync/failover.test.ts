@@ -1,10 +1,11 @@
 // The next leader continues the stream from its mirror.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
 import { Feed } from '../../../server/execution/psync/feed.js';
+import { BacklogMirror } from '../../../server/execution/psync/mirror/backlog-mirror.js';
 import { Differences } from '../../../server/execution/psync/mirror/differences.js';
 import { Mirror } from '../../../server/execution/psync/mirror/mirror.js';
 import { MirrorFeeds } from '../../../server/execution/psync/mirror/mirror-feeds.js';
+import { Stream } from '../../../server/execution/psync/stream.js';
 import { replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -48,7 +49,7 @@ function deafen({ instance }: SimNode): Undo {
 }
 
 async function dieAheadOfMirrors(scene: Scene, ms: number, ...lastWords: string[][]): Promise<void> {
-  const resume = omit(Mirror, 'readOn');
+  const resume = omit(BacklogMirror, 'readOn');
   await scene.run(ms, () => scene.first);
   if (lastWords.length > 0) expect(scene.sendCommands(scene.first, lastWords)()).not.toContain('ERR');
   scene.first.crash();
@@ -72,7 +73,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
       await dieAheadOfMirrors(scene, 2000);
       return wrongsOf(scene, 2);
     },
-    () => replace(ChangeStream.prototype, 'continues', () => (id: string) => id !== '?'),
+    () => replace(Stream.prototype, 'continues', () => (id: string) => id !== '?'),
   ],
   [
     'the successor has missed rounds, and gets them key by key',
@@ -159,7 +160,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
       }
       return wrongsOf(scene);
     },
-    () => replaceGetter(Mirror.prototype, 'place', () => undefined),
+    () => replaceGetter(BacklogMirror.prototype, 'place', () => undefined),
   ],
   [
     "a flush is among the leader's last writes",
@@ -220,7 +221,7 @@ it('every second around a failover can be restored, with the writes that were ac
   expect(await wrongsOf(scene)).toEqual([]);
   const seconds = [...replica.stepsBySecond.keys()];
   expect(seconds.at(-1)! - seconds[0] + 1).toBe(seconds.length);
-  for (const [second, steps] of replica.stepsBySecond)
+  for (const [second, [steps]] of replica.stepsBySecond)
     expect([0, 1, 2]).toContain(scene.sentBySecond.get(second)! - steps);
 });
 

@@ -89,7 +89,7 @@ it('no second ends in the stream without the writes that another leader made in 
   const { stepsBySecond } = scene.replica;
   expect(stepsBySecond.size).toBeGreaterThan(2);
   // The last two steps of a second may be on their way.
-  for (const [second, steps] of stepsBySecond)
+  for (const [second, [steps]] of stepsBySecond)
     expect(steps).toBeGreaterThanOrEqual(scene.sentBySecond.get(second)! - 2);
 });
 
@@ -128,20 +128,20 @@ it('a node without replicas records nothing, also once the last one has gone', a
   expect(scene.second.instance!.store.tap).toBeNull();
 });
 
-it('sharding ends the stream, and a sharded or older cluster refuses PSYNC by name', async () => {
+it('Dynamo mode ends the stream, and refuses PSYNC by name, as an older cluster does', async () => {
   const scene = new Scene(1);
   await scene.run(500);
   expect(scene.replica.copies).toBe(1);
   scene.ask(scene.second, 'KV.SHARD');
   await scene.run(NOTICED_MS);
   expect(scene.first.instance!.store.tap).toBeNull();
-  expect(scene.ask(scene.second, ...PSYNC)).toContain('a sharded cluster refuses PSYNC');
+  expect(scene.ask(scene.second, ...PSYNC)).toContain('Dynamo mode refuses PSYNC');
   const older = new Scene(1, {}, ClusterLevel.Replicas - 1);
   expect(older.ask(older.first, ...PSYNC)).toContain('upgrade all nodes');
 });
 
-it('a followed cluster does not shard itself for a fourth node', async () => {
-  const scene = new Scene(1);
+it('a followed cluster of an older level does not shard itself for a fourth node', async () => {
+  const scene = new Scene(1, {}, ClusterLevel.ShardStreams - 1);
   const { world, third } = scene;
   scene.putFirst(third);
   await scene.run(NOTICED_MS);

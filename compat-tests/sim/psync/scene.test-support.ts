@@ -9,7 +9,8 @@ import type { SimNode } from '../world/sim-node.js';
 
 const PAIRS = 40;
 /** Each step raises a counter, and gives two keys its value. */
-const STEP = `EVAL local\tn=redis.call('incr','n')redis.call('mset','a'..n%${PAIRS},n,'b'..n%${PAIRS},n) 1 n`;
+export const stepOn = (tag: string): string =>
+  `EVAL local\tn=redis.call('incr','${tag}n')redis.call('mset','${tag}a'..n%${PAIRS},n,'${tag}b'..n%${PAIRS},n) 1 ${tag}n`;
 export const SEEDS = Array.from({ length: Number(process.env['PSYNC_SEEDS'] ?? 3) }, (_, i) => i + 1);
 
 /**
@@ -17,10 +18,13 @@ export const SEEDS = Array.from({ length: Number(process.env['PSYNC_SEEDS'] ?? 3
  * that of exactly `n` steps.
  */
 class Replica {
+  /** Each of these prefixes has its own counter. */
+  tags: readonly string[] = [''];
+  isOnClusterPort = false;
   readonly data = new Map<string, string>();
   readonly wrongs: string[] = [];
   /** The steps at the end of each Unix second that a continuous backup would restore. */
-  readonly stepsBySecond = new Map<number, number>();
+  readonly stepsBySecond = new Map<number, number[]>();
   private second = Infinity;
   readonly functionCommands: string[] = [];
   copies = 0;
@@ -34,7 +38,11 @@ class Replica {
   constructor(private readonly nodeOf: () => SimNode) {}
 
   get steps(): number {
-    return Number(this.data.get('n') ?? 0);
+    return this.counters[0];
+  }
+
+  get counters(): number[] {
+    return this.tags.map((tag) => Number(this.data.get(`${tag}n`) ?? 0));
   }
 
   cut(): void {
@@ -75,25 +83,26 @@ class Replica {
       link.socket ??= link.node
         .instance!.server!.connect((bytes) => {
           link.text += bytes.latin1Slice();
-        })
+        }, this.isOnClusterPort)
         .on('close', () => Object.assign(link, { instance: null }));
       use(link.socket);
     });
   }
 
   private async load([, id, offset, , file]: string[]): Promise<void> {
-    const { steps } = this;
+    const { counters } = this;
     [this.id, this.offset] = [id, Number(offset)];
     this.copies++;
     this.data.clear();
     for await (const items of readRdb(Readable.from([Buffer.from(file, 'latin1')])))
       for (const item of items)
         if (item.kind === 'key') this.data.set(item.key, (item.value as { payload: string }).payload);
-    this.judge(steps);
+    this.second = Infinity;
+    this.judge(counters);
   }
 
   private apply(text: string): void {
-    let [isInMulti, before] = [false, this.steps];
+    let [isInMulti, before] = [false, this.counters];
     const run = ([name, key, ...values]: string[]): void => {
       if (name === 'SET') this.data.set(key, values[0]);
       else if (name === 'RPUSH') this.data.set(key, [this.data.get(key) ?? [], ...values].flat().join(' '));
@@ -101,13 +110,13 @@ class Replica {
       else if (name === 'FUNCTION') this.functionCommands.push(key);
       else if (name === 'FLUSHALL') {
         this.data.clear();
-        before = 0;
+        before = [];
       } else if (name === 'MULTI' || name === 'EXEC') isInMulti = name === 'MULTI';
       else if (name === 'PING' && key !== undefined) this.stamp(Math.floor(Number(key) / 1000), isInMulti);
       else if (name !== 'PING' && name !== 'SELECT') this.wrongs.push(`got ${name}`);
       if (isInMulti) return;
       this.judge(before);
-      before = this.steps;
+      before = this.counters;
     };
     new RedisParser({ returnReply: run, returnError: ({ message }) => this.wrongs.push(message) }).execute(
       Buffer.from(text, 'latin1'),
@@ -117,17 +126,19 @@ class Replica {
 
   private stamp(second: number, isInMulti: boolean): void {
     if (!isInMulti)
-      for (let ended = this.second; ended < second; ended++) this.stepsBySecond.set(ended, this.steps);
+      for (let ended = this.second; ended < second; ended++) this.stepsBySecond.set(ended, this.counters);
     this.second = second;
   }
 
-  private judge(before: number): void {
-    const { steps, data } = this;
-    if (steps < before) this.wrongs.push(`went back from step ${before} to ${steps}`);
-    for (let n = steps; n > steps - PAIRS; n--)
-      for (const key of ['a', 'b'].map((letter) => letter + ((n + PAIRS) % PAIRS)))
-        if (Number(data.get(key) ?? 0) !== Math.max(0, n))
-          this.wrongs.push(`${key} is ${data.get(key)} at step ${steps}`);
+  private judge(before: readonly number[]): void {
+    const { data, tags } = this;
+    for (const [i, steps] of this.counters.entries()) {
+      if (steps < before[i]) this.wrongs.push(`went back from step ${before[i]} to ${steps}`);
+      for (let n = steps; n > steps - PAIRS; n--)
+        for (const key of ['a', 'b'].map((letter) => tags[i] + letter + ((n + PAIRS) % PAIRS)))
+          if (Number(data.get(key) ?? 0) !== Math.max(0, n))
+            this.wrongs.push(`${key} is ${data.get(key)} at step ${steps}`);
+    }
   }
 }
 
@@ -148,12 +159,16 @@ export class Scene extends ThreeNodes {
   async run(ms: number, writer?: () => SimNode): Promise<void> {
     for (let passed = 0; passed < ms; passed += 25) {
       await this.replica.goOn();
-      if (writer !== undefined) this.send(writer(), STEP, STEP);
-      if (writer !== undefined) this.sent += 2;
-      if (this.third.running) this.sentBySecond.set(Math.floor(this.third.clock!.now() / 1000), this.sent);
+      if (writer !== undefined) this.write(writer());
+      if (this.third?.running) this.sentBySecond.set(Math.floor(this.third.clock!.now() / 1000), this.sent);
       this.world.runFor(25);
       await realTurn();
     }
+  }
+
+  protected write(node: SimNode): void {
+    this.send(node, stepOn(''), stepOn(''));
+    this.sent += 2;
   }
 
   async expectEqual(node = this.first): Promise<void> {

@@ -62,5 +62,6 @@ function seenBy(call: ServerCall, title: string, fields: InfoFields): InfoFields
   return {
     ...roleFields(role, server.availability.outageMs, server.settings.values.replicaPriority),
     ...fields,
+    ...(client.isOnClusterPort && server.replicas.figures(true)),
   };
 }

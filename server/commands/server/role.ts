@@ -27,7 +27,7 @@ export const roleCommand: ServerCommandSpec = {
     const online = role.replicas.filter(({ isSyncing }) => !isSyncing);
     reply.array(3);
     reply.bulk('master');
-    reply.integer(Number(server.replicas.figures()['master_repl_offset']));
+    reply.integer(Number(server.replicas.figures(client.isOnClusterPort)['master_repl_offset']));
     reply.array(online.length);
     for (const { host, port, offset = 0 } of online) {
       reply.array(3);

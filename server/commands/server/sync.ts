@@ -11,7 +11,7 @@ import { NO_KEYS } from '../../services/table/index.js';
 import { backupError } from './backup.js';
 
 const NO_OWN_STREAM =
-  'ERR cluster-client-port sends no copy or stream of the slots of one master: use SCAN here, or copy all keys from the ordinary port of one node';
+  'ERR cluster-client-port sends no stream from a node without slots: follow the master, or the ordinary port of any node';
 const CAPABILITIES: readonly string[] = ['eof', 'rdb-channel-repl', 'ringkv'];
 const LONGEST_HOST = 255;
 
@@ -41,15 +41,15 @@ const sync: ServerCommandSpec = {
   arity: 1,
   since: '1.0.0',
   summary: 'Sends a snapshot of the whole cluster, and then every write',
-  note: 'A sharded cluster serves only `redis-cli --rdb`, which asks for the snapshot alone',
+  note: 'Dynamo mode serves only `redis-cli --rdb`, which asks for the snapshot alone',
   complexity: 'O(N) for N keys',
   syntax: 'SYNC',
   run(call) {
     const { client, server } = call;
     if (client.isReplica) return;
-    if (isOneOfSeveral(call)) return call.reply.error(NO_OWN_STREAM);
-    if (!client.syncOptions?.rdbOnly || !client.syncOptions.capabilities.has('eof'))
-      return follow(call, undefined);
+    const options = client.syncOptions;
+    const wantsOwnKeys = isOneOfSeveral(call) && !options?.only;
+    if (!options?.rdbOnly || !options.capabilities.has('eof') || wantsOwnKeys) return follow(call, undefined);
     server.stats.fullSyncs++;
     const { reply, done } = call.later();
     server.backups
@@ -70,7 +70,7 @@ const psync: ServerCommandSpec = {
   arity: -3,
   since: '2.8.0',
   summary: 'Sends a replica a snapshot, and then every write',
-  note: 'A sharded cluster refuses it. See [replicas](replicas.md)',
+  note: 'Dynamo mode refuses it. See [replicas](replicas.md)',
   complexity: 'O(N) for N keys',
   syntax: 'PSYNC replicationid offset',
   run(call) {
@@ -78,7 +78,7 @@ const psync: ServerCommandSpec = {
     if (client.isReplica) return;
     // A tool that follows every master would apply each write several times.
     const hasNoSlots = client.isOnClusterPort && call.server.topology()?.coordinates(ONLY_GROUP) === false;
-    if (isOneOfSeveral(call) || hasNoSlots) return call.reply.error(NO_OWN_STREAM);
+    if (!isOneOfSeveral(call) && hasNoSlots) return call.reply.error(NO_OWN_STREAM);
     if (argv[3]?.toLowerCase() === 'failover')
       return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");
     const next = parseInt64(argv[2]);
@@ -107,7 +107,7 @@ const offset: ServerCommandSpec = {
         reply.integer(offset!);
       }
       done();
-    });
+    }, call.client.isOnClusterPort);
   },
 };
 

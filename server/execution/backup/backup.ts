@@ -24,8 +24,8 @@ export interface BackupHost {
   readonly server: () => ServerContext;
 }
 
-/** What a backup holds: keys, indexes, libraries and users (`all`), only libraries, or none of these. */
-export type Contents = 'all' | 'functions' | 'nothing';
+/** What a backup holds: keys, indexes, libraries and users (`all`), only keys or libraries, or nothing. */
+export type Contents = 'all' | 'keys' | 'functions' | 'nothing';
 
 /** What a backup holds besides keys and users. */
 export interface Definitions {
@@ -69,8 +69,8 @@ export class Backup {
     this.file = new RdbWriter(format);
   }
 
-  static at(given: GivenMoment, host: BackupHost, format: RdbFormat): Backup {
-    const backup = new Backup(host, format);
+  static at(given: GivenMoment, host: BackupHost, format: RdbFormat, contents?: Contents): Backup {
+    const backup = new Backup(host, format, contents);
     backup.given = given;
     backup.snapshot = given.snapshot;
     return backup;
@@ -129,6 +129,10 @@ export class Backup {
     return Buffer.concat(parts);
   }
 
+  keep(): void {
+    this.snapshot?.keep();
+  }
+
   /** Closes the snapshot. Pending and later calls of `nextPiece` reject. */
   cancel(reason: Error): void {
     this.cancelled ??= reason;
@@ -149,14 +153,17 @@ export class Backup {
     file.field('ctime', String(Math.floor(snapshot.now / 1000)));
     file.ownField({ kind: 'version', version: VERSION });
     if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
-    if (contents !== 'nothing') for (const { code } of libraries.values()) file.library(code);
-    if (contents === 'all') {
+    if (contents === 'all' || contents === 'functions')
+      for (const { code } of libraries.values()) file.library(code);
+    if (contents === 'all')
       for (const { definition, aliases } of indexes)
         file.ownField({ kind: 'index', create: copyArguments(definition), aliases });
+    if (contents === 'all' || contents === 'keys') {
       this.writer = new KeyWriter(file, policies, writers, given ? BEFORE_ALL_EXPIRIES : snapshot.now);
       yield* this.writeKeys(snapshot, this.writer);
-      for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });
     }
+    if (contents === 'all')
+      for (const { name, text } of ownUsers) file.ownField({ kind: 'user', name, rules: text.split(' ') });
     snapshot.close();
     yield* file.end();
   }

@@ -12,6 +12,7 @@ import { type CommandSink, writeChange } from '../../services/change-commands/in
 import { hasRivals } from '../../services/policies/index.js';
 import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { resolveSiblings } from '../backup/index.js';
+import type { StreamFacts } from './stream-state.js';
 
 /** The encoder can pause after so many small changes. */
 const CHANGES_AT_ONCE = 32;
@@ -22,11 +23,15 @@ export interface RecordChange {
   /** UNKNOWN if the replica's value is not known. */
   readonly before: KeyRecord | null;
   readonly after: KeyRecord | null;
+  /** True if a chosen proposal has made the change, together with all its others. */
+  readonly isOfProposal?: boolean;
 }
 
 export interface PlainCommand {
   readonly db: number;
   readonly argv: readonly string[];
+  /** Set for a flush: the marks behind it, by which a joined stream knows the same flush in each shard. */
+  readonly marks?: readonly number[];
 }
 
 /** Changes that a replica applies as a whole. Databases have the numbers that clients use. */
@@ -35,7 +40,7 @@ export class ChangeGroup {
   /** The changes as mirrors learn of them. */
   readonly signed: ({ readonly name: string; readonly signature: number } | PlainCommand)[] = [];
   /** The flush marks and definitions behind this group. Set for the last one that a confirmation covers. */
-  facts: { readonly marks: readonly number[]; readonly definitions: string } | undefined;
+  facts: StreamFacts | undefined;
   /** The estimated memory of `changes`. */
   bytes = 0;
   releasePages: (() => void) | undefined;
@@ -53,6 +58,17 @@ export class ChangeGroup {
 
   /** `beganMs` is Unix time. */
   constructor(public beganMs: number) {}
+
+  /** Returns a new group with some of the changes. The pages stay until both have released them. */
+  part(has: (change: RecordChange | PlainCommand) => boolean): ChangeGroup {
+    const part = new ChangeGroup(this.beganMs);
+    for (const change of this.changes) if (has(change)) part.changes.push(change);
+    part.bytes = Math.floor((this.bytes * part.changes.length) / (this.changes.length || 1));
+    const { releasePages } = this;
+    let holders = 2;
+    if (releasePages) part.releasePages = this.releasePages = () => --holders === 0 && releasePages();
+    return part;
+  }
 }
 
 /** Makes one transaction of groups that may hold another leader's writes. */
@@ -72,6 +88,7 @@ export class GroupEncoder implements CommandSink {
   constructor(
     private readonly server: Pick<ServerContext, 'policies' | 'writers'>,
     private readonly grew: (bytes: number) => void,
+    private readonly isOfShard = false,
   ) {}
 
   *encode(group: ChangeGroup): Generator<void> {
@@ -79,9 +96,9 @@ export class GroupEncoder implements CommandSink {
     // A new replica may begin here.
     if (group.onOffset !== undefined) this.selected = -1;
     let count = 0;
-    for (const change of group.changes.splice(0)) {
+    for (const change of group.changes) {
       this.db = change.db;
-      if ('argv' in change) this.writeCommand(change.argv);
+      if ('argv' in change) this.writeCommand(change);
       else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
       if (++count % CHANGES_AT_ONCE === 0) yield;
     }
@@ -103,12 +120,12 @@ export class GroupEncoder implements CommandSink {
     this.group.needs.set(feature, this.name);
   }
 
-  private writeCommand(argv: readonly string[]): void {
+  private writeCommand({ argv, marks }: PlainCommand): void {
     const isSearch = argv[0].startsWith('FT.');
     this.name = isSearch ? argv[1] : '';
     if (isSearch) this.needs('search');
     if (argv[0] === 'SWAPDB' && Number(argv[2]) >= USUAL_DATABASES) this.needs('databases');
-    this.command(argv);
+    this.command(this.isOfShard && marks ? [...argv, JSON.stringify(marks)] : argv);
   }
 
   private writeRecord({ key, before, after }: RecordChange): Iterator<void> | undefined {

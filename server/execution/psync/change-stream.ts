@@ -1,47 +1,36 @@
+import type { TimerHandle } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
-import { REPLICATION_ID_DIGITS, type StreamPlace } from '../../services/call/index.js';
-import type { Feature } from '../../settings/config/index.js';
 import { type ChangeGroup, GroupEncoder, joinGroups } from './change-group.js';
 import type { PsyncHost } from './host.js';
-import { digestOf, type StreamState } from './mirror/frames.js';
-import type { Inheritance } from './mirror/mirror.js';
-import { MirrorFeeds } from './mirror/mirror-feeds.js';
+import type { Inheritance } from './mirror/backlog-mirror.js';
+import { areOwnSteps } from './mirror/bridge.js';
+import { digestOf } from './mirror/frames.js';
+import { copyOwnRows } from './own-copy.js';
 import { Recorder } from './recorder.js';
-import { ReplicationBacklog } from './replication-backlog.js';
-import { passingFailure } from './wire.js';
+import { mayLead, type Scope } from './scope.js';
+import { type Copied, Stream } from './stream.js';
+import type { StreamFacts } from './stream-state.js';
+import type { FeedRequest } from './wire.js';
 
 /** Groups gather for so long, and then share one confirmation and one write to each replica. */
 const GATHER_MS = 20;
-const PING_MS = 1000;
-/**
- * The stream ends after so long without a confirmation if this node cannot lead, or else after the longer.
- */
-const DEPOSED_MS = 2000;
+/** All shards send at the multiples of this time, so that their messages share turns and frames. */
+const SHARD_GATHER_MS = 200;
+/** The stream ends after so long without a confirmation, even if this node should lead. */
 const UNCONFIRMED_MS = 60_000;
-/** A replica may resume after missing so many changes of the leader. */
-const MOST_ANCESTORS = 8;
+/** A mark that meets a long command tries again after so long. */
+const MARK_AGAIN_MS = 200;
 
 /**
- * The changes of the leader's data, as the bytes that a Redis master sends to its replicas.
+ * The changes of a leader's data: all keys, or those of one shard.
  *
  * Promise: a group enters the backlog only after a majority has confirmed that this node still led when the
  * group was complete. So the stream has every chosen write, in order, and no part of a step alone.
  */
-export class ChangeStream {
-  readonly id: string;
-  readonly backlog = new ReplicationBacklog();
-  readonly ancestors: readonly StreamPlace[] = [];
-  readonly mirrors: MirrorFeeds;
-  /** For each replica, the oldest offset that it may ask for. */
-  needed: readonly number[] = [];
-  /** How much longer the stream is kept if no replica asks for it. */
-  keptMs = 0;
+export class ChangeStream extends Stream {
   readonly recorder: Recorder;
-  /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
-  readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
-  /** Why the stream has ended. */
-  ended: string | undefined;
+  facts: StreamFacts;
   /** The groups that are not in the backlog yet. The first ones are `encoded`, and `confirmed`. */
   private readonly groups: ChangeGroup[] = [];
   private encoded = 0;
@@ -53,63 +42,34 @@ export class ChangeStream {
   private isConfirming = false;
   private unconfirmedSince: number | undefined;
   private readonly failedCommits: number;
-  private sentMs: number;
-  private stampedSecond = 0;
-  /** As of the backlog's end. */
-  private facts: NonNullable<ChangeGroup['facts']>;
+  private gathering: TimerHandle | undefined;
+  private lastGroupSecond = 0;
+  /** The epoch in which `seal` was called. */
+  private sealingIn: number | undefined;
 
-  /**
-   * This node must have caught up in `term`. `onNews` is called when the backlog grows or the stream ends.
-   */
+  /** This node must have caught up in `term`. */
   constructor(
-    private readonly host: PsyncHost,
+    host: PsyncHost,
+    scope: Scope,
     private term: number,
-    private readonly onNews: () => void,
+    onNews: () => void,
     inheritance?: Inheritance,
   ) {
-    const { cluster, clock, random } = host;
-    this.id = Array.from({ length: REPLICATION_ID_DIGITS }, () =>
-      Math.floor(random.next() * 16).toString(16),
-    ).join('');
-    this.recorder = new Recorder(host, this);
-    this.encoder = new GroupEncoder(host.server(), (bytes) => {
+    super(host, scope, onNews, inheritance);
+    this.recorder = new Recorder(host, scope, this);
+    const grew = (bytes: number): void => {
       this.groupBytes += bytes;
-    });
-    this.work = new LongWork(clock);
-    this.failedCommits = cluster.store.counters.failedCommits;
-    this.sentMs = clock.elapsed();
-    this.mirrors = new MirrorFeeds(host, this);
-    this.facts = this.recordedFacts;
-    cluster.store.tap = this.recorder;
-    if (inheritance === undefined) return;
-    const { id, offset, ancestors, marks, definitions, needs, needed, stampedSecond } = inheritance.state;
-    // The id is new, because the last leader may have sent other bytes behind this offset.
-    this.ancestors = [{ id, offset }, ...ancestors].slice(0, MOST_ANCESTORS);
-    this.backlog = inheritance.backlog;
-    this.needs = new Map(needs);
-    this.keptMs = inheritance.state.keptMs;
-    [this.facts, this.needed, this.stampedSecond] = [{ marks, definitions }, needed, stampedSecond];
-    for (const group of inheritance.groups) this.take(group);
-  }
-
-  get state(): StreamState {
-    const { id, ancestors, stampedSecond, needed } = this;
-    return {
-      id,
-      offset: this.backlog.end,
-      ancestors,
-      stampedSecond,
-      needed,
-      keptMs: this.keptMs,
-      needs: [...this.needs],
-      ...this.facts,
     };
+    this.encoder = new GroupEncoder(host.server(), grew, scope.isShard);
+    this.work = new LongWork(host.clock);
+    this.failedCommits = host.cluster.store.counters.failedCommits;
+    const { marks, definitions } = inheritance?.state ?? this.recordedFacts;
+    this.facts = { marks, definitions };
+    for (const group of inheritance?.groups ?? []) this.take(group);
   }
 
-  /** Whether a replica that has `offset` bytes of the stream `id` can resume here. */
-  continues(id: string, offset: number): boolean {
-    const end = id === this.id ? this.backlog.end : this.ancestors.find((one) => one.id === id)?.offset;
-    return end !== undefined && offset >= this.backlog.start && offset <= end;
+  get isSealed(): boolean {
+    return this.facts.sealedIn === this.host.cluster.node.topology.epoch;
   }
 
   /** The memory of the changes that are not in the backlog yet. */
@@ -117,53 +77,76 @@ export class ChangeStream {
     return this.groupBytes + this.recorder.bytes;
   }
 
-  /** The error line for a replica of an ended stream, and for a group that has got no offset. */
-  get interruption(): string {
-    return passingFailure(
-      this.ended === undefined
-        ? 'the lead has changed meanwhile'
-        : `the stream has ended, because ${this.ended}`,
-    );
-  }
-
   take(group: ChangeGroup): void {
     if (this.ended !== undefined) return abandon(group);
     this.mirrors.sign(group);
     this.groups.push(group);
+    this.lastGroupSecond = Math.floor(group.beganMs / 1000);
     this.groupBytes += group.bytes;
     this.confirmSoon();
   }
 
   tick(): void {
-    const { cluster, clock } = this.host;
-    const { topology } = cluster.node;
-    const mayLead =
-      cluster.leaderReads.jobs.barrier.leader === topology.self && !cluster.availability.isCutOff;
-    if (!topology.unsharded && !topology.alone) return this.end('the cluster was sharded');
-    if (clock.elapsed() - (this.unconfirmedSince ?? Infinity) > (mayLead ? UNCONFIRMED_MS : DEPOSED_MS))
+    const { host, scope } = this;
+    const patienceMs = mayLead(host, scope) ? UNCONFIRMED_MS : this.deposedMs;
+    if (host.clock.elapsed() - (this.unconfirmedSince ?? Infinity) > patienceMs)
       return this.end('its node does not lead any more');
     this.recorder.catchUp();
     this.endIfOverfull();
-    if (this.ended !== undefined || clock.elapsed() - this.sentMs < PING_MS) return;
-    this.sentMs = clock.elapsed();
-    if (this.groups.length === 0 && this.recorder.addEmpty()) return;
-    const out = new CommandBuffer();
-    out.add(['PING']);
-    this.send(out, []);
+    if (this.ended !== undefined || this.isSealed) return;
+    // A split that was rolled back leaves groups that are ready.
+    if (this.facts.sealedIn !== undefined) this.release();
+    if (scope.isShard) return this.stampNewSecond();
+    if (!this.isPingDue) return;
+    this.sentMs = host.clock.elapsed();
+    if (this.groups.length > 0 || !this.recorder.addEmpty()) this.ping();
   }
 
-  end(reason: string): void {
-    if (this.ended !== undefined) return;
-    this.ended = reason;
-    this.host.cluster.store.tap = null;
-    this.recorder.close();
+  /** `marks` are the flush marks at that offset. */
+  mark(done: (offset: number | undefined, marks: readonly number[]) => void): void {
+    const { marks } = this.recorder;
+    if (!this.recorder.addEmpty((offset) => done(offset, marks)))
+      this.host.clock.setTimer(MARK_AGAIN_MS, () => this.mark(done));
+  }
+
+  copy(request: FeedRequest, done: Copied): void {
+    copyOwnRows(this.host, this, request, done);
+  }
+
+  /** Sends all changes so far, and then nothing in this epoch. So all mirrors meet a split at one offset. */
+  seal(): void {
+    this.sealingIn = this.host.cluster.node.topology.epoch;
+    this.host.clock.clearTimer(this.gathering);
+    this.gathering = undefined;
+    this.recorder.addEmpty();
+  }
+
+  /** Ends the stream at a split. Returns nothing if the unsent groups do not tell all changes. */
+  bequeath(): Inheritance | undefined {
+    this.recorder.catchUp();
+    const groups = this.hasFailedCommit ? undefined : this.groups.map((group) => group.part(() => true));
+    this.end('its slots were split');
+    return groups && { state: this.state, backlog: this.backlog, groups };
+  }
+
+  protected close(): void {
+    this.recorder.stop();
     this.groups.splice(0).forEach(abandon);
-    this.mirrors.close();
-    this.onNews();
   }
 
-  private get recordedFacts(): ChangeStream['facts'] {
-    return { marks: this.recorder.marks, definitions: digestOf(this.recorder.definitions) };
+  /** A failed commit undoes records without telling the recorder. */
+  private get hasFailedCommit(): boolean {
+    return this.host.cluster.store.counters.failedCommits > this.failedCommits;
+  }
+
+  private get recordedFacts(): StreamFacts {
+    const { marks, definitions } = this.recorder;
+    return { marks, definitions: digestOf(definitions), sealedIn: this.sealingIn };
+  }
+
+  /** A joined stream holds the writes of a second back until each shard has begun it. */
+  private stampNewSecond(): void {
+    if (Math.floor(this.host.clock.now() / 1000) !== this.lastGroupSecond) this.recorder.addEmpty();
   }
 
   private endIfOverfull(): void {
@@ -173,10 +156,16 @@ export class ChangeStream {
   }
 
   private confirmSoon(): void {
-    if (this.isConfirming || this.confirmed === this.groups.length) return;
-    this.isConfirming = true;
-    this.host.clock.setTimer(GATHER_MS, () => {
+    if (this.isConfirming || this.gathering !== undefined || this.confirmed === this.groups.length) return;
+    const { clock, cluster } = this.host;
+    // Clients wait for a split. And a second that ends among unsent writes is a gap if the lead moves.
+    const isUrgent = cluster.node.topology.ring.regrouping || this.unconfirmedSince !== undefined;
+    const ms =
+      this.scope.isShard && !isUrgent ? SHARD_GATHER_MS + 1 - (clock.now() % SHARD_GATHER_MS) : GATHER_MS;
+    this.gathering = clock.setTimer(ms, () => {
+      [this.gathering, this.isConfirming] = [undefined, true];
       if (this.ended !== undefined) return;
+      if (this.scope.isShard) this.stampNewSecond();
       // The open group may have the last records of a catch-up, which the confirmation must cover.
       this.recorder.catchUp();
       const count = this.groups.length - this.confirmed;
@@ -191,7 +180,7 @@ export class ChangeStream {
   /** A single node has only its log to wait for. */
   private confirm(done: (term: number | undefined) => void): void {
     const { node, store, leaderReads } = this.host.cluster;
-    const ask = (): void => leaderReads.jobs.barrier.confirmTerm(this.term, done);
+    const ask = (): void => leaderReads.jobs.barrier.of(this.scope.first).confirmTerm(this.term, done);
     if (node.topology.alone) store.whenSettled(ask);
     else ask();
   }
@@ -213,7 +202,8 @@ export class ChangeStream {
   }
 
   private join(groups: readonly ChangeGroup[]): void {
-    joinGroups(groups);
+    // Each ring change begins a new term, mostly without another leader in between.
+    if (!areOwnSteps(groups, this.host.cluster)) joinGroups(groups);
   }
 
   private *encodeAll(): Generator<void> {
@@ -221,7 +211,6 @@ export class ChangeStream {
       const group = this.groups[this.encoded];
       this.groupBytes -= group.bytes;
       yield* this.encoder.encode(group);
-      group.releasePages?.();
       yield;
     }
   }
@@ -241,8 +230,8 @@ export class ChangeStream {
 
   /** Moves the groups that are encoded and confirmed into the backlog. */
   private release(): void {
-    if (this.host.cluster.store.counters.failedCommits > this.failedCommits)
-      return this.end('the disk has refused a write');
+    if (this.hasFailedCommit) return this.end('the disk has refused a write');
+    if (this.isSealed) return;
     let count = Math.min(this.encoded, this.confirmed);
     // A successor can go on only where the flushes and definitions are known.
     while (count > 0 && (this.groups[count - 1].isPartial || !this.groups[count - 1].facts)) count--;
@@ -262,7 +251,10 @@ export class ChangeStream {
       this.stamp(out, groups[last].beganMs);
     }
     this.send(out, groups);
-    for (const group of groups) group.onOffset?.(offsets.get(group));
+    for (const group of groups) {
+      group.releasePages?.();
+      group.onOffset?.(offsets.get(group));
+    }
   }
 
   /** Writes the groups as one transaction. */
@@ -288,14 +280,6 @@ export class ChangeStream {
   private stamp(out: CommandBuffer, unixMs: number): void {
     this.stampedSecond = Math.floor(unixMs / 1000);
     out.add(['PING', String(Math.floor(unixMs))]);
-  }
-
-  private send(out: CommandBuffer, groups: readonly ChangeGroup[]): void {
-    const bytes = out.bytes > 0 ? out.end() : [];
-    if (bytes.length > 0) this.sentMs = this.host.clock.elapsed();
-    this.backlog.add(bytes, this.sentMs);
-    this.mirrors.add(groups, bytes);
-    this.onNews();
   }
 }
 

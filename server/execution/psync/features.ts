@@ -13,6 +13,7 @@ import type { ClientState } from '../../services/client/index.js';
 import { Producers, Stream } from '../../services/streams/index.js';
 import { CollectionView } from '../../services/table/index.js';
 import { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from '../../settings/config/index.js';
+import { FeedFailure } from './wire.js';
 
 const SHOWN_NAME_BYTES = 100;
 
@@ -44,12 +45,12 @@ export function* neededBy({ db, shown }: SnapshotKey, writers: WriterTable): Ite
   if (new Producers(stream).state !== undefined) yield 'new-streams';
 }
 
-export class MissingFeature extends Error {
+export class MissingFeature extends FeedFailure {
   constructor(
     readonly feature: Feature,
-    name: string,
+    readonly key: string,
   ) {
-    const shown = name === '' ? '' : ` (${JSON.stringify(name.slice(0, SHOWN_NAME_BYTES))})`;
+    const shown = key === '' ? '' : ` (${JSON.stringify(key.slice(0, SHOWN_NAME_BYTES))})`;
     super(
       `ERR the replica may be unable to hold ${REPLICA_FEATURES[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
     );

@@ -1,17 +1,23 @@
 import { randomBytes } from 'node:crypto';
-import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
-import type { Feature } from '../../settings/config/index.js';
-import { Backup, type GivenMoment } from '../backup/index.js';
-import type { ChangeStream } from './change-stream.js';
-import { MissingFeature, neededBy } from './features.js';
+import { ChangeStream } from './change-stream.js';
+import { MissingFeature } from './features.js';
 import type { PsyncHost } from './host.js';
-import { ANSWER_BYTES, type FeedReply, type FeedRequest, type FeedState, passingFailure } from './wire.js';
+import { marksByNumber } from './mirror/frames.js';
+import type { SnapshotFile, Stream } from './stream.js';
+import {
+  ANSWER_BYTES,
+  FeedFailure,
+  type FeedReply,
+  type FeedRequest,
+  type FeedState,
+  NOT_CONTINUED,
+} from './wire.js';
 
 const OVER_LIMIT = 'ERR the replica lags by more than client-output-buffer-limit';
 
 /** All that the leader sends to one replica: the reply to PSYNC, perhaps a snapshot, and the stream. */
 export class Feed {
-  stream: ChangeStream | undefined;
+  stream: Stream | undefined;
   failure: Error | undefined;
   /** The offsets up to which the stream was handed out, and applied by the replica. */
   sent: number | undefined;
@@ -22,7 +28,7 @@ export class Feed {
   readonly openedMs: number;
   /** The bytes that precede the stream and are not handed out yet. */
   private head = '';
-  private backup: Backup | undefined;
+  private backup: SnapshotFile | undefined;
   private isFetching = false;
   private endMark = '';
   private waiting: FeedReply | undefined;
@@ -40,14 +46,18 @@ export class Feed {
 
   get state(): FeedState {
     const { stream, failure } = this;
+    if (failure instanceof MissingFeature)
+      return { failure: failure.message, missing: [failure.feature, failure.key] };
     if (failure !== undefined || stream === undefined) return { failure: failure?.message };
+    if (this.request.joiner !== undefined) return { nowMs: this.host.clock.now(), needs: [...stream.needs] };
     const now = this.host.clock.elapsed();
     const oldestMs = stream.backlog.addedMsAt(this.acked ?? this.sent ?? Infinity) ?? now;
     return { id: stream.id, offset: stream.backlog.end, lagMs: Math.floor(now - oldestMs) };
   }
 
   /** Returns the oldest offset of the stream that the replica may still ask for, if any. */
-  neededOf(stream: ChangeStream | undefined): number | undefined {
+  neededOf(stream: Stream | undefined): number | undefined {
+    if (this.request.part !== undefined) return undefined;
     if (this.failure === undefined) return this.acked ?? this.sent ?? 0;
     return this.stoppedAt?.id === stream?.id ? this.stoppedAt?.offset : undefined;
   }
@@ -60,13 +70,24 @@ export class Feed {
     return stream?.id === id && acked! <= offset && offset <= sent!;
   }
 
-  start(stream: ChangeStream): void {
-    const { id, offset } = this.request;
+  start(stream: Stream): void {
+    const { id, offset, joiner, acked = offset } = this.request;
     this.stream = stream;
-    if (!stream.continues(id, offset) || this.missingFrom(offset) !== undefined) return this.copy(stream);
-    this.sent = this.acked = offset;
-    this.head = `+CONTINUE ${stream.id}\r\n`;
-    this.answer();
+    if (stream.continues(id, offset) && this.missingFrom(offset) === undefined)
+      this.resume(offset, acked, stream.id);
+    else if (joiner === undefined) this.copy(stream);
+    else if (id !== '' || !(stream instanceof ChangeStream)) this.fail(new Error(NOT_CONTINUED));
+    else
+      stream.mark((end, marks) => {
+        if (end === undefined) this.fail(new Error(stream.interruption));
+        else if (this.failure === undefined)
+          this.resume(end, end, `${stream.id} ${end} ${JSON.stringify(marksByNumber(this.host, marks))}`);
+      });
+  }
+
+  /** Keeps the snapshot of a replica that reads nothing at present. */
+  keep(): void {
+    this.backup?.keep();
   }
 
   read(reply: FeedReply): void {
@@ -103,6 +124,8 @@ export class Feed {
 
   private check(): void {
     const { stream, sent } = this;
+    // A part is only a snapshot, which stays right when the lead moves.
+    if (this.request.part !== undefined && sent !== undefined) return;
     if (stream?.ended !== undefined) return this.fail(new Error(stream.interruption));
     if (stream === undefined || sent === undefined) return;
     const { hard, soft, seconds } = this.host.settings.values.clientOutputBufferLimit.slave;
@@ -132,61 +155,34 @@ export class Feed {
     return bytes;
   }
 
-  private copy(stream: ChangeStream): void {
-    let offset: number | undefined;
-    const goOn = (): void => {
-      if (offset === undefined || this.backup === undefined) return;
-      this.sent = offset;
+  private resume(offset: number, acked: number, words: string): void {
+    [this.sent, this.acked] = [offset, acked];
+    this.head = `+CONTINUE ${words}\r\n`;
+    this.answer();
+  }
+
+  private copy(stream: Stream): void {
+    stream.copy(this.request, (copy) => {
+      if (copy instanceof Error) return this.fail(copy);
+      if (this.failure !== undefined) return copy.file.cancel(this.failure);
+      [this.sent, this.backup] = [copy.offset, copy.file];
       this.endMark = randomBytes(20).toString('hex');
-      this.head = `+FULLRESYNC ${stream.id} ${offset}\r\n$EOF:${this.endMark}\r\n`;
+      this.head = `+FULLRESYNC ${stream.id} ${copy.offset}\r\n$EOF:${this.endMark}\r\n`;
       this.answer();
-    };
-    stream.recorder.snapshot(
-      (marked) => {
-        if (marked === undefined) return this.fail(new Error(stream.interruption));
-        offset = marked;
-        goOn();
-      },
-      (moment) => {
-        if (moment instanceof Error)
-          return this.fail(
-            new Error(
-              passingFailure(`the disk has refused the write before the snapshot: ${moment.message}`),
-            ),
-          );
-        if (this.failure !== undefined) return moment.snapshot.close();
-        this.backup = this.backupOf(moment);
-        goOn();
-      },
-    );
+    });
   }
 
-  private backupOf(moment: GivenMoment): Backup {
-    const { features } = this.request;
-    const { writers } = this.host.server();
-    const isNewer = features.includes('field-expiries') || features.includes('new-streams');
-    const inspect = (found: SnapshotKey): void => {
-      for (const feature of neededBy(found, writers)) this.expect(feature, found.key);
-    };
-    return Backup.at({ ...moment, inspect }, this.host, isNewer ? 'redis-8' : 'redis-7');
-  }
-
-  private expect(feature: Feature, name: string): void {
-    if (!this.request.features.includes(feature)) throw new MissingFeature(feature, name);
-  }
-
-  private async fetch(backup: Backup): Promise<void> {
+  private async fetch(backup: SnapshotFile): Promise<void> {
     this.isFetching = true;
     try {
       const piece = await backup.nextPiece();
-      if (backup.crashesOlderRedis) this.expect('new-streams', '');
+      if (backup.crashesOlderRedis && !this.request.features.includes('new-streams'))
+        throw new MissingFeature('new-streams', '');
       this.head += piece.latin1Slice() + (backup.isWhole ? this.endMark : '');
       if (backup.isWhole) this.backup = undefined;
     } catch (error) {
       const { message } = error as Error;
-      this.fail(
-        error instanceof MissingFeature ? error : new Error(`ERR the snapshot has failed: ${message}`),
-      );
+      this.fail(error instanceof FeedFailure ? error : new Error(`ERR the snapshot has failed: ${message}`));
     }
     this.isFetching = false;
     this.answer();

@@ -4,9 +4,13 @@ import { ChangeStream } from './change-stream.js';
 import { MissingFeature } from './features.js';
 import { Feed } from './feed.js';
 import type { PsyncHost } from './host.js';
+import { JoinedStream, shardsOf } from './joined/joined-stream.js';
 import { Mirroring } from './mirror/mirroring.js';
 import { hasSwept } from './mirror/swept.js';
+import { ALL_SHARDS, LED_SHARDS, mayLead, type Scope, UNSHARDED } from './scope.js';
+import { type Stream, UNFOLLOWED } from './stream.js';
 import {
+  type Ask,
   type FeedQuestion,
   type FeedReply,
   type FeedRequest,
@@ -20,14 +24,15 @@ const MOST_REPLICAS = 16;
 /** A feed that is not asked for so long is forgotten, and the stream ends with the last one. */
 const KEPT_MS = 120_000;
 /** A read without bytes is answered after so long, or after a quarter of `request-timeout`. */
-const EMPTY_ANSWER_MS = 200;
+const EMPTY_ANSWER_MS = 500;
 /** PSYNC is refused if its reply is not ready in this time. A replica waits for a minute. */
 const OPENING_MS = 30_000;
 /** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
 const REFUSED_MS = 30_000;
-/** After a stream's end, the cluster does not shard itself for so long, since replicas may return. */
-const RETURN_MS = 30_000;
+/** With shards, a request to resume begins a new stream only after so long. */
+const HOLDER_MS = 2000;
 
+const NO_SLOTS = passingFailure('this node leads no slots at present');
 const LATE_LEAD = passingFailure(
   `the leader has not caught up with a majority within ${OPENING_MS / 1000} seconds`,
 );
@@ -35,28 +40,56 @@ const LATE_SNAPSHOT = passingFailure(
   `the snapshot has not begun within ${OPENING_MS / 1000} seconds: a long command, the disk or other members hold it up`,
 );
 
-/** The leader's side of all replicas. There is a stream only while a replica follows, or may return. */
+/** The leader's side of one scope's replicas. There is a stream only while one follows, or may return. */
 export class Feeds {
-  stream: ChangeStream | undefined;
+  stream: Stream | undefined;
   private readonly feeds = new Map<string, Feed>();
   private readonly refusals = new Map<Feature, { readonly error: Error; readonly untilMs: number }>();
   private isStarting = false;
-  private followedUntilMs = -Infinity;
-  private readonly mirroring: Mirroring;
+  private isStopped = false;
+  readonly mirroring: Mirroring;
   /** The last leader's replicas that have yet to return, and the oldest offset that one of them needs. */
   private awaited = { count: 0, offset: 0, untilMs: 0 };
 
-  constructor(private readonly host: PsyncHost) {
-    this.mirroring = new Mirroring(host);
-    host.cluster.followTraffic.costsCopy = (peer) =>
-      this.stream !== undefined &&
-      (!this.maySucceed(peer) || this.living.some(({ acked }) => acked === undefined));
+  /** `onStream` is called when a stream has begun. */
+  constructor(
+    private readonly host: PsyncHost,
+    readonly scope: Scope,
+    private readonly ask: Ask,
+    private readonly onStream: () => void,
+  ) {
+    this.mirroring = new Mirroring(host, scope);
+  }
+
+  /** The live peer with the newest stream of this scope. Only clusters with shards tell it. */
+  get holder(): { readonly peer: PeerId; readonly generation: number } | undefined {
+    const { topology, members } = this.host.cluster.node;
+    let newest: Feeds['holder'];
+    for (const peer of topology.replicas(this.scope.first)) {
+      const generation = members.greetings[peer]?.streams?.[this.scope.name] ?? -1;
+      const counts = peer !== topology.self && topology.alive[peer] === 1;
+      if (counts && generation > (newest?.generation ?? -1)) newest = { peer, generation };
+    }
+    return newest;
+  }
+
+  /** Whether a peer has a stream that this node could not continue. */
+  get lacksMirror(): boolean {
+    const { holder, stream, mirroring } = this;
+    const own = stream ?? (mirroring.isReady ? mirroring.mirror!.state : undefined);
+    return holder !== undefined && (own?.generation ?? -1) < holder.generation;
+  }
+
+  costsCopy(successor: PeerId): boolean {
+    if (this.stream === undefined) return false;
+    return !this.maySucceed(successor) || this.living.some(({ acked }) => acked === undefined);
   }
 
   /** Whether this node leads, and some follower could not continue its stream yet. */
   get lacksSuccessors(): boolean {
     const { stream, mirroring } = this;
-    if (!this.mayLead || (stream === undefined && !mirroring.isReady)) return false;
+    if (this.scope === LED_SHARDS || !this.mayLead || (stream === undefined && !mirroring.isReady))
+      return false;
     return this.host.cluster.node.topology.peers.some(
       (peer) => mirroring.suits(peer) && !this.maySucceed(peer),
     );
@@ -80,15 +113,17 @@ export class Feeds {
     feed.askedMs = this.host.clock.elapsed();
     feed.acknowledge(question.acked);
     if (question.ask === 'read') return feed.read(reply);
-    if (question.ask === 'close') {
+    if (question.ask === 'look') feed.keep();
+    else {
       feed.isDetached = true;
-      if (feed.acked === undefined || feed.request.isSync) feed.fail(new Error(FORGOTTEN));
+      if (feed.acked === undefined || feed.request.isSync || question.isFinal)
+        feed.fail(new Error(FORGOTTEN));
     }
     reply(feed.state);
   }
 
   tick(now: number): void {
-    this.tellIfFollowed(now);
+    if (this.lacksMirror) this.stream?.end('the next leader continues it');
     if (this.stream === undefined) this.mirroring.tick(now);
     // A new leader does not wait for the replicas' return, so that its own followers get mirrors soon.
     if (this.mirroring.isReady && this.mayLead) this.startFeeds();
@@ -104,13 +139,23 @@ export class Feeds {
       const isOver = feed.isDetached && feed.neededOf(this.stream) === undefined;
       if (isOver || now - feed.askedMs > KEPT_MS) this.forget(name);
     }
-    if (this.living.length > 0) this.startFeeds();
+    if (this.isWanted) this.startFeeds();
     this.trim(now);
   }
 
-  stop(): void {
+  /** A node that loses a shard drops its rows, which its stream must not take for deletions. */
+  ringChanged(): void {
+    const { scope } = this;
+    const isHeld = this.host.cluster.node.topology.isReplica[scope.first] === 1;
+    if (isHeld || scope === LED_SHARDS) return;
     this.mirroring.stop();
-    this.stream?.end('its node is stopping');
+    this.stream?.end('its node has lost the slots');
+  }
+
+  stop(reason: string): void {
+    this.isStopped = true;
+    this.mirroring.stop();
+    this.stream?.end(reason);
     for (const name of this.feeds.keys()) this.forget(name);
   }
 
@@ -118,22 +163,22 @@ export class Feeds {
     return [...this.feeds.values()].filter(({ failure }) => failure === undefined);
   }
 
+  private get isWanted(): boolean {
+    const now = this.host.clock.elapsed();
+    const mayHaveHolder = this.scope !== UNSHARDED && this.scope !== LED_SHARDS;
+    // A node that has just returned may not see the member yet that has the stream which is asked for.
+    const isEarly = ({ request, openedMs }: Feed): boolean =>
+      mayHaveHolder && request.offset >= 0 && now - openedMs < HOLDER_MS;
+    return this.living.some((feed) => feed.stream === undefined && !isEarly(feed));
+  }
+
   private get mayLead(): boolean {
-    const { node, leaderReads, availability } = this.host.cluster;
-    return node.ready && leaderReads.jobs.barrier.leader === node.topology.self && !availability.isCutOff;
+    // A new stream would cost a copy. This node is about to give the lead back instead (`Succession`).
+    return !this.isStopped && mayLead(this.host, this.scope) && !this.lacksMirror;
   }
 
   private maySucceed(peer: PeerId): boolean {
     return this.stream?.mirrors.ready.includes(this.host.cluster.node.topology.members[peer].name) === true;
-  }
-
-  private tellIfFollowed(now: number): void {
-    const { membership, members } = this.host.cluster.node;
-    if (this.stream !== undefined) this.followedUntilMs = now + RETURN_MS;
-    const isFollowed = now < this.followedUntilMs;
-    if (isFollowed === membership.isFollowed) return;
-    membership.isFollowed = isFollowed;
-    members.tellAll();
   }
 
   private open(name: string, request: FeedRequest, reply: FeedReply): void {
@@ -141,7 +186,7 @@ export class Feeds {
     const failure = this.objection(request);
     if (failure !== undefined) return reply({ failure });
     this.forgetReturned(request);
-    if (this.living.length >= MOST_REPLICAS)
+    if (this.living.length >= MOST_REPLICAS && !this.scope.isShard)
       return reply({ failure: `ERR ${MOST_REPLICAS} replicas follow already, which is the limit` });
     const feed = new Feed(this.host, request, (error) =>
       this.refusals.set(error.feature, { error, untilMs: clock.elapsed() + REFUSED_MS }),
@@ -155,6 +200,11 @@ export class Feeds {
    * Forgets the detached feed that a returning replica probably had, or the oldest one if there is no room.
    */
   private forgetReturned(request: FeedRequest): void {
+    if (this.scope.isShard) {
+      for (const [name, { request: other }] of this.feeds)
+        if (other.joiner !== undefined && other.joiner === request.joiner) this.forget(name);
+      return;
+    }
     const detached = [...this.feeds].filter(([, { isDetached }]) => isDetached);
     const own = detached.find(([, feed]) => feed.isResumedBy(request));
     const [name] = own ?? (this.living.length >= MOST_REPLICAS ? detached[0] : undefined) ?? [];
@@ -163,6 +213,7 @@ export class Feeds {
 
   private objection({ features }: FeedRequest): string | undefined {
     if (!this.mayLead) return NO_LEADER;
+    if (this.scope === LED_SHARDS && shardsOf(this.host, this.scope).length === 0) return NO_SLOTS;
     const [index] = this.host.server().search.catalog.indexes;
     if (index !== undefined && !features.includes('search'))
       return new MissingFeature('search', index.definition.name).message;
@@ -182,27 +233,39 @@ export class Feeds {
     if (stream !== undefined)
       for (const feed of this.living) if (feed.stream === undefined) this.start(feed, stream);
     if (stream !== undefined || this.isStarting) return;
+    if (!this.mayLead) return;
+    if (this.scope === LED_SHARDS) return this.startStream(0);
     this.isStarting = true;
-    this.host.cluster.leaderReads.jobs.barrier.confirmTerm(undefined, (term) => {
-      this.isStarting = term !== undefined;
-      if (term !== undefined) this.startStream(term);
+    this.host.cluster.leaderReads.jobs.barrier.of(this.scope.first).confirmTerm(undefined, (term) => {
+      this.isStarting = term !== undefined && this.mayLead;
+      if (this.isStarting) this.startStream(term!);
     });
   }
 
   private startStream(term: number): void {
     this.mirroring.takeOver((inheritance) => {
       this.isStarting = false;
-      if (inheritance === undefined && this.living.length === 0) return;
-      this.stream = new ChangeStream(this.host, term, () => this.passOnNews(), inheritance);
+      if (inheritance === undefined && !this.isWanted) return;
+      const { host, scope } = this;
+      const onNews = (): void => this.passOnNews();
+      this.stream =
+        scope === UNSHARDED || scope.isShard
+          ? new ChangeStream(host, scope, term, onNews, inheritance)
+          : new JoinedStream(host, scope, this.ask, onNews, inheritance);
       const [{ needed, keptMs }, now] = [this.stream, this.host.clock.elapsed()];
-      this.awaited = { count: needed.length, offset: Math.min(...needed), untilMs: now + keptMs };
-      this.tellIfFollowed(now);
+      this.awaited = {
+        count: scope.isShard ? Math.min(1, needed.length) : needed.length,
+        offset: Math.min(...needed),
+        untilMs: now + keptMs,
+      };
+      this.onStream();
       this.startFeeds();
     });
   }
 
-  private start(feed: Feed, stream: ChangeStream): void {
-    if (stream.ancestors.some(({ id }) => id === feed.request.id)) this.awaited.count--;
+  private start(feed: Feed, stream: Stream): void {
+    if (feed.request.joiner === ALL_SHARDS.name || stream.ancestors.some(({ id }) => id === feed.request.id))
+      this.awaited.count--;
     feed.start(stream);
   }
 
@@ -219,8 +282,8 @@ export class Feeds {
     for (let i = 0; i < awaited.count && now < awaited.untilMs; i++) needed.push(awaited.offset);
     stream.needed = needed;
     stream.keptMs = Math.max(awaited.untilMs, ...this.living.map(({ askedMs }) => askedMs + KEPT_MS)) - now;
-    if (needed.length === 0) stream.end('no replica follows');
-    else stream.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity);
+    if (needed.length === 0) stream.end(UNFOLLOWED);
+    else stream.backlog.trim(Math.min(...needed), hard > 0 ? hard : Infinity, this.scope.isShard);
   }
 
   private tellOffset(reply: FeedReply, sweptTo?: number): void {
@@ -229,12 +292,11 @@ export class Feeds {
     if (stream === undefined) return reply(this.mayLead ? {} : { failure: NO_LEADER });
     const tell = (offset: number | undefined): void =>
       reply(offset === undefined ? { failure: stream.interruption } : { id: stream.id, offset });
-    const mark = (): void => {
-      if (!stream.recorder.addEmpty(tell)) clock.setTimer(EMPTY_ANSWER_MS, mark);
-    };
+    const mark = (): void => stream.mark(tell);
+    if (stream instanceof JoinedStream) return mark();
     if (sweptTo !== undefined)
       return hasSwept(cluster.store, sweptTo, (isSwept) => (isSwept ? clock.defer(mark) : reply({})));
     // The check fetches the newest indexes. The stream confirms the lead by itself.
-    cluster.leaderReads.jobs.barrier.check(() => clock.defer(mark));
+    cluster.leaderReads.jobs.barrier.of(this.scope.first).check(() => clock.defer(mark));
   }
 }

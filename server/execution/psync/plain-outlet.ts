@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ClientState } from '../../services/client/index.js';
 import { leaveReserve } from '../backup/index.js';
+import { COPY_HEAD } from './wire.js';
 
-const HEAD = /^(\+FULLRESYNC \w+ (\d+)\r\n)\$EOF:(\w+)\r\n/;
 const KEEPALIVE_MS = 1000;
 
 interface OutletHost {
@@ -63,10 +63,10 @@ export class PlainOutlet {
   }
 
   private async begin(bytes: string): Promise<void> {
-    const head = HEAD.exec(bytes);
+    const head = COPY_HEAD.exec(bytes);
     this.phase = head === null ? 'stream' : 'snapshot';
     if (head === null) return this.send(bytes);
-    const [all, reply, offset, mark] = head;
+    const [all, reply, , offset, mark] = head;
     [this.offset, this.mark] = [Number(offset), mark];
     const knowsMarks = this.client.syncOptions?.capabilities.has('eof') === true;
     if (!knowsMarks) this.file = namelessFile(this.host.folder);
@@ -87,7 +87,10 @@ export class PlainOutlet {
     }
     if (this.tail === mark) this.phase = 'stream';
     if (file === undefined) await this.send(bytes);
-    else if (this.tail === mark) await this.sendFile(file, this.fileBytes - mark.length);
+    if (this.tail !== mark) return;
+    if (file !== undefined) await this.sendFile(file, this.fileBytes - mark.length);
+    if (this.client.syncOptions?.rdbOnly) this.client.kill();
+    else if (file !== undefined) this.host.hasRead(this.offset);
   }
 
   private async sendFile(file: FileHandle, length: number): Promise<void> {
@@ -96,8 +99,6 @@ export class PlainOutlet {
       await this.send(chunk);
       this.host.hasRead();
     }
-    if (this.client.syncOptions?.rdbOnly) this.client.kill();
-    else this.host.hasRead(this.offset);
   }
 
   private send(bytes: string | Buffer): Promise<void> {

@@ -1,10 +1,13 @@
 import type { Hold } from '../../../cluster/replication/index.js';
-import { largeSiblings, type RecordEntry, type StoreTap } from '../../../storage/records/index.js';
+import { largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, UNKNOWN } from '../../../storage/values/index.js';
 import { type Definitions, definitionsOf, type GivenMoment } from '../backup/index.js';
 import { ChangeGroup } from './change-group.js';
 import { indexChanges, libraryChanges, swaps } from './definitions.js';
 import type { PsyncHost } from './host.js';
+import { marksByNumber } from './mirror/frames.js';
+import { hasSlot, type SlotRange } from './scope.js';
+import { type Tap, Taps } from './taps.js';
 
 /** The memory of a recorded change, beyond its key and value. */
 const CHANGE_BYTES = 300;
@@ -22,11 +25,11 @@ interface PlannedSnapshot {
 }
 
 /**
- * Collects all changes of this node's data into groups. A step puts its records without a pause, so a group
+ * Collects this node's changes in some slots into groups. A step puts its records without a pause, so a group
  * that ends between two turns of the event loop has whole steps. Only a long command of a single node takes
  * several turns, and keeps its group open.
  */
-export class Recorder implements StoreTap {
+export class Recorder implements Tap {
   private open: ChangeGroup | undefined;
   private longCommand: Hold | undefined;
   private readonly planned: PlannedSnapshot[] = [];
@@ -36,14 +39,17 @@ export class Recorder implements StoreTap {
   definitions: Definitions;
   private databases: readonly number[];
   marks: readonly number[];
+  private readonly untap: () => void;
 
   constructor(
     private readonly host: PsyncHost,
+    private readonly slots: SlotRange,
     private readonly output: RecorderOutput,
   ) {
     this.definitions = definitionsOf(host.server());
     this.databases = [...host.server().physicalDatabases()];
     this.marks = [...host.cluster.records.marks.all];
+    this.untap = Taps.add(host.cluster.store, this);
   }
 
   /** The estimated memory of the group that is still open. */
@@ -51,31 +57,30 @@ export class Recorder implements StoreTap {
     return this.open?.bytes ?? 0;
   }
 
-  changed({ db: stored, key }: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
+  changed({ db: stored, slot, key }: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
+    if (!hasSlot(this.slots, slot)) return;
     const db = this.databases.indexOf(stored);
     if (db < 0 || before === after) return;
     const group = this.groupOfStep();
-    group.changes.push({ db, key, before, after });
+    group.changes.push({ db, key, before, after, isOfProposal: this.host.cluster.registers.held.isMerging });
     const isLarge = largeSiblings(after) !== undefined;
     group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
     if (isLarge || (before !== UNKNOWN && largeSiblings(before) !== undefined))
       group.releasePages ??= this.host.cluster.store.bodies.reclaimer.hold();
   }
 
-  flushed(stored: readonly number[]): void {
-    const { store, records } = this.host.cluster;
+  flushed(stored: readonly number[], spared: readonly RecordEntry[] | undefined): void {
+    const { records } = this.host.cluster;
     const numbers = stored.map((db) => this.databases.indexOf(db)).filter((db) => db >= 0);
-    const cached = numbers.map((db) => store.allOf(this.databases[db], Infinity));
-    if (cached.includes(undefined))
-      return this.output.end('a flush may have spared keys that are not cached');
+    if (spared === undefined) return this.output.end('a flush may have spared keys that are not cached');
+    const marks = marksByNumber(this.host, records.marks.all);
     if (numbers.length === this.databases.length)
-      this.groupOfStep().changes.push({ db: 0, argv: ['FLUSHALL'] });
-    else for (const db of numbers) this.groupOfStep().changes.push({ db, argv: ['FLUSHDB'] });
+      this.groupOfStep().changes.push({ db: 0, argv: ['FLUSHALL'], marks });
+    else for (const db of numbers) this.groupOfStep().changes.push({ db, argv: ['FLUSHDB'], marks });
     this.marks = [...records.marks.all];
     this.mayLackIndexes = true;
     // A flush spares the writes that were made while it was on its way.
-    for (const entries of cached)
-      for (const entry of entries!) if (entry.record != null) this.changed(entry, null, entry.record);
+    for (const entry of spared) this.changed(entry, null, entry.record!);
   }
 
   swapped(): void {
@@ -110,7 +115,7 @@ export class Recorder implements StoreTap {
       let open: () => GivenMoment;
       const mark = (): void => {
         const [{ definitions, databases, marks }, now] = [this, clock.now()];
-        open = () => ({ ...definitions, snapshot: snapshots.openOwn(now, marks, databases) });
+        open = () => ({ ...definitions, snapshot: snapshots.openOwn(now, marks, databases, this.slots) });
         this.close();
         this.output.take(Object.assign(new ChangeGroup(now), { onOffset }));
         // Redis skips the indexes in our snapshots.
@@ -126,7 +131,13 @@ export class Recorder implements StoreTap {
     });
   }
 
-  close(): void {
+  /** Hands out the open group, and records no more. */
+  stop(): void {
+    this.untap();
+    this.close();
+  }
+
+  private close(): void {
     const { open } = this;
     this.open = this.longCommand = undefined;
     if (open !== undefined) this.output.take(open);

@@ -1,7 +1,6 @@
 import { randomId } from '../../../cluster/membership/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
-import { ClusterLevel, NOBODY } from '../../../cluster/ring/index.js';
-import type { PeerId } from '../../../cluster/rpc/index.js';
+import { ClusterLevel, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import {
   endpoint,
   type ListedReplica,
@@ -11,10 +10,12 @@ import {
 } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { featuresOf } from './features.js';
-import { Feeds } from './feeds.js';
 import type { PsyncHost } from './host.js';
 import { ReplicaLink } from './replica-link.js';
-import { askPeer, type FeedQuestion, type FeedReply, type FeedState, NO_LEADER } from './wire.js';
+import { ALL_SHARDS, LED_SHARDS, leaderOf, type Scope, streamWidth, UNSHARDED } from './scope.js';
+import { Streams } from './streams.js';
+import { Succession } from './succession.js';
+import { type FeedReply, type FeedState, NO_LEADER } from './wire.js';
 
 /** A replica tries again each second, so the same failure is logged only this often. */
 const REPEATED_LOG_MS = 60_000;
@@ -24,13 +25,15 @@ const LAST_LOOK_MS = 20;
 
 /** The replicas that are connected to this node. Their bytes come from the leader, which may be this node. */
 export class ReplicaLinks implements ReplicaCalls, NodePart {
-  readonly feeds: Feeds;
+  readonly streams: Streams;
+  private readonly succession: Succession;
   private readonly links = new Map<ClientState, ReplicaLink>();
   private failures = 0;
   private logged = { failure: '', atMs: 0 };
 
   constructor(private readonly host: PsyncHost) {
-    this.feeds = new Feeds(host);
+    this.streams = new Streams(host);
+    this.succession = new Succession(host, this.streams);
   }
 
   follow(client: ClientState, from: StreamPlace | undefined, done: (failure?: string) => void): void {
@@ -40,13 +43,14 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     const { stats } = this.host.server();
     const objection = this.clusterObjection ?? this.objectionTo(client);
     if (objection !== undefined) return done(objection);
-    const { leader } = this;
+    const scope = this.scopeOf(client.isOnClusterPort);
+    const leader = leaderOf(this.host, scope);
     const link: ReplicaLink = new ReplicaLink(client, {
       clock,
       name: randomId(random),
       folder: settings.values.dir,
       isSync,
-      ask: (question, reply) => this.ask(leader, question, reply),
+      ask: (question, reply) => this.streams.ask(leader, scope, question, reply),
       granted: (isFull) => {
         stats[isFull ? 'fullSyncs' : 'partialSyncs']++;
         if (isFull && id !== '?') stats.refusedPartialSyncs++;
@@ -79,16 +83,16 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     this.links.get(client)?.end();
   }
 
-  offset(done: FeedReply): void {
+  offset(done: FeedReply, isOnClusterPort = false): void {
+    const scope = this.scopeOf(isOnClusterPort);
     const failure = this.clusterObjection;
     if (failure !== undefined) done({ failure });
-    else this.ask(this.leader, { ask: 'offset' }, done);
+    else this.streams.ask(leaderOf(this.host, scope), scope, { ask: 'offset' }, done);
   }
 
   answer(question: string, reply: (answer: string) => void): void {
-    this.feeds.answer(JSON.parse(question), (state, bytes = '') =>
-      reply(`${JSON.stringify(state)}\n${bytes}`),
-    );
+    const { scope = UNSHARDED.name, ...asked } = JSON.parse(question);
+    this.streams.answer(scope, asked, (state, bytes = '') => reply(`${JSON.stringify(state)}\n${bytes}`));
   }
 
   get connected(): ListedReplica[] {
@@ -102,9 +106,12 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     }));
   }
 
-  figures(): Readonly<Record<string, string | number>> {
+  figures(isOnClusterPort = false): Readonly<Record<string, string | number>> {
     const { granted } = this;
-    const { stream } = this.feeds;
+    const stream = this.streams.of(this.scopeOf(isOnClusterPort))?.stream;
+    const successors = this.streams.all.flatMap((one) =>
+      one.scope === LED_SHARDS ? [] : (one.stream?.mirrors.ready.length ?? []),
+    );
     const ancestor = stream?.ancestors[0];
     const highest = (figure: (link: ReplicaLink) => number | undefined): number =>
       Math.max(0, ...granted.map((link) => figure(link) ?? 0));
@@ -112,8 +119,8 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
       master_replid: stream?.id ?? granted[0]?.state.id ?? this.host.server().runId,
       master_repl_offset: stream?.backlog.end ?? highest(({ state }) => state.offset),
       ...(ancestor && { master_replid2: ancestor.id, second_repl_offset: ancestor.offset + 1 }),
+      ...(successors.length > 0 && { psync_successors: Math.min(...successors) }),
       ...(stream && {
-        psync_successors: stream.mirrors.ready.length,
         repl_backlog_active: 1,
         repl_backlog_size: this.host.settings.values.clientOutputBufferLimit.slave.hard,
         repl_backlog_first_byte_offset: stream.backlog.start + 1,
@@ -128,8 +135,21 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     };
   }
 
+  /** A node that returns must stand back before its peers send it the first step. */
+  peerUp(): void {
+    if (!this.host.cluster.node.ready) return;
+    this.streams.discover();
+    this.succession.tick(this.host.clock.elapsed());
+  }
+
+  ringChanged(topology: Topology, before: Topology): void {
+    this.streams.ringChanged(topology, before);
+    this.succession.ringChanged(topology);
+  }
+
   tick(_: number, elapsedMs: number): void {
-    this.feeds.tick(elapsedMs);
+    this.streams.tick(elapsedMs);
+    this.succession.tick(elapsedMs);
     for (const link of this.links.values()) {
       const objection = this.objectionTo(link.client);
       if (objection === undefined) link.tick(elapsedMs);
@@ -139,7 +159,7 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
 
   /** Resolves once this node can give up its lead without costing a new copy, or after `patienceMs`. */
   awaitSuccessors(patienceMs: number): Promise<void> {
-    return this.waitWhile(() => this.feeds.lacksSuccessors, patienceMs);
+    return this.waitWhile(() => this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors), patienceMs);
   }
 
   /** Disconnects the replicas once they have all acknowledged writes, or after `patienceMs`. */
@@ -156,7 +176,7 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
   }
 
   stop(): void {
-    this.feeds.stop();
+    this.streams.stop();
   }
 
   private async waitWhile(isSo: () => boolean, patienceMs: number): Promise<void> {
@@ -170,17 +190,19 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     return [...this.links.values()].filter(({ isGranted }) => isGranted);
   }
 
-  private get leader(): PeerId {
-    return this.host.cluster.leaderReads.jobs.barrier.leader;
+  private scopeOf(isOnClusterPort: boolean): Scope {
+    const topology = this.host.server().topology();
+    if (topology === null || streamWidth(topology) === SLOTS) return UNSHARDED;
+    return isOnClusterPort ? LED_SHARDS : ALL_SHARDS;
   }
 
   private get clusterObjection(): string | undefined {
     const topology = this.host.server().topology();
     if (topology === null) return NO_LEADER;
     if (topology.alone) return undefined;
-    if (!topology.unsharded)
-      return 'ERR a sharded cluster refuses PSYNC and a plain SYNC, because it has no single order of writes. For a copy of one moment, use ringkv backup';
-    if (topology.clusterLevel < ClusterLevel.Replicas)
+    if (topology.shards === 0)
+      return 'ERR Dynamo mode refuses PSYNC and a plain SYNC, because its writes have no order. For a copy of one moment, use ringkv backup';
+    if (topology.clusterLevel < ClusterLevel.Replicas || streamWidth(topology) === 0)
       return 'ERR PSYNC needs a newer release on some members: upgrade all nodes';
     return undefined;
   }
@@ -192,15 +214,6 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     if (followed.isOn && !syncOptions?.capabilities.has('ringkv'))
       return 'ERR no Redis can follow this cluster during ringkv import --follow: run ringkv switch first';
     return undefined;
-  }
-
-  private ask(member: PeerId, question: FeedQuestion, reply: FeedReply): void {
-    const { node } = this.host.cluster;
-    // A feed may answer in the middle of a commit or a round.
-    const later: FeedReply = (state, bytes) => this.host.clock.defer(() => reply(state, bytes));
-    if (member === NOBODY) return later({ failure: NO_LEADER });
-    if (member === node.topology.self) return this.feeds.answer(question, later);
-    askPeer(this.host, member, question, reply);
   }
 
   private noteFailure({ address }: ClientState, failure: string): void {

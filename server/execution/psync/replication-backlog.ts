@@ -1,5 +1,7 @@
 /** So much is kept before the oldest needed offset, for a follower that saved an older one. */
 const SPARE_BYTES = 4 << 20;
+/** A node has many shards, and their readers acknowledge only what they will not need again. */
+const SHARD_SPARE_BYTES = 256 << 10;
 /** The chunks of a quiet stream are tiny, and take far more memory than their bytes. */
 const SPARE_CHUNKS = 4096;
 
@@ -21,6 +23,14 @@ export class ReplicationBacklog {
 
   get buffers(): Buffer[] {
     return this.chunks.map(({ bytes }) => bytes);
+  }
+
+  /** The copy shares the bytes. */
+  copy(): ReplicationBacklog {
+    const copy = new ReplicationBacklog();
+    copy.end = this.start;
+    for (const { bytes, addedMs } of this.chunks) copy.add([bytes], addedMs);
+    return copy;
   }
 
   add(buffers: readonly Buffer[], addedMs: number): void {
@@ -46,8 +56,9 @@ export class ReplicationBacklog {
   }
 
   /** Drops what lies well before the offset `needed`, and all but the last `mostBytes`. */
-  trim(needed: number, mostBytes: number): void {
-    const first = this.chunkAt(Math.max(needed - SPARE_BYTES, this.end - mostBytes));
+  trim(needed: number, mostBytes: number, isOfShard = false): void {
+    const spare = isOfShard ? SHARD_SPARE_BYTES : SPARE_BYTES;
+    const first = this.chunkAt(Math.max(needed - spare, this.end - mostBytes));
     this.chunks.splice(0, Math.max(first, this.chunkAt(needed) - SPARE_CHUNKS));
   }
 

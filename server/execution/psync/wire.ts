@@ -5,9 +5,14 @@ import type { StreamPlace } from '../../services/call/index.js';
 import type { Feature } from '../../settings/config/index.js';
 import { Question } from '../node/index.js';
 import type { PsyncHost } from './host.js';
+import type { Scope } from './scope.js';
+import type { StreamState } from './stream-state.js';
 
 /** The most bytes in one answer. */
 export const ANSWER_BYTES = 512 << 10;
+
+/** The lines before a snapshot, with its id, its offset and the mark that follows it. */
+export const COPY_HEAD = /^(\+FULLRESYNC (\w+) (\d+)\r\n)\$EOF:(\w+)\r\n/;
 
 export interface FeedRequest {
   readonly id: string;
@@ -16,6 +21,14 @@ export interface FeedRequest {
   readonly features: readonly Feature[];
   /** True for SYNC, which cannot resume. */
   readonly isSync?: boolean;
+  /**
+   * The scope of the joined stream that reads a shard. It never gets a snapshot. With an empty `id` it begins
+   * at the stream's end, and the reply adds that offset and the flush marks.
+   */
+  readonly joiner?: string;
+  readonly acked?: number | undefined;
+  /** Asks only for a snapshot with these contents, as a part of a joined stream's. */
+  readonly part?: 'keys' | 'all';
 }
 
 /** Asks for the frames behind the `read` bytes of them. With 0, it begins a new mirror of this `name`. */
@@ -41,21 +54,37 @@ export type FeedQuestion =
   // A successor continues the stream `id`.
   | { readonly ask: 'end'; readonly id: string }
   | ({ readonly ask: 'open'; readonly name: string } & FeedRequest)
-  // `read` waits a moment for bytes, and `look` takes none.
-  | { readonly ask: 'read' | 'look' | 'close'; readonly name: string; readonly acked: number | undefined };
+  // `read` waits a moment for bytes, and `look` takes none. After a final `close` no backlog is kept.
+  | {
+      readonly ask: 'read' | 'look' | 'close';
+      readonly name: string;
+      readonly acked: number | undefined;
+      readonly isFinal?: boolean;
+    };
 
 export interface FeedState {
   /** An error line, after which the feed is gone. */
   readonly failure?: string;
+  /** The feature and the key that are the cause of the failure, if any. */
+  readonly missing?: readonly [Feature, string];
   /** The stream's id and its end. They are missing while there is no stream. */
   readonly id?: string;
   readonly offset?: number;
   /** The age of the oldest change that the replica has not acknowledged. */
   readonly lagMs?: number;
+  /** For a joiner: the leader's Unix time, and the features that the stream needs. */
+  readonly nowMs?: number;
+  readonly needs?: StreamState['needs'];
 }
 
 /** `bytes` go to the replica as they are. */
 export type FeedReply = (state: FeedState, bytes?: string) => void;
+
+/** Asks a member, which may be this node. The reply never comes at once. */
+export type Ask = (member: PeerId, scope: Scope, question: FeedQuestion, reply: FeedReply) => void;
+
+/** An error whose message is an error line for the replica. */
+export class FeedFailure extends Error {}
 
 /** Returns an error line after which a Redis replica tries again, and keeps its place in the stream. */
 export function passingFailure(cause: string): string {
@@ -64,14 +93,16 @@ export function passingFailure(cause: string): string {
 
 export const NO_LEADER = passingFailure('no leader with a majority is reachable at present');
 export const FORGOTTEN = passingFailure('the leader has forgotten this replica, after a restart or a break');
+export const NOT_CONTINUED = 'ERR the stream does not go on from that place';
 
 export function askPeer(
   { cluster, clock }: PsyncHost,
   peer: PeerId,
+  scope: Scope,
   question: FeedQuestion,
   reply: FeedReply,
 ): void {
-  cluster.node.query(peer, Question.Feed, JSON.stringify(question), (answer) =>
+  cluster.node.query(peer, Question.Feed, JSON.stringify({ ...question, scope: scope.name }), (answer) =>
     clock.defer(() => {
       if (answer?.[0] !== '{') return reply({ failure: NO_LEADER });
       const end = answer.indexOf('\n');

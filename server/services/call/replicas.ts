@@ -19,9 +19,12 @@ export interface ReplicaCalls {
   /** Must be called when a client's connection has closed. */
   forget(client: ClientState): void;
   /** Gives the stream's position behind all acknowledged writes. It has no `id` if there is no stream. */
-  offset(done: (place: { failure?: string; id?: string; offset?: number }) => void): void;
+  offset(
+    done: (place: { failure?: string; id?: string; offset?: number }) => void,
+    isOnClusterPort?: boolean,
+  ): void;
   /** Answers the query of a peer to which a replica is connected. */
   answer(question: string, reply: (answer: string) => void): void;
   /** The fields for the replication section of INFO. */
-  figures(): Readonly<Record<string, string | number>>;
+  figures(isOnClusterPort?: boolean): Readonly<Record<string, string | number>>;
 }

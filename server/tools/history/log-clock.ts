@@ -43,7 +43,13 @@ export class LogClock {
 
   private advance(second: number, before: number, isInTransaction: boolean): void {
     const passed = { from: this.stamps.lastStamp, to: second - 1 };
-    if (isInTransaction) this.addGap(passed, 'the lead changed just then');
+    const { gaps = [] } = this.stamps;
+    const last = gaps.at(-1);
+    // While the clock of a shard's leader is wrong, every second is a gap.
+    if (isInTransaction && last?.to === passed.from - 1)
+      this.note({ gaps: gaps.with(-1, { ...last, to: passed.to }) });
+    else if (isInTransaction)
+      this.addGap(passed, "the lead changed just then, or the clocks of the shards' leaders differ");
     else if (second - before > JUMP_SECONDS)
       this.addGap(passed, "the leader's clock has jumped ahead, or the leader has stood still");
     else if (second - before > STEADY_SECONDS) this.pause = passed;

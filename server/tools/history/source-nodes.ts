@@ -91,14 +91,12 @@ export class SourceNodes {
         );
       return [];
     }
-    const { mode, members } = ringView(ring);
+    const { members } = ringView(ring);
     const folders = foldersIn(ring);
     this.folders = folders;
     if (members.length < 2) return folders;
-    if (mode === 'sharded')
-      throw new Error(
-        'a sharded cluster has no single stream of changes: schedule backups with backup-interval',
-      );
+    if (offset instanceof Error && offset.message.startsWith('ERR Dynamo mode'))
+      throw new Error('Dynamo mode has no stream of changes: schedule backups with backup-interval');
     const nodes = [
       ...new Set([nameOf(this.given), ...members.map(({ address }) => address).filter(Boolean)]),
     ];

@@ -33,6 +33,13 @@ export function joinBridge(
   for (const group of groups.slice(joined.length)) group.beganMs = Math.max(group.beganMs, writtenMs);
 }
 
+/** Whether each write among the groups is a step of this node, and came whole, with its proposal. */
+export function areOwnSteps(groups: readonly ChangeGroup[], { names }: Assembly): boolean {
+  const isOwn = (one: RecordChange): boolean =>
+    newDots(one).every(([writer]) => one.isOfProposal && writer === names.of(one.db, one.key));
+  return groups.every(({ changes }) => changes.every((one) => 'key' in one && isOwn(one)));
+}
+
 function newDots({ before, after }: RecordChange): [writer: number, hlc: number][] {
   const context = after?.context ?? [];
   const dots: [number, number][] = [];

@@ -2,7 +2,7 @@ import { slotOf } from '../../../../cluster/ring/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../../../storage/records/index.js';
 import { UNKNOWN } from '../../../../storage/values/index.js';
 import type { ChangeGroup, PlainCommand, RecordChange } from '../change-group.js';
-import { dbIn, type Frame, flushes, NO_RECORD, nameOf, showAlike, signatureOf } from './frames.js';
+import { dbIn, type Frame, flushes, keyIn, NO_RECORD, nameOf, showAlike, signatureOf } from './frames.js';
 
 /** The memory of a `Difference`, beyond its name. */
 const KEY_BYTES = 200;
@@ -50,6 +50,25 @@ export class Differences {
     return this.streamedMarks.every((mark, db) => mark <= this.marks()[db]);
   }
 
+  /** Begins with those of the complete differences whose keys it `has`. */
+  inherit(whole: Differences, has: (key: string) => boolean): void {
+    [this.isComplete, this.hasSameFlushes, this.streamedMarks] = [
+      true,
+      whole.hasSameFlushes,
+      whole.streamedMarks,
+    ];
+    for (const [name, { streamed }] of whole.keys) if (has(keyIn(name))) this.addKey(name, streamed);
+    for (const group of whole.groups) {
+      const part = group.part((one) => whole.pending.has(one) && ('argv' in one || has(one.key)));
+      this.groups.push(part);
+      this.bytes += part.bytes;
+      for (const change of part.changes) {
+        this.pending.add(change);
+        if ('key' in change) this.keys.get(nameOf(change))!.changes.push(change);
+      }
+    }
+  }
+
   /** Takes a group of this node's changes. */
   changed(group: ChangeGroup): void {
     this.groups.push(group);
@@ -65,7 +84,7 @@ export class Differences {
   }
 
   /** Takes the stream's changes. All of this node's must have been taken before. */
-  streamed({ marks, names, signatures }: Frame): void {
+  streamed({ marks, names, signatures }: Pick<Frame, 'marks' | 'names' | 'signatures'>): void {
     const before = this.streamedMarks;
     this.streamedMarks = marks;
     if (marks.some((mark, db) => mark !== before[db])) {
@@ -117,7 +136,7 @@ export class Differences {
     const entries = new Map<string, RecordEntry>();
     for (const [name, one] of this.keys) {
       if (one.changes.length > 0 || !isChosen(one)) continue;
-      const key = name.slice(name.indexOf(' ') + 1);
+      const key = keyIn(name);
       entries.set(name, store.pin(dbIn(name), slotOf(key), key));
     }
     loadAll(store, [...entries.values()], () =>

@@ -4,24 +4,11 @@ import { createHash } from 'node:crypto';
 import { digestA, digestB } from '../../../../cluster/versions/index.js';
 import { type KeyRecord, TOMBSTONE, UNKNOWN, type WriterTable } from '../../../../storage/values/index.js';
 import type { StreamPlace } from '../../../services/call/index.js';
-import type { Feature } from '../../../settings/config/index.js';
 import type { Definitions } from '../../backup/index.js';
 import type { PlainCommand, RecordChange } from '../change-group.js';
 import { indexChanges, libraryChanges } from '../definitions.js';
-
-/** The state of a stream at its end, from which a successor goes on. */
-export interface StreamState extends StreamPlace {
-  /** The streams that this one continues, each with the offset at which it does, newest first. */
-  readonly ancestors: readonly StreamPlace[];
-  readonly stampedSecond: number;
-  readonly needs: readonly (readonly [Feature, { readonly offset: number; readonly name: string }])[];
-  /** The flush marks and the digest of the definitions that a replica has at the offset. */
-  readonly marks: readonly number[];
-  readonly definitions: string;
-  /** For each replica, the oldest offset that it may ask for. */
-  readonly needed: readonly number[];
-  readonly keptMs: number;
-}
+import type { PsyncHost } from '../host.js';
+import type { StreamState } from '../stream-state.js';
 
 export interface Frame extends StreamState {
   /** The leader's Unix time. */
@@ -45,6 +32,18 @@ export function nameOf({ db, key }: RecordChange): string {
 
 export function dbIn(name: string): number {
   return Number.parseInt(name, 10);
+}
+
+export function keyIn(name: string): string {
+  return name.slice(name.indexOf(' ') + 1);
+}
+
+/** Orders flush marks by the numbers that clients use for the databases, as a joined stream has them. */
+export function marksByNumber(host: PsyncHost, marks: readonly number[]): number[] {
+  return host
+    .server()
+    .physicalDatabases()
+    .map((stored) => marks[stored]);
 }
 
 export function flushes({ argv: [name], db }: PlainCommand, flushed = db): boolean {

@@ -1,6 +1,7 @@
 import type { ChangeGroup } from '../change-group.js';
 import type { PsyncHost } from '../host.js';
 import { ReplicationBacklog } from '../replication-backlog.js';
+import type { StreamState } from '../stream-state.js';
 import { ANSWER_BYTES, type FeedReply, FORGOTTEN, type MirrorQuestion } from '../wire.js';
 import {
   dbIn,
@@ -9,7 +10,6 @@ import {
   isSamePlace,
   NO_RECORD,
   nameOf,
-  type StreamState,
   showAlike,
   signatureOf,
 } from './frames.js';
@@ -62,7 +62,6 @@ export class MirrorFeeds {
       .map(([name]) => name);
   }
 
-  /** Must be called before the group is encoded, which drops its records. */
   sign(group: ChangeGroup): void {
     const { node, store } = this.host.cluster;
     if (node.topology.alone) return;
@@ -105,6 +104,10 @@ export class MirrorFeeds {
     feed.isAwaited ||= asked.mirrored >= 0 && !isBehind(feed, askedMs - LATE_MS / 2);
     feed.frames.trim(asked.read, feed.frames.end - asked.read);
     if (asked.read < feed.frames.end) answer(feed);
+  }
+
+  hasLate(now: number): boolean {
+    return [...this.feeds.values()].some((feed) => feed.isAwaited && isBehind(feed, now - LATE_MS));
   }
 
   /**

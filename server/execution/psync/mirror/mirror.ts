@@ -1,15 +1,15 @@
-import type { PeerId } from '../../../../cluster/rpc/index.js';
-import type { StreamPlace } from '../../../services/call/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import type { Definitions } from '../../backup/index.js';
 import { ChangeGroup } from '../change-group.js';
 import { indexChanges, libraryChanges } from '../definitions.js';
 import type { PsyncHost } from '../host.js';
 import { Recorder } from '../recorder.js';
-import { ReplicationBacklog } from '../replication-backlog.js';
-import { askPeer, type FeedReply, FORGOTTEN, type MirrorQuestion } from '../wire.js';
+import { hasSlot, type Scope } from '../scope.js';
+import { askPeer } from '../wire.js';
+import { BacklogMirror, type Inheritance } from './backlog-mirror.js';
 import { joinBridge } from './bridge.js';
 import { Differences } from './differences.js';
-import { digestOf, type Frame, FrameSplitter, type StreamState } from './frames.js';
+import { digestOf, type Frame } from './frames.js';
 import { hasSwept } from './swept.js';
 
 /** A mirror whose differences take more memory ends, and the follower begins another. */
@@ -19,37 +19,19 @@ const MOST_OLD_KEYS = 10_000;
 const AUDIT_MS = 2000;
 const AGAIN_MS = 250;
 
-/** All that a new leader needs to continue its predecessor's stream. */
-export interface Inheritance {
-  readonly state: StreamState;
-  readonly backlog: ReplicationBacklog;
-  /** They bring a replica from the end of the backlog to this node's data. */
-  readonly groups: readonly ChangeGroup[];
-}
-
 /** A follower's copy of the leader's backlog, and the differences of its own data from the backlog's end. */
-export class Mirror {
-  isEnded = false;
-  /** True if the source will send no more. The mirror can still be continued. */
-  isCut = false;
-  heardMs = 0;
-  source!: PeerId;
-  private opening!: MirrorQuestion;
-  private state: StreamState | undefined;
-  private readonly backlog = new ReplicationBacklog();
-  private splitter = new FrameSplitter();
+export class Mirror extends BacklogMirror {
   private readonly differences: Differences;
   private readonly recorder: Recorder;
   /** This node's definitions when they last equalled the stream's. */
   private definitions: Definitions;
   private readonly failedCommits: number;
-  private read = 0;
-  private isReading = true;
   /** The differences are complete from this offset on. */
   private completeAt = Infinity;
   private auditedMs = 0;
 
-  constructor(private readonly host: PsyncHost) {
+  constructor(host: PsyncHost, scope: Scope) {
+    super(host, scope);
     const { store, records } = host.cluster;
     this.differences = new Differences(
       store,
@@ -60,16 +42,25 @@ export class Mirror {
           run();
         }),
     );
-    this.recorder = new Recorder(host, {
+    this.recorder = new Recorder(host, scope, {
       take: (group) => (this.isEnded ? group.releasePages?.() : this.differences.changed(group)),
       end: () => this.end(),
     });
     this.definitions = this.recorder.definitions;
     this.failedCommits = store.counters.failedCommits;
-    store.tap = this.recorder;
   }
 
-  get isReady(): boolean {
+  /** Makes a mirror of this node's own stream, which differs from the data by its unsent groups. */
+  static of(host: PsyncHost, scope: Scope, own: Inheritance | undefined): Mirror | undefined {
+    if (own === undefined) return undefined;
+    const mirror = new Mirror(host, scope).adopt(own.state, own.backlog);
+    mirror.differences.isComplete = true;
+    mirror.differences.streamed({ marks: own.state.marks, names: [], signatures: [] });
+    for (const group of own.groups) mirror.differences.changed(group);
+    return mirror;
+  }
+
+  override get isReady(): boolean {
     return this.differences.isComplete && this.isSound;
   }
 
@@ -78,37 +69,22 @@ export class Mirror {
     return !this.isEnded && this.host.cluster.store.counters.failedCommits === this.failedCommits;
   }
 
-  /** The place from which another leader's frames could go on. */
-  get place(): StreamPlace | undefined {
-    return this.isReady ? { id: this.state!.id, offset: this.state!.offset } : undefined;
-  }
-
-  /** Reads the frames of `source`, beginning with the bytes with which it has answered `opening`. */
-  follow(source: PeerId, opening: MirrorQuestion, bytes: string | undefined): void {
-    [this.source, this.opening] = [source, opening];
-    [this.splitter, this.read, this.isCut] = [new FrameSplitter(), 0, false];
-    this.take({}, bytes);
-  }
-
-  private readonly take: FeedReply = ({ failure }, bytes = '') => {
-    this.isReading = false;
-    this.isCut ||= failure === FORGOTTEN;
-    if (this.isCut || failure !== undefined) return;
-    this.heardMs = this.host.clock.elapsed();
-    this.read += bytes.length;
+  /** Returns the mirror of a shard that a split has cut out of this ready one's slots. */
+  part(scope: Scope): Mirror {
     this.recorder.catchUp();
-    for (const [frame, buffers] of this.splitter.take(bytes)) this.append(frame, buffers);
-    this.checkComplete();
-    this.readOn();
-  };
-
-  tick(): void {
-    if (!this.isSound || this.differences.bytes > MOST_BYTES) this.end();
-    else this.readOn();
+    const part = new Mirror(this.host, scope).adopt(this.state!, this.backlog);
+    part.definitions = this.definitions;
+    part.differences.inherit(this.differences, (key) => hasSlot(scope, slotOf(key)));
+    return part;
   }
 
-  /** Ends the mirror. This node must lead and have caught up. `done` gets nothing if it cannot continue. */
-  bequeath(done: (inheritance: Inheritance | undefined) => void): void {
+  override tick(): void {
+    if (!this.isSound || this.differences.bytes > MOST_BYTES) this.end();
+    this.checkComplete();
+    super.tick();
+  }
+
+  override bequeath(done: (inheritance: Inheritance | undefined) => void): void {
     const { differences, backlog, state, host } = this;
     this.isCut = true;
     differences.withUnchanged(
@@ -133,11 +109,10 @@ export class Mirror {
     );
   }
 
-  end(): void {
+  override end(): void {
     if (this.isEnded) return;
-    this.isEnded = this.isCut = true;
-    this.host.cluster.store.tap = null;
-    this.recorder.close();
+    super.end();
+    this.recorder.stop();
     this.differences.close();
   }
 
@@ -159,31 +134,15 @@ export class Mirror {
     );
   }
 
-  private readOn(): void {
-    if (this.isReading || this.isCut) return;
-    this.isReading = true;
-    const { opening, read, isReady, state } = this;
-    const question = { ...opening, read, isReady, mirrored: state?.offset ?? -1 };
-    askPeer(this.host, this.source, question, (answer, bytes) => {
-      if (this.opening === opening) this.take(answer, bytes);
-    });
-  }
-
-  private append(frame: Frame, buffers: readonly Buffer[]): void {
-    const { backlog, differences, heardMs } = this;
-    const { clock, settings } = this.host;
+  protected override append(frame: Frame, buffers: readonly Buffer[]): void {
+    const { differences, heardMs } = this;
     const isFirst = this.state === undefined;
-    this.state = frame;
-    if (isFirst) backlog.end = frame.offset - frame.length;
-    backlog.add(buffers, heardMs);
-    backlog.trim(
-      Math.min(backlog.end, ...frame.needed),
-      settings.values.clientOutputBufferLimit.slave.hard || Infinity,
-    );
+    this.recorder.catchUp();
+    super.append(frame, buffers);
     differences.streamed(frame);
     if (digestOf(this.recorder.definitions) === frame.definitions)
       this.definitions = this.recorder.definitions;
-    if (isFirst) this.compare(Math.max(clock.now(), frame.sentMs));
+    if (isFirst) this.compare(Math.max(this.host.clock.now(), frame.sentMs));
     if (heardMs - this.auditedMs < AUDIT_MS) return;
     this.auditedMs = heardMs;
     // A leader that sends only keepalives may be deposed, and the changes since then are still needed.
@@ -194,7 +153,7 @@ export class Mirror {
   private compare(beganMs: number): void {
     const again = (): void => this.later(() => this.compare(beganMs));
     const done = (failure: string | null): void => (failure === null ? this.awaitSweeps(beganMs) : again());
-    if (!this.host.cluster.repair.repairWith(this.source, done)) again();
+    if (!this.host.cluster.repair.repairWith(this.source, done, this.scope.first)) again();
   }
 
   /** A repair does not see that only one of the two has removed an expired key. */
@@ -203,7 +162,7 @@ export class Mirror {
     const again = (): void => this.later(() => this.awaitSweeps(sweptTo));
     hasSwept(this.host.cluster.store, sweptTo, (isSwept) => {
       if (!isSwept) return again();
-      askPeer(this.host, this.source, { ask: 'offset', sweptTo }, ({ id, offset }) => {
+      askPeer(this.host, this.source, this.scope, { ask: 'offset', sweptTo }, ({ id, offset }) => {
         if (id !== this.state!.id) return again();
         this.completeAt = offset!;
         this.checkComplete();

@@ -1,10 +1,12 @@
 import { randomId } from '../../../../cluster/membership/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../../../cluster/ring/index.js';
+import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import type { PeerId } from '../../../../cluster/rpc/index.js';
 import type { PsyncHost } from '../host.js';
+import { ALL_SHARDS, leaderOf, type Scope, UNSHARDED } from '../scope.js';
 import { askPeer, type MirrorQuestion } from '../wire.js';
+import { BacklogMirror, type Inheritance } from './backlog-mirror.js';
 import { isSamePlace } from './frames.js';
-import { type Inheritance, Mirror } from './mirror.js';
+import { Mirror } from './mirror.js';
 
 /** A mirror is dropped if its source has been silent for so long. */
 const UNFED_MS = 30_000;
@@ -12,12 +14,15 @@ const OPEN_EVERY_MS = 100;
 
 /** Keeps a mirror of the present leader's stream on a follower, while there is such a stream. */
 export class Mirroring {
-  private mirror: Mirror | undefined;
+  mirror: BacklogMirror | undefined;
   private opening: { readonly source: PeerId } | undefined;
   private openedMs = 0;
   private isTakingOver = false;
 
-  constructor(private readonly host: PsyncHost) {}
+  constructor(
+    private readonly host: PsyncHost,
+    private readonly scope: Scope,
+  ) {}
 
   get isReady(): boolean {
     return this.mirror?.isReady === true;
@@ -26,18 +31,22 @@ export class Mirroring {
   /** Whether the member is expected to have a mirror. */
   suits(member: PeerId): boolean {
     const { topology } = this.host.cluster.node;
-    const { unsharded, clusterLevel, alive, filling } = topology;
-    const isWhole =
-      alive[member] === 1 && filling[member] === 0 && topology.sources(ONLY_GROUP).includes(member);
-    return unsharded && clusterLevel >= ClusterLevel.Mirrors && isWhole;
+    const { clusterLevel, alive, filling } = topology;
+    const { scope } = this;
+    // A new replica of a shard may get its lead as soon as the ring change ends.
+    const holders = scope === UNSHARDED ? topology.sources(scope.first) : topology.replicas(scope.first);
+    const isWhole = alive[member] === 1 && (filling[member] === 0 || scope !== UNSHARDED);
+    return clusterLevel >= ClusterLevel.Mirrors && isWhole && holders.includes(member);
   }
 
-  /** Call this only while this node has no stream, because the store has one tap. */
+  /** Call this only while this node has no stream of the scope. */
   tick(now: number): void {
-    const { node, leaderReads } = this.host.cluster;
-    const { leader } = leaderReads.jobs.barrier;
-    const { mirror } = this;
-    const isFollowed = leader !== node.topology.self && node.members.greetings[leader]?.isFollowed === true;
+    const { node } = this.host.cluster;
+    const { mirror, scope } = this;
+    const leader = leaderOf(this.host, scope);
+    const greeting = leader === node.topology.self ? undefined : node.members.greetings[leader];
+    const isFollowed =
+      scope === UNSHARDED ? greeting?.isFollowed : greeting?.streams?.[scope.name] !== undefined;
     if (this.isTakingOver || (mirror === undefined && !isFollowed)) return;
     mirror?.tick();
     const isUseless = mirror !== undefined && (mirror.isEnded || now - mirror.heardMs > UNFED_MS);
@@ -55,10 +64,17 @@ export class Mirroring {
     mirror.bequeath((inheritance) => {
       this.isTakingOver = false;
       this.stop();
-      // Otherwise the last leader would keep its replicas waiting, in case it leads again.
-      if (inheritance) askPeer(this.host, mirror.source, { ask: 'end', id: inheritance.state.id }, () => {});
+      // Otherwise the last leader would keep its replicas waiting, in case it leads again. With
+      // shards, this node's greeting tells it.
+      if (inheritance && this.scope === UNSHARDED)
+        askPeer(this.host, mirror.source, this.scope, { ask: 'end', id: inheritance.state.id }, () => {});
       done(inheritance);
     });
+  }
+
+  adopt(mirror: BacklogMirror): void {
+    this.stop();
+    this.mirror = mirror;
   }
 
   stop(): void {
@@ -67,20 +83,20 @@ export class Mirroring {
   }
 
   private open(source: PeerId, now: number): void {
-    const { host } = this;
+    const { host, scope } = this;
     const { members, self } = host.cluster.node.topology;
     const opening = { source };
     [this.opening, this.openedMs] = [opening, now];
     const [member, name] = [members[self].name, randomId(host.random)];
     const question: MirrorQuestion = { ask: 'mirror', member, name, read: 0, mirrored: -1, isReady: false };
-    askPeer(host, source, { ...question, from: this.mirror?.place }, (state, bytes) => {
+    askPeer(host, source, scope, { ...question, from: this.mirror?.place }, (state, bytes) => {
       if (this.opening !== opening) return;
       this.opening = undefined;
       // The old mirror is kept until here, because the new leader may fail before it has a stream.
       if (state.failure !== undefined) return;
       if (state.id === undefined) {
         this.mirror?.end();
-        this.mirror = new Mirror(host);
+        this.mirror = scope === ALL_SHARDS ? new BacklogMirror(host, scope) : new Mirror(host, scope);
       } else if (!isSamePlace(state, this.mirror?.place)) return;
       this.mirror!.follow(source, question, bytes);
     });

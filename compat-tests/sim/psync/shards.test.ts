@@ -1,0 +1,254 @@
+// The streams of shards, joined for the whole cluster and for one node.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { slotOf } from '../../../cluster/ring/index.js';
+import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { Feeds } from '../../../server/execution/psync/feeds.js';
+import { Cuts } from '../../../server/execution/psync/joined/cuts.js';
+import { Merge } from '../../../server/execution/psync/joined/merge.js';
+import { UnitReader } from '../../../server/execution/psync/joined/units.js';
+import { BacklogMirror } from '../../../server/execution/psync/mirror/backlog-mirror.js';
+import { Mirror } from '../../../server/execution/psync/mirror/mirror.js';
+import { Succession } from '../../../server/execution/psync/succession.js';
+import { around, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import { SEEDS } from './scene.test-support.js';
+import { ShardScene, TAGS } from './shard-scene.test-support.js';
+
+const returns = (owner: { prototype: object }, name: string, value?: unknown): Undo =>
+  replace(owner.prototype, name, () => () => value);
+
+/** Lists show a write that arrives twice. */
+async function pushing(scene: ShardScene, ms: number): Promise<void> {
+  await scene.run(ms, () => {
+    const node = scene.anybody();
+    scene.send(node, `RPUSH ${scene.world.random.pick(TAGS)}list ${Math.floor(scene.nowMs % 10_000)}`);
+    return node;
+  });
+}
+
+const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] = [
+  [
+    'the node that joins the shards dies',
+    async () => {
+      const scene = await ShardScene.followed();
+      await pushing(scene, 500);
+      scene.first.crash();
+      await pushing(scene, 2000);
+      return scene.wrongs();
+    },
+    () => replaceGetter(BacklogMirror.prototype, 'isReady', () => false),
+  ],
+  [
+    'the shards of one node lag by seconds',
+    async () => {
+      const scene = await ShardScene.followed();
+      const resume = around(ChangeStream.prototype, 'release', (stream: ChangeStream, release) =>
+        stream.scope.first === 0 ? undefined : release(),
+      );
+      await scene.busy(2500).finally(resume);
+      return [...(await scene.wrongs()), ...(scene.gaps > 0 ? ['gaps'] : [])];
+    },
+    () =>
+      around<Merge, [object[], object, object?]>(Merge.prototype, 'run', (_, run, shards, out, cut) =>
+        cut ? run(shards, out, cut) : shards.map((shard) => run([shard], out)),
+      ),
+  ],
+  [
+    'a node returns, and gets its leads back',
+    async () => {
+      const scene = await ShardScene.followed();
+      scene.second.crash();
+      await scene.busy(NOTICED_MS);
+      scene.second.start();
+      await scene.busy(NOTICED_MS);
+      const wrongs = await scene.wrongs();
+      const { firstLive, self } = scene.second.instance!.node.topology;
+      return firstLive.includes(self) ? wrongs : ['it leads nothing'];
+    },
+    () => returns(Succession, 'isBehind', false),
+  ],
+  [
+    'a frozen leader wakes up with its old streams',
+    async () => {
+      const scene = await ShardScene.followed();
+      scene.first.freeze();
+      await scene.busy(NOTICED_MS);
+      scene.first.thaw();
+      await scene.busy(NOTICED_MS);
+      return scene.wrongs();
+    },
+    () => replaceGetter(Feeds.prototype, 'lacksMirror', () => false),
+  ],
+  [
+    'each shard brings a flush at another place',
+    async () => {
+      const scene = await ShardScene.followed();
+      await scene.run(1100 - (scene.nowMs % 1000));
+      const resume = returns(Merge, 'run');
+      await pushing(scene, 300);
+      scene.flush();
+      await pushing(scene, 300).finally(resume);
+      await pushing(scene, 500);
+      return scene.wrongs();
+    },
+    () => returns(Merge, 'counts', true),
+  ],
+  [
+    'a flush falls between the snapshots of two shards',
+    async () => {
+      const scene = new ShardScene(1);
+      scene.ask(scene.first, `SET ${TAGS[6]}flushed 1`);
+      const resume = around(ChangeStream.prototype, 'copy', (stream: ChangeStream, copy, ...args) => {
+        if (stream.scope.first > 0 || scene.sent++ > 0) return copy(...args);
+        scene.first.clock!.setTimer(30, () => scene.flush());
+        return scene.first.clock!.setTimer(100, () => copy(...args));
+      });
+      await scene.busy(NOTICED_MS).finally(resume);
+      return scene.wrongs();
+    },
+    () => returns(Cuts, 'haveFlushes', true),
+  ],
+  [
+    'shards split while the joined stream lags',
+    async () => {
+      const scene = await ShardScene.followed();
+      const resume = returns(Merge, 'run');
+      await pushing(scene, 500);
+      await scene.split().finally(resume);
+      await pushing(scene, 500);
+      return scene.wrongs();
+    },
+    () => returns(UnitReader, 'has', true),
+  ],
+  [
+    'shards split with writes that their streams have not sent',
+    async () => {
+      const scene = await ShardScene.followed();
+      const undo = [returns(ChangeStream, 'release'), returns(Succession, 'holdsRing', false)];
+      await pushing(scene, 500);
+      await scene.split().finally(() => undo.map((one) => one()));
+      await pushing(scene, 500);
+      return scene.wrongs();
+    },
+    () =>
+      around(ChangeStream.prototype, 'bequeath', (_, bequeath) => ({
+        ...(bequeath() as object),
+        groups: [],
+      })),
+  ],
+  [
+    'three nodes shard themselves for a fourth',
+    async () => {
+      const scene = await ShardScene.followed(1, { sharding: 'auto' });
+      await pushing(scene, 500);
+      await scene.join();
+      await pushing(scene, 500);
+      return scene.wrongs();
+    },
+    () => returns(ChangeStream, 'seal'),
+  ],
+  [
+    "a shard's only replica moves to a node whose mirror takes time",
+    async () => {
+      const scene = await ShardScene.followed(1, { replicas: 1 });
+      onTestFinished(
+        around(Mirror.prototype, 'compare', (_, compare, ...args) =>
+          scene.world.nodes[3].clock!.setTimer(NOTICED_MS, () => compare(...args)),
+        ),
+      );
+      await scene.join();
+      await scene.run(NOTICED_MS);
+      return scene.wrongs();
+    },
+    () => returns(Succession, 'holdsRing', false),
+  ],
+  [
+    'all clocks are set back by an hour',
+    async () => {
+      const scene = await ShardScene.followed();
+      for (const node of scene.world.nodes) node.skewMs = -3_600_000;
+      await scene.busy(2 * NOTICED_MS);
+      const { stepsBySecond } = scene.replica;
+      const isRestorable = stepsBySecond.has(Math.floor(scene.nowMs / 1000) - 3602);
+      return [...(await scene.wrongs()), ...(isRestorable ? [] : ['a lasting gap'])];
+    },
+    () => around<Merge, [number]>(Merge.prototype, 'waitsAt', (merge, _, second) => second > merge.second),
+  ],
+];
+
+describe.each(TRAPS)('if %s', (_, run, mutate) => {
+  it('the replica stays equal, with one copy', async () => expect(await run()).toEqual([]));
+
+  it('a mutant is found', { tags: ['long'] }, async () => {
+    onTestFinished(mutate());
+    expect(await run()).not.toEqual([]);
+  });
+});
+
+it('a library arrives once, although every shard sends it', async () => {
+  const scene = await ShardScene.followed();
+  scene.sendCommands(scene.first, [
+    ['FUNCTION', 'LOAD', "#!lua name=l\nredis.register_function('f', function() end)"],
+  ])();
+  await scene.run(1000);
+  expect(scene.replica.functionCommands).toEqual(['LOAD']);
+});
+
+it('the port for cluster clients streams the shards that its node leads, and copies anew when those change', async () => {
+  const scene = new ShardScene(1);
+  const { replica, second } = scene;
+  [replica.isOnClusterPort, scene.followed] = [true, () => second];
+  const expectOwn = async (): Promise<number> => {
+    await scene.busy(NOTICED_MS);
+    await scene.run(1000);
+    const due = TAGS.map((tag) =>
+      second.instance!.node.topology.coordinates(slotOf(tag)) ? Number(scene.ask(second, `GET ${tag}n`)) : 0,
+    );
+    expect([replica.counters, replica.wrongs]).toEqual([due, []]);
+    return due.filter(Boolean).length;
+  };
+  const led = await expectOwn();
+  expect(led).toBeGreaterThan(0);
+  scene.first.crash();
+  expect(await expectOwn()).toBeGreaterThan(led);
+  expect(replica.copies).toBe(2);
+});
+
+it('no node records changes once the last replica has gone', { tags: ['long'] }, async () => {
+  const scene = await ShardScene.followed();
+  scene.replica.cut();
+  scene.world.runFor(160_000);
+  expect(scene.world.nodes.map(({ instance }) => instance!.store.tap)).toEqual([null, null, null]);
+});
+
+for (const seed of SEEDS)
+  it(`one copy lasts through faults, splits and joins: seed ${seed}`, {
+    tags: seed === 1 ? [] : ['long'],
+  }, async () => {
+    const scene = await ShardScene.followed(seed, { sharding: seed % 2 === 0 ? 'consensus' : 'auto' });
+    const { nodes, network, random } = scene.world;
+    network.delay = () => random.between(0.2, 4);
+    for (const { disk } of nodes) disk.delay = () => random.between(0.1, 8);
+    await scene.join();
+    for (let round = 0; round < 3; round++) {
+      await scene.run(NOTICED_MS);
+      if (round === 2 && random.chance(0.5)) scene.flush();
+      await pushing(scene, random.between(300, 1300));
+      const node = random.pick(nodes);
+      await random.pick<() => unknown>([
+        () => node.crash(),
+        () => node.freeze(),
+        () => scene.isolate(node),
+        () => (scene.shards < 16 ? scene.split() : node.stop()),
+        () => scene.join(),
+      ])();
+      await pushing(scene, NOTICED_MS);
+      network.healAll();
+      node.heal();
+      if (!node.running) node.start();
+      await pushing(scene, 1500);
+    }
+    await scene.run(NOTICED_MS);
+    expect(await scene.wrongs()).toEqual([]);
+    console.log('GAPS', seed, scene.gaps, scene.replica.stepsBySecond.size, scene.shards);
+  });

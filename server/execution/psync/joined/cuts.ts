@@ -1,0 +1,106 @@
+import { ALL_SHARDS } from '../scope.js';
+import type { Copied } from '../stream.js';
+import { type FeedRequest, passingFailure } from '../wire.js';
+import { JoinedCopy } from './joined-copy.js';
+import type { Cut } from './merge.js';
+import type { ReaderHost, ShardReader } from './shard-reader.js';
+
+/** Snapshots are asked for within these ms of a second, so that all leaders take them in the same one. */
+const EARLIEST_MS = 100;
+const LATEST_MS = 600;
+/** From this attempt on, snapshots may be of different seconds, which a continuous backup then refuses. */
+const FORCED_ATTEMPT = 3;
+const LAST_ATTEMPT = 6;
+/** A replica has given up after so long. */
+const WANTED_MS = 30_000;
+
+const RESTLESS = passingFailure(
+  'the shards have given no snapshots that fit together, during flushes or faults',
+);
+
+interface Order {
+  readonly request: FeedRequest;
+  readonly done: Copied;
+  readonly madeMs: number;
+  attempts: number;
+}
+
+/**
+ * Finds the offset of a joined stream that belongs to the snapshots of all its shards. The stream stands still
+ * while they are taken, and then goes exactly up to each.
+ */
+export class Cuts {
+  private readonly orders: Order[] = [];
+  /** The present attempt at the first order. */
+  private copy: JoinedCopy | undefined;
+
+  constructor(private readonly host: ReaderHost) {}
+
+  add(request: FeedRequest, done: Copied): void {
+    this.orders.push({ request, done, madeMs: this.host.clock.elapsed(), attempts: 0 });
+  }
+
+  tick(readers: readonly ShardReader[]): void {
+    const { host } = this;
+    const [order] = this.orders;
+    if (order === undefined) return;
+    if (host.clock.elapsed() - order.madeMs > WANTED_MS) return this.fail(new Error(RESTLESS));
+    const ms = host.clock.now() % 1000;
+    const isTime = host.joiner !== ALL_SHARDS || (EARLIEST_MS <= ms && ms <= LATEST_MS);
+    if (this.copy !== undefined || !isTime || !readers.every(({ isOpen }) => isOpen)) return;
+    if (order.attempts++ === LAST_ATTEMPT) return this.fail(new Error(RESTLESS));
+    this.copy = new JoinedCopy(
+      host,
+      readers.map(({ scope }) => scope),
+      order.request,
+    );
+  }
+
+  /** Returns how far the shards may go, or undefined if no attempt holds them. */
+  limit(readers: readonly ShardReader[]): Cut | undefined {
+    if (this.copy?.failure !== undefined) this.fail(this.copy.failure);
+    // Behind a change of the leader, an offset may mean other bytes.
+    if (this.copy?.places?.some(({ id }, i) => id !== readers[i].id)) this.retry();
+    if (this.copy === undefined) return undefined;
+    return {
+      offsets: (this.copy.places ?? readers).map(({ offset }) => offset),
+      isForced: this.host.joiner !== ALL_SHARDS || this.orders[0].attempts >= FORCED_ATTEMPT,
+    };
+  }
+
+  /**
+   * Call it after the shards have gone as far as they could. If that is the snapshots' place, it returns a
+   * function that hands the copy out.
+   */
+  reached(readers: readonly ShardReader[], marks: readonly number[]): ((offset: number) => void) | undefined {
+    const { copy: file } = this;
+    const places = file?.places;
+    if (file === undefined || places === undefined) return undefined;
+    const short = readers.filter(({ offset }, i) => offset < places[i].offset);
+    if (short.some(({ next }) => next === undefined)) return undefined;
+    if (short.length > 0 || !this.haveFlushes(readers, marks)) return void this.retry();
+    this.copy = undefined;
+    const { done } = this.orders.shift()!;
+    return (offset) => done({ offset, file });
+  }
+
+  retry(): void {
+    this.copy?.cancel(new Error(RESTLESS));
+    this.copy = undefined;
+    this.host.onUnits();
+  }
+
+  close(error: Error): void {
+    while (this.orders.length > 0) this.fail(error);
+  }
+
+  /** The keys of a shard that has yet to bring a flush would stay, since that flush is not sent again. */
+  private haveFlushes(readers: readonly ShardReader[], marks: readonly number[]): boolean {
+    return readers.every((reader) => String(reader.marks) === String(marks));
+  }
+
+  private fail(error: Error): void {
+    this.retry();
+    this.orders.shift()!.done(error);
+  }
+}

@@ -1,0 +1,200 @@
+import { CommandBuffer } from '../../../protocol/formats/index.js';
+import { USUAL_DATABASES } from '../../../settings/config/index.js';
+import type { PsyncHost } from '../host.js';
+import type { Inheritance } from '../mirror/backlog-mirror.js';
+import { ALL_SHARDS, leaderOf, mayLead, type Scope, shardScope, shardsIn } from '../scope.js';
+import { type Copied, Stream, UNFOLLOWED } from '../stream.js';
+import type { StreamFacts } from '../stream-state.js';
+import type { Ask, FeedRequest, FeedState } from '../wire.js';
+import { Cuts } from './cuts.js';
+import { CannotJoin, Merge } from './merge.js';
+import { type ReaderHost, ShardReader } from './shard-reader.js';
+
+/** The shards' units gather for so long, and then share one write to each mirror and replica. */
+const GATHER_MS = 20;
+const CONFIRM_MS = 500;
+/** `mark` gives up after so long. */
+const MARK_MS = 10_000;
+
+interface Mark {
+  readonly readers: readonly ShardReader[];
+  readonly places: Map<ShardReader, FeedState>;
+  readonly madeMs: number;
+  readonly done: (offset: number | undefined) => void;
+}
+
+/** Returns the shards whose streams this node joins for the scope. */
+export function shardsOf({ cluster }: PsyncHost, scope: Scope): Scope[] {
+  const { groupWidth, firstLive, self } = cluster.node.topology;
+  return shardsIn(scope, groupWidth).filter(({ first }) => scope === ALL_SHARDS || firstLive[first] === self);
+}
+
+/**
+ * The streams of several shards as one, second by second.
+ *
+ * It needs no confirmation of its own, because each shard's leader has confirmed its bytes. If two nodes join
+ * the shards at once, both streams are right, and have different ids.
+ */
+export class JoinedStream extends Stream {
+  private readers: ShardReader[];
+  private readonly readerHost: ReaderHost;
+  /** Undefined until every reader has a place. */
+  private merge: Merge | undefined;
+  private readonly cuts: Cuts;
+  private readonly marks = new Set<Mark>();
+  private isGathering = false;
+  private ledMs: number;
+  private confirmedMs = 0;
+  private term: number | undefined;
+  /** The readers' offsets at an offset of this stream that the mirrors may still lack. */
+  private unmirrored = { offset: 0, shards: new Map<ShardReader, number>() };
+
+  constructor(host: PsyncHost, scope: Scope, ask: Ask, onNews: () => void, inheritance?: Inheritance) {
+    super(host, scope, onNews, inheritance);
+    const onLoss = (reason: string): void => this.end(reason);
+    this.readerHost = { ...host, ask, joiner: scope, onUnits: () => this.joinSoon(), onLoss };
+    this.cuts = new Cuts(this.readerHost);
+    this.ledMs = host.clock.elapsed();
+    this.readers = shardsOf(host, scope).map((shard) => new ShardReader(this.readerHost, shard));
+    if (inheritance === undefined) return;
+    const { marks, shards, stampedSecond, doubtedUntil = 0 } = inheritance.state;
+    this.merge = new Merge(marks, stampedSecond, doubtedUntil);
+    this.readers = shards!.map((one) => new ShardReader(this.readerHost, shardScope(one), { marks, ...one }));
+  }
+
+  get facts(): StreamFacts {
+    if (this.merge === undefined) return { marks: [], definitions: '' };
+    const { marks, doubtedUntil } = this.merge;
+    const shards = this.readers.map(({ place: { marks: own, ...place } }) =>
+      own.every((mark, db) => mark === marks[db]) ? place : { ...place, marks: own },
+    );
+    return { marks, definitions: '', shards, doubtedUntil };
+  }
+
+  tick(): void {
+    const { host, scope } = this;
+    const now = host.clock.elapsed();
+    if (mayLead(host, scope)) this.ledMs = now;
+    if (now - this.ledMs > this.deposedMs) return this.end('its node does not lead any more');
+    if (scope === ALL_SHARDS) this.followSplits();
+    else if (!this.hasLedShards) return this.end('this node leads other slots');
+    this.acknowledge();
+    for (const reader of this.readers) {
+      // A deposed node would take the feeds away from its successor.
+      if (this.ledMs === now) reader.connect();
+      reader.readOn();
+    }
+    this.cuts.tick(this.readers);
+    this.answerMarks();
+    if (this.mirrors.hasLate(now) && now - this.confirmedMs > CONFIRM_MS) this.passLateMirrors(now);
+    if (this.isPingDue) this.ping();
+  }
+
+  mark(done: Mark['done']): void {
+    const { host, readers } = this;
+    if (this.ended !== undefined) return done(undefined);
+    const mark: Mark = { readers, places: new Map(), madeMs: host.clock.elapsed(), done };
+    this.marks.add(mark);
+    for (const one of readers)
+      this.readerHost.ask(leaderOf(host, one.scope), one.scope, { ask: 'offset' }, (place) =>
+        mark.places.set(one, place),
+      );
+  }
+
+  copy(request: FeedRequest, done: Copied): void {
+    this.cuts.add(request, done);
+  }
+
+  protected close(): void {
+    for (const reader of this.readers) reader.close(this.ended === UNFOLLOWED || this.scope !== ALL_SHARDS);
+    this.cuts.close(new Error(this.interruption));
+    this.answerMarks();
+  }
+
+  private get hasLedShards(): boolean {
+    const names = shardsOf(this.host, this.scope).map(({ name }) => name);
+    return names.length > 0 && String(names) === String(this.readers.map(({ scope }) => scope.name));
+  }
+
+  /** The parts of a shard all go on from its place. */
+  private followSplits(): void {
+    const { groupWidth } = this.host.cluster.node.topology;
+    const [{ scope }] = this.readers;
+    if (scope.end - scope.first <= groupWidth) return;
+    this.cuts.retry();
+    this.readers = this.readers.flatMap((reader) => {
+      reader.close(false);
+      const place = reader.id === '' ? undefined : reader.place;
+      return shardsIn(reader.scope, groupWidth).map((part) => new ShardReader(this.readerHost, part, place));
+    });
+  }
+
+  /** A successor goes on from its mirror, so the shards keep all that a mirror may lack. */
+  private acknowledge(): void {
+    if (this.merge === undefined || this.mirrors.released <= this.unmirrored.offset) return;
+    for (const [reader, offset] of this.unmirrored.shards) reader.acked = offset;
+    const shards = new Map(this.readers.map((reader) => [reader, reader.offset]));
+    this.unmirrored = { offset: this.backlog.end, shards };
+  }
+
+  private passLateMirrors(askedMs: number): void {
+    this.confirmedMs = askedMs;
+    this.host.cluster.leaderReads.jobs.barrier.confirmTerm(this.term, (term) => {
+      this.term = term;
+      if (term !== undefined) this.mirrors.passLate(askedMs);
+    });
+  }
+
+  private joinSoon(): void {
+    if (this.isGathering) return;
+    this.isGathering = true;
+    this.host.clock.setTimer(GATHER_MS, () => {
+      this.isGathering = false;
+      try {
+        if (this.ended === undefined && this.readers.every(({ id }) => id !== '')) this.join();
+      } catch (error) {
+        if (!(error instanceof CannotJoin)) throw error;
+        this.end(error.message);
+      }
+    });
+  }
+
+  private join(): void {
+    const { readers, cuts, backlog } = this;
+    const newest = (_: number, db: number): number => Math.max(...readers.map(({ marks }) => marks[db]));
+    this.merge ??= new Merge(readers[0].marks.map(newest), 0, 0);
+    const { merge } = this;
+    const needs = readers.flatMap(({ needs = [], offset }) => needs.filter(([, one]) => one.offset > offset));
+    const out = new CommandBuffer();
+    merge.run(readers, out, cuts.limit(readers));
+    this.stampedSecond = merge.second;
+    const offset = backlog.end + out.bytes;
+    for (const [feature, { name }] of needs) this.needs.set(feature, { offset, name });
+    if (merge.flushedDb >= USUAL_DATABASES) this.needs.set('databases', { offset, name: '' });
+    merge.flushedDb = 0;
+    const handOut = cuts.reached(readers, merge.marks);
+    if (handOut !== undefined) {
+      merge.begin(out);
+      this.joinSoon();
+    }
+    if (out.bytes > 0) this.send(out);
+    handOut?.(offset);
+    for (const reader of readers) reader.readOn();
+    this.answerMarks();
+  }
+
+  private answerMarks(): void {
+    for (const mark of this.marks) {
+      const places = [...mark.places];
+      const isVoid =
+        this.ended !== undefined ||
+        mark.readers !== this.readers ||
+        this.host.clock.elapsed() - mark.madeMs > MARK_MS ||
+        places.some(([reader, { id }]) => id !== reader.id);
+      const reached = places.filter(([reader, { offset }]) => reader.offset >= offset!);
+      if (!isVoid && reached.length < mark.readers.length) continue;
+      this.marks.delete(mark);
+      mark.done(isVoid ? undefined : this.backlog.end);
+    }
+  }
+}

@@ -1,0 +1,78 @@
+import { expect, it } from 'vitest';
+import { CommandBuffer } from '../../../protocol/formats/index.js';
+import { CannotJoin, type Cut, Merge } from './merge.js';
+import { type Unit, UnitReader } from './units.js';
+
+/** Commands are separated by commas, and `@n` begins second n. The bytes arrive one by one. */
+function shard(commands: string, clockSecond = 100) {
+  const out = new CommandBuffer();
+  for (const line of commands.split(', '))
+    out.add(line.replace(/@(\d+)/, (_, second) => `PING ${second}000`).split(' '));
+  const units: Unit[] = [];
+  const reader = new UnitReader({ first: 0, end: 16_384 }, 0, 0);
+  for (const byte of Buffer.concat(out.end()).latin1Slice()) reader.take(byte, units);
+  expect(units.at(-1)!.offset).toBe(out.bytes);
+  return {
+    clockSecond,
+    marks: [0, 0] as readonly number[],
+    get next() {
+      return units.at(0);
+    },
+    pass: () => units.shift(),
+  };
+}
+
+function joined(shards: ReturnType<typeof shard>[], cut?: Cut): string {
+  const [merge, out] = [new Merge([0, 0], 100, 0), new CommandBuffer()];
+  merge.run(shards, out, cut);
+  merge.run(shards, out);
+  const lines = Buffer.concat(out.end())
+    .latin1Slice()
+    .split(/\*\d+\r\n/)
+    .slice(1);
+  const words = lines.map((line) =>
+    line
+      .replace(/\$\d+\r\n/g, '')
+      .trim()
+      .replaceAll('\r\n', ' '),
+  );
+  return words
+    .join(', ')
+    .replace(/PING (\d+)000/g, '@$1')
+    .replace('SELECT 0, ', '');
+}
+
+it('a second begins when all shards have begun it', () => {
+  expect(joined([shard('DEL a, @101, DEL b, @102, DEL c'), shard('DEL x, @101, DEL y')])).toBe(
+    'DEL a, DEL x, @101, DEL b, DEL y',
+  );
+});
+
+it("the seconds that end within one shard's transaction are gaps of the whole", () => {
+  expect(joined([shard('MULTI, DEL a, @102, EXEC, @103'), shard('@101, DEL x, @102, @103')])).toBe(
+    'MULTI, @101, EXEC, DEL x, MULTI, @102, EXEC, DEL a, @103',
+  );
+});
+
+it.each([40, 160])('a shard whose clock shows %i holds nobody up, and makes gaps', (second) => {
+  const wrong = shard(`@${second}, DEL a`, second);
+  expect(joined([wrong, shard('@101, DEL x'), shard('@101')])).toBe('DEL a, MULTI, @101, EXEC, DEL x');
+});
+
+it('a flush is sent once, and a second that ends before all shards have it is a gap', () => {
+  const late = shard('DEL voided, SELECT 1, DEL other, @101, SELECT 0, FLUSHDB [7,0], DEL x, @102');
+  expect(joined([shard('FLUSHDB [7,0], DEL a, @101, @102'), late])).toBe(
+    'FLUSHDB, DEL a, SELECT 1, DEL other, MULTI, @101, EXEC, SELECT 0, DEL x, @102',
+  );
+});
+
+it('a shard that repeats a flush cannot be joined', () => {
+  expect(() => joined([shard('FLUSHALL [7,7], FLUSHALL [7,7]')])).toThrow(CannotJoin);
+});
+
+it('snapshots of different seconds make a gap', () => {
+  const cut = { offsets: [46, 0], isForced: true };
+  expect(joined([shard('@101, DEL a, @102'), shard('DEL x, @101, @102')], cut)).toBe(
+    'DEL a, DEL x, MULTI, @101, EXEC, @102',
+  );
+});

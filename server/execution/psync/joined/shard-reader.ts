@@ -1,0 +1,152 @@
+import { randomId } from '../../../../cluster/membership/index.js';
+import type { PeerId } from '../../../../cluster/rpc/index.js';
+import { type Feature, REPLICA_FEATURES } from '../../../settings/config/index.js';
+import type { PsyncHost } from '../host.js';
+import { leaderOf, type Scope } from '../scope.js';
+import type { ShardPlace } from '../stream-state.js';
+import { ANSWER_BYTES, type Ask, type FeedQuestion, type FeedState, NOT_CONTINUED } from '../wire.js';
+import { type Unit, UnitReader } from './units.js';
+
+const OPEN_EVERY_MS = 100;
+/** While nothing is read, the leader is told this often that the feed is still wanted. */
+const LOOK_MS = 500;
+const FEATURES = Object.keys(REPLICA_FEATURES) as Feature[];
+
+export interface ReaderHost extends PsyncHost {
+  readonly ask: Ask;
+  /** The scope of the joined stream. */
+  readonly joiner: Scope;
+  readonly onUnits: () => void;
+  readonly onLoss: (reason: string) => void;
+}
+
+interface Link {
+  readonly leader: PeerId;
+  readonly name: string;
+  isOpen: boolean;
+  isAsking: boolean;
+}
+
+/** Reads one shard's stream from whichever node leads the shard. */
+export class ShardReader {
+  /** The place behind the last unit that was passed on. `id` is empty until a new reader has one. */
+  id = '';
+  offset = -1;
+  db = 0;
+  marks: readonly number[] = [];
+  /** The leader keeps its backlog from here on. */
+  acked: number | undefined;
+  needs: FeedState['needs'] = [];
+  /** The leader's Unix time, less this node's monotonic time. */
+  private clockBase: number | undefined;
+  private readonly units: Unit[] = [];
+  private passed = 0;
+  private received = -1;
+  private reader: UnitReader | undefined;
+  private link: Link | undefined;
+  private askedMs = -Infinity;
+
+  constructor(
+    private readonly host: ReaderHost,
+    readonly scope: Scope,
+    place?: Required<ShardPlace>,
+  ) {
+    if (place !== undefined) this.begin(place);
+  }
+
+  get place(): Required<ShardPlace> {
+    const { id, offset, db, marks } = this;
+    return { first: this.scope.first, end: this.scope.end, id, offset, db, marks };
+  }
+
+  get isOpen(): boolean {
+    return this.link?.isOpen === true;
+  }
+
+  /** The Unix second that the leader's clock shows. */
+  get clockSecond(): number {
+    const { clock } = this.host;
+    return Math.floor((this.clockBase === undefined ? clock.now() : this.clockBase + clock.elapsed()) / 1000);
+  }
+
+  get next(): Unit | undefined {
+    return this.units[this.passed];
+  }
+
+  pass(): void {
+    ({ offset: this.offset, db: this.db } = this.units[this.passed++]);
+  }
+
+  /** Connects to the shard's present leader, unless that is done. */
+  connect(): void {
+    const { host, scope } = this;
+    const leader = leaderOf(host, scope);
+    if (this.link?.leader === leader || host.clock.elapsed() - this.askedMs < OPEN_EVERY_MS) return;
+    this.close(false);
+    const link = { leader, name: randomId(host.random), isOpen: false, isAsking: false };
+    this.link = link;
+    const request = { id: this.id, offset: this.received, features: FEATURES, joiner: host.joiner.name };
+    this.ask(link, { ask: 'open', name: link.name, ...request, acked: this.acked });
+  }
+
+  /** Units that wait for another shard stay in their leader's backlog, which bounds the memory here. */
+  readOn(): void {
+    const { link, acked } = this;
+    if (!link?.isOpen || link.isAsking) return;
+    const hasRoom = this.next === undefined || this.received - this.offset < ANSWER_BYTES;
+    if (hasRoom || this.host.clock.elapsed() - this.askedMs > LOOK_MS)
+      this.ask(link, { ask: hasRoom ? 'read' : 'look', name: link.name, acked });
+  }
+
+  /** Unless this `isFinal`, the leader keeps its backlog for a successor. */
+  close(isFinal: boolean): void {
+    const { link, acked } = this;
+    this.link = undefined;
+    if (link !== undefined)
+      this.host.ask(link.leader, this.scope, { ask: 'close', name: link.name, acked, isFinal }, () => {});
+  }
+
+  private begin({ id, offset, db, marks }: Omit<Required<ShardPlace>, 'first' | 'end'>): void {
+    [this.id, this.db, this.marks] = [id, db, marks];
+    this.offset = this.received = this.acked = offset;
+    this.reader = new UnitReader(this.scope, offset, db);
+  }
+
+  private ask(link: Link, question: FeedQuestion): void {
+    [link.isAsking, this.askedMs] = [true, this.host.clock.elapsed()];
+    this.host.ask(link.leader, this.scope, question, (state, bytes = '') => {
+      if (this.link !== link) return;
+      link.isAsking = false;
+      if (state.failure === NOT_CONTINUED) this.lose('cannot be continued');
+      else if (state.failure !== undefined) this.close(false);
+      else if (!link.isOpen && bytes === '')
+        this.ask(link, { ask: 'read', name: link.name, acked: undefined });
+      else this.take(link, state, bytes);
+    });
+  }
+
+  private take(link: Link, { nowMs, needs }: FeedState, bytes: string): void {
+    [this.clockBase, this.needs] = [nowMs! - this.host.clock.elapsed(), needs];
+    if (link.isOpen) {
+      this.received += bytes.length;
+      this.units.splice(0, this.passed);
+      this.passed = 0;
+      try {
+        this.reader!.take(bytes, this.units);
+      } catch (error) {
+        // A command may be too long for one string. Clients must not suffer from that.
+        return this.lose(`cannot be read (${(error as Error).message})`);
+      }
+    } else {
+      const [, id, offset, marks] = bytes.trim().split(' ');
+      if (this.id === '') this.begin({ id, offset: Number(offset), db: 0, marks: JSON.parse(marks) });
+      [this.id, link.isOpen] = [id, true];
+    }
+    if (bytes !== '') this.host.onUnits();
+    this.readOn();
+  }
+
+  private lose(why: string): void {
+    this.host.onLoss(`the stream of the slots ${this.scope.name} ${why}`);
+  }
+}

@@ -1,0 +1,101 @@
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { hasSlot, type SlotRange } from '../scope.js';
+
+/** A command in RESP, which is passed on as it is. */
+export interface Write {
+  readonly db: number;
+  readonly text: string;
+  readonly isDefinition: boolean;
+}
+
+/** A flush of one shard. `marks` are the flush marks of all databases behind it. */
+export interface Flush {
+  readonly db: number | 'all';
+  readonly marks: readonly number[];
+}
+
+/** One command or one transaction of a shard's stream. */
+export interface Unit {
+  readonly changes: readonly (Write | Flush)[];
+  /** The Unix second that begins here. With `changes`, the seconds before it end somewhere among those. */
+  readonly second: number | undefined;
+  readonly isTransaction: boolean;
+  /** The offset and the selected database behind the unit. */
+  readonly offset: number;
+  readonly db: number;
+}
+
+/** A command's name, and the arguments among which its key is. */
+const READ_WORDS = 3;
+/** A longer line than `$` or `*` with a number cannot occur. */
+const LINE_BYTES = 16;
+
+/** Finds the units in a shard's stream. It reads no values, because all writes of a cluster pass it. */
+export class UnitReader {
+  private pieces: string[] = [];
+  /** The bytes that must arrive before the unfinished command is worth another look. */
+  private missing = 0;
+  private changes: (Write | Flush)[] = [];
+  private second: number | undefined;
+  private isInTransaction = false;
+  private readonly words: string[] = [];
+
+  constructor(
+    private readonly slots: SlotRange,
+    private offset: number,
+    private db: number,
+  ) {}
+
+  /** Appends the units that the piece completes. */
+  take(piece: string, units: Unit[]): void {
+    this.pieces.push(piece);
+    this.missing -= piece.length;
+    if (this.missing > 0) return;
+    const text = this.pieces.join('');
+    let at = 0;
+    let end = this.scan(text, at);
+    for (; end <= text.length; end = this.scan(text, at)) {
+      this.offset += end - at;
+      this.add(text.slice(at, end), units);
+      at = end;
+    }
+    [this.pieces, this.missing] = [[text.slice(at)], end - text.length];
+  }
+
+  /** Fills `words`, and returns the command's end. If the text ends first, returns a place behind it. */
+  private scan(text: string, start: number): number {
+    this.words.length = 0;
+    let at = start;
+    for (let left = -1; left !== 0 && at <= text.length; ) {
+      const body = text.indexOf('\n', at) + 1;
+      if (body === 0) return text.length + 1;
+      const number = body - at > LINE_BYTES ? Number.NaN : Number(text.slice(at + 1, body - 2));
+      if (!(number >= 0)) throw new Error('it is no RESP');
+      if (left > 0 && this.words.length < READ_WORDS) this.words.push(text.slice(body, body + number));
+      at = left < 0 ? body : body + number + 2;
+      left = left < 0 ? number : left - 1;
+    }
+    return at;
+  }
+
+  private add(text: string, units: Unit[]): void {
+    const [name, first, second] = this.words;
+    const { db, changes } = this;
+    if (name === 'MULTI' || name === 'EXEC') this.isInTransaction = name === 'MULTI';
+    else if (name === 'SELECT') this.db = Number(first);
+    else if (name === 'PING') this.second = first ? Math.floor(Number(first) / 1000) : undefined;
+    else if (name === 'FLUSHALL' || name === 'FLUSHDB')
+      changes.push({ db: name === 'FLUSHDB' ? db : 'all', marks: JSON.parse(first) });
+    else if (name === 'FUNCTION' || name.startsWith('FT.')) changes.push({ db, text, isDefinition: true });
+    else if (this.has(name === 'XGROUP' ? second : first)) changes.push({ db, text, isDefinition: false });
+    if (this.isInTransaction) return;
+    const isTransaction = name === 'EXEC';
+    units.push({ changes, second: this.second, isTransaction, offset: this.offset, db: this.db });
+    [this.changes, this.second] = [[], undefined];
+  }
+
+  /** Each half of a shard inherits the whole backlog, with the other half's writes. */
+  private has(key: string): boolean {
+    return hasSlot(this.slots, slotOf(key));
+  }
+}

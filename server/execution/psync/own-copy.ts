@@ -1,0 +1,48 @@
+import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
+import { Backup, type GivenMoment } from '../backup/index.js';
+import { MissingFeature, neededBy } from './features.js';
+import type { PsyncHost } from './host.js';
+import type { Recorder } from './recorder.js';
+import type { Copied } from './stream.js';
+import { type FeedRequest, passingFailure } from './wire.js';
+
+/** Makes a copy from this node's own rows. */
+export function copyOwnRows(
+  host: PsyncHost,
+  stream: { readonly recorder: Recorder; readonly interruption: string },
+  request: FeedRequest,
+  done: Copied,
+): void {
+  let offset: number | Error | undefined;
+  let moment: GivenMoment | Error | undefined;
+  const goOn = (): void => {
+    if (offset === undefined || moment === undefined) return;
+    if (moment instanceof Error)
+      return done(
+        new Error(passingFailure(`the disk has refused the write before the snapshot: ${moment.message}`)),
+      );
+    if (typeof offset === 'number') return done({ offset, file: backupOf(host, moment, request) });
+    moment.snapshot.close();
+    done(offset);
+  };
+  stream.recorder.snapshot(
+    (marked) => {
+      offset = marked ?? new Error(stream.interruption);
+      goOn();
+    },
+    (taken) => {
+      moment = taken;
+      goOn();
+    },
+  );
+}
+
+function backupOf(host: PsyncHost, moment: GivenMoment, { features, part }: FeedRequest): Backup {
+  const { writers } = host.server();
+  const isNewer = features.includes('field-expiries') || features.includes('new-streams');
+  const inspect = (found: SnapshotKey): void => {
+    for (const feature of neededBy(found, writers))
+      if (!features.includes(feature)) throw new MissingFeature(feature, found.key);
+  };
+  return Backup.at({ ...moment, inspect }, host, isNewer ? 'redis-8' : 'redis-7', part);
+}

@@ -1,0 +1,63 @@
+import { ClusterLevel, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import type { PeerId } from '../../../cluster/rpc/index.js';
+import type { PsyncHost } from './host.js';
+
+/** The slots from `first` up to, but without, `end`. */
+export interface SlotRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** The keys that a stream is about. Nodes name it to each other by `name`. */
+export interface Scope extends SlotRange {
+  readonly name: string;
+  readonly isShard?: true;
+}
+
+/** All keys of a single node or an unsharded cluster. */
+export const UNSHARDED: Scope = { name: '', first: 0, end: SLOTS };
+/** The streams of all shards, joined by the leader of the first. */
+export const ALL_SHARDS: Scope = { name: 'all', first: 0, end: SLOTS };
+/** The streams of the shards that one node leads, joined by that node. */
+export const LED_SHARDS: Scope = { name: 'led', first: 0, end: SLOTS };
+
+export function shardScope({ first, end }: SlotRange): Scope {
+  return { name: `${first}-${end - 1}`, first, end, isShard: true };
+}
+
+export function hasSlot({ first, end }: SlotRange, slot: number): boolean {
+  return first <= slot && slot < end;
+}
+
+/** Returns the number of slots that share one order of writes, or 0 if the cluster has no streams. */
+export function streamWidth({ alone, unsharded, shards, groupWidth, clusterLevel }: Topology): number {
+  if (alone || unsharded) return SLOTS;
+  return shards > 1 && clusterLevel >= ClusterLevel.ShardStreams ? groupWidth : 0;
+}
+
+export function shardsIn({ first, end }: SlotRange, width: number): Scope[] {
+  return Array.from({ length: (end - first) / width }, (_, i) =>
+    shardScope({ first: first + i * width, end: first + (i + 1) * width }),
+  );
+}
+
+/** Returns undefined if the cluster has no such stream, as just before or after a split. */
+export function scopeNamed(name: string, topology: Topology): Scope | undefined {
+  const width = streamWidth(topology);
+  if (width === 0) return undefined;
+  const first = topology.groupOf(Number.parseInt(name, 10));
+  const shard = shardScope({ first, end: first + width });
+  return (width === SLOTS ? [UNSHARDED] : [ALL_SHARDS, LED_SHARDS, shard]).find((one) => one.name === name);
+}
+
+/** Returns the member that should have the stream. */
+export function leaderOf({ cluster }: PsyncHost, scope: Scope): PeerId {
+  const { self, firstLive } = cluster.node.topology;
+  if (scope === UNSHARDED) return cluster.leaderReads.jobs.barrier.leader;
+  return scope === LED_SHARDS ? self : firstLive[scope.first];
+}
+
+export function mayLead(host: PsyncHost, scope: Scope): boolean {
+  const { node, availability } = host.cluster;
+  return node.ready && leaderOf(host, scope) === node.topology.self && !availability.isCutOff;
+}

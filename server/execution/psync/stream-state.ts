@@ -1,0 +1,34 @@
+import type { StreamPlace } from '../../services/call/index.js';
+import type { Feature } from '../../settings/config/index.js';
+import type { SlotRange } from './scope.js';
+
+/** How far a joined stream has passed on the stream of one shard. */
+export interface ShardPlace extends StreamPlace, SlotRange {
+  readonly db: number;
+  /** The shard's flush marks, if they are not those of the joined stream. */
+  readonly marks?: readonly number[];
+}
+
+export interface StreamFacts {
+  /** The flush marks and the digest of the definitions that a replica has at the offset. */
+  readonly marks: readonly number[];
+  readonly definitions: string;
+  /** An epoch before a split. The stream has all steps up to it, and does not grow while it lasts. */
+  readonly sealedIn?: number | undefined;
+  /** Only a joined stream has these two. */
+  readonly shards?: readonly ShardPlace[];
+  readonly doubtedUntil?: number;
+}
+
+/** The state of a stream at its end, from which a successor goes on. */
+export interface StreamState extends StreamPlace, StreamFacts {
+  /** Release 0.31.0 sends none. */
+  readonly generation?: number;
+  /** The streams that this one continues, each with the offset at which it does, newest first. */
+  readonly ancestors: readonly StreamPlace[];
+  readonly stampedSecond: number;
+  readonly needs: readonly (readonly [Feature, { readonly offset: number; readonly name: string }])[];
+  /** For each replica, the oldest offset that it may ask for. */
+  readonly needed: readonly number[];
+  readonly keptMs: number;
+}

@@ -1,0 +1,141 @@
+import { CommandBuffer } from '../../protocol/formats/index.js';
+import { REPLICATION_ID_DIGITS, type StreamPlace } from '../../services/call/index.js';
+import type { Feature } from '../../settings/config/index.js';
+import type { ChangeGroup } from './change-group.js';
+import type { PsyncHost } from './host.js';
+import type { Inheritance } from './mirror/backlog-mirror.js';
+import { MirrorFeeds } from './mirror/mirror-feeds.js';
+import { ReplicationBacklog } from './replication-backlog.js';
+import { type Scope, UNSHARDED } from './scope.js';
+import type { StreamFacts, StreamState } from './stream-state.js';
+import { type FeedRequest, passingFailure } from './wire.js';
+
+const PING_MS = 1000;
+/** A replica may resume after missing so many changes of the leader. */
+const MOST_ANCESTORS = 8;
+/**
+ * A stream outlasts its node's lead for so long, unless a successor continues it. With shards that is
+ * longer, because a successor without a mirror gives the lead back.
+ */
+const DEPOSED_MS = 2000;
+const SHARD_DEPOSED_MS = 10_000;
+
+export const UNFOLLOWED = 'no replica follows';
+
+/** An RDB file that is made as it is read. */
+export interface SnapshotFile {
+  readonly isWhole: boolean;
+  readonly crashesOlderRedis?: boolean;
+  nextPiece(): Promise<Buffer>;
+  /** Keeps the snapshot open although nothing is read. */
+  keep(): void;
+  cancel(reason: Error): void;
+}
+
+/** Gets the data of a replica that has `offset` bytes of the stream. */
+export type Copied = (copy: { readonly offset: number; readonly file: SnapshotFile } | Error) => void;
+
+/** The bytes that a Redis master sends to its replicas, with their id and the mirrors that keep a copy. */
+export abstract class Stream {
+  readonly id: string;
+  readonly backlog = new ReplicationBacklog();
+  readonly ancestors: readonly StreamPlace[] = [];
+  /** The Unix time of its origin, plus one for each takeover. Of two streams of a shard, the lower ends. */
+  readonly generation: number;
+  readonly mirrors: MirrorFeeds;
+  /** For each replica, the oldest offset that it may ask for. */
+  needed: readonly number[] = [];
+  /** How much longer the stream is kept if no replica asks for it. */
+  keptMs = 0;
+  /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
+  readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
+  /** Why the stream has ended. */
+  ended: string | undefined;
+  protected stampedSecond = 0;
+  protected sentMs: number;
+  /** As of the backlog's end. */
+  abstract readonly facts: StreamFacts;
+
+  /** `onNews` is called when the backlog grows or the stream ends. */
+  constructor(
+    protected readonly host: PsyncHost,
+    readonly scope: Scope,
+    private readonly onNews: () => void,
+    inheritance: Inheritance | undefined,
+  ) {
+    this.id = Array.from({ length: REPLICATION_ID_DIGITS }, () =>
+      Math.floor(host.random.next() * 16).toString(16),
+    ).join('');
+    this.sentMs = host.clock.elapsed();
+    this.generation = Math.floor(host.clock.now());
+    this.mirrors = new MirrorFeeds(host, this);
+    if (inheritance === undefined) return;
+    const { id, offset, ancestors, generation = 0, needs, needed, keptMs, stampedSecond } = inheritance.state;
+    // The id is new, because the last leader may have sent other bytes behind this offset.
+    this.ancestors = [{ id, offset }, ...ancestors].slice(0, MOST_ANCESTORS);
+    this.generation = generation + 1;
+    this.backlog = inheritance.backlog;
+    this.needs = new Map(needs);
+    [this.needed, this.keptMs, this.stampedSecond] = [needed, keptMs, stampedSecond];
+  }
+
+  abstract tick(): void;
+
+  /** Gives the offset behind all changes so far, or undefined if the lead changes meanwhile. */
+  abstract mark(done: (offset: number | undefined) => void): void;
+
+  abstract copy(request: FeedRequest, done: Copied): void;
+
+  protected abstract close(): void;
+
+  get state(): StreamState {
+    const { id, ancestors, generation, stampedSecond, needed, keptMs } = this;
+    const [offset, needs] = [this.backlog.end, [...this.needs]];
+    return { id, offset, ancestors, generation, stampedSecond, needed, keptMs, needs, ...this.facts };
+  }
+
+  /** Whether a replica that has `offset` bytes of the stream `id` can resume here. */
+  continues(id: string, offset: number): boolean {
+    const end = id === this.id ? this.backlog.end : this.ancestors.find((one) => one.id === id)?.offset;
+    return end !== undefined && offset >= this.backlog.start && offset <= end;
+  }
+
+  /** The error line for a replica of an ended stream, and for a group that has got no offset. */
+  get interruption(): string {
+    return passingFailure(
+      this.ended === undefined
+        ? 'the lead has changed meanwhile'
+        : `the stream has ended, because ${this.ended}`,
+    );
+  }
+
+  end(reason: string): void {
+    if (this.ended !== undefined) return;
+    this.ended = reason;
+    this.close();
+    this.mirrors.close();
+    this.onNews();
+  }
+
+  protected get deposedMs(): number {
+    return this.scope === UNSHARDED ? DEPOSED_MS : SHARD_DEPOSED_MS;
+  }
+
+  protected get isPingDue(): boolean {
+    return this.ended === undefined && this.host.clock.elapsed() - this.sentMs >= PING_MS;
+  }
+
+  protected ping(): void {
+    const out = new CommandBuffer();
+    out.add(['PING']);
+    this.send(out);
+  }
+
+  protected send(out: CommandBuffer, groups: readonly ChangeGroup[] = []): void {
+    const bytes = out.bytes > 0 ? out.end() : [];
+    if (bytes.length > 0) this.sentMs = this.host.clock.elapsed();
+    this.backlog.add(bytes, this.sentMs);
+    this.mirrors.add(groups, bytes);
+    this.onNews();
+  }
+}

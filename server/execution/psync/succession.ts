@@ -1,0 +1,108 @@
+import { regroupMs } from '../../../cluster/rebalance/index.js';
+import { ClusterLevel, type Topology } from '../../../cluster/ring/index.js';
+import { ChangeStream } from './change-stream.js';
+import type { Feeds } from './feeds.js';
+import type { PsyncHost } from './host.js';
+import type { Streams } from './streams.js';
+
+/** A node whose mirrors are not ready after so long takes its leads anyway, and replicas copy anew. */
+const STAND_BACK_MS = 120_000;
+/** A ring change waits at most so long for mirrors. */
+const MOVE_MS = 10_000;
+/** Clients are paused during a split, so its streams are looked at more often than a node ticks. */
+const SPLIT_LOOK_MS = 5;
+
+/**
+ * With shards, leads move by themselves: to a node that returns, to a new replica, and at a split. This delays
+ * each of those until the next leader can continue the stream. Every wait is bounded, and none is needed for
+ * safety: a leader without a mirror begins a new stream.
+ */
+export class Succession {
+  private behindSinceMs: number | undefined;
+  private phase = { epoch: 0, sinceMs: 0 };
+  private unreadySinceMs: number | undefined;
+
+  constructor(
+    private readonly host: PsyncHost,
+    private readonly streams: Streams,
+  ) {
+    host.cluster.migrationTasks.isHeld = () => this.holdsRing();
+  }
+
+  tick(now: number): void {
+    const { cluster, log } = this.host;
+    const isBehind = this.streams.all.some((feeds) => this.isBehind(feeds));
+    if (isBehind && this.behindSinceMs === undefined)
+      log.info(
+        {},
+        'other replicas lead in place of this node until it can continue the streams that are followed; no action is needed',
+      );
+    this.behindSinceMs = isBehind ? (this.behindSinceMs ?? now) : undefined;
+    cluster.slowMembers.standBack(isBehind && now - this.behindSinceMs! < STAND_BACK_MS);
+    this.tellIfUnready(now);
+  }
+
+  ringChanged(topology: Topology): void {
+    if (!isAboutToSplit(topology)) return;
+    for (const { stream } of this.streams.all) if (stream instanceof ChangeStream) stream.seal();
+    if (this.holdsRing()) this.awaitSeals(topology.epoch);
+  }
+
+  private awaitSeals(epoch: number): void {
+    const { clock, cluster } = this.host;
+    clock.setTimer(SPLIT_LOOK_MS, () => {
+      if (cluster.node.topology.epoch !== epoch) return;
+      if (this.holdsRing()) this.awaitSeals(epoch);
+      else cluster.gossip.spread();
+    });
+  }
+
+  /** Keeps the cluster from splitting its shards by itself while that would cost a copy. */
+  private tellIfUnready(now: number): void {
+    const { membership, members } = this.host.cluster.node;
+    const isUnready = this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors);
+    this.unreadySinceMs = isUnready ? (this.unreadySinceMs ?? now) : undefined;
+    const awaitsMirrors = isUnready && now - this.unreadySinceMs! < MOVE_MS;
+    if (awaitsMirrors === membership.awaitsMirrors) return;
+    membership.awaitsMirrors = awaitsMirrors;
+    members.tellAll();
+  }
+
+  private holdsRing(): boolean {
+    const { cluster, clock, settings } = this.host;
+    const { topology } = cluster.node;
+    const { ring, epoch, self } = topology;
+    if (ring.phase !== 'sealed') return false;
+    const now = clock.elapsed();
+    if (this.phase.epoch !== epoch) this.phase = { epoch, sinceMs: now };
+    if (ring.regrouping) {
+      const hasTime = now - this.phase.sinceMs < regroupMs(settings.values.requestTimeout) / 2;
+      return isAboutToSplit(topology) && hasTime && this.streams.all.some(isUnsealed);
+    }
+    this.streams.discover();
+    const lacks = ({ scope, lacksMirror }: Feeds): boolean =>
+      lacksMirror && topology.targets(scope.first).includes(self);
+    return now - this.phase.sinceMs < MOVE_MS && this.streams.all.some(lacks);
+  }
+
+  /** Whether this node would take a lead from the member that has the stream, and could not continue it. */
+  private isBehind(feeds: Feeds): boolean {
+    if (!feeds.lacksMirror) return false;
+    const { topology } = this.host.cluster.node;
+    const { self, alive, slow } = topology;
+    const line = topology.successors(feeds.scope.first);
+    // This node's own slowness must not count, or standing back would end its reason.
+    return line.find((one) => one === self || (alive[one] === 1 && slow[one] === 0)) === self;
+  }
+}
+
+function isAboutToSplit({ ring, shards, clusterLevel }: Topology): boolean {
+  const isPaused = ring.regrouping === true && ring.phase === 'sealed';
+  return isPaused && (ring.shardsToBe ?? 0) > shards && clusterLevel >= ClusterLevel.ShardStreams;
+}
+
+function isUnsealed({ stream }: Feeds): boolean {
+  return (
+    stream instanceof ChangeStream && !(stream.isSealed && stream.mirrors.released === stream.backlog.end)
+  );
+}
