@@ -20,11 +20,13 @@ const options = new Command('npm run bench -- replica')
   .option('--requests <n>', 'SETs of the first round', Number, 20_000)
   .option('--jobs <n>', 'BullMQ jobs of the first round', Number, 1000)
   .option('--rounds <n>', `of ${ROUND_SECONDS} s, after two for warming up`, Number, 5)
+  .option('--shards', 'give the nodes shards; implies --dry')
   .option('--dry', 'do not write the table into RESULTS.md')
   .parse()
-  .opts<Record<'requests' | 'jobs' | 'rounds', number> & { dry?: true }>();
+  .opts<Record<'requests' | 'jobs' | 'rounds', number> & { dry?: true; shards?: true }>();
 
 async function threeNodes(): Promise<System> {
+  if (options.shards) return ringkv(3, { sharding: 'consensus' });
   const system = await ringkv(3);
   return { ...system, ports: (await leaderFirst(system.nodes)).map(({ port }) => port) };
 }
@@ -34,8 +36,8 @@ async function sets(system: System, requests: number): Promise<number> {
 }
 
 async function jobs(system: System, count: number): Promise<number> {
-  const added = await addJobs(system, 'queue', count, LIMIT_MS);
-  const done = await doJobs(system, 'queue', count, LIMIT_MS);
+  const added = await addJobs(system, '{queue}', count, LIMIT_MS);
+  const done = await doJobs(system, '{queue}', count, LIMIT_MS);
   return 1 / (1 / added.rate + 1 / done.rate);
 }
 
@@ -98,7 +100,7 @@ try {
   await compare('BullMQ jobs, added and done', options.jobs, jobs);
   if (!/sync_full:1\r/.test(await RespConnection.once(followed.ports[0], ['INFO', 'stats'])))
     throw new Error('the replica has copied anew during the run');
-  if (!options.dry) report.save('replica');
+  if (!options.dry && !options.shards) report.save('replica');
 } finally {
   await Promise.all([plain, followed, replica].map((one) => one.stop()));
 }

@@ -45,8 +45,8 @@ import { WaitingReaders } from './waiting-readers.js';
 export class PendingProposals {
   /** The number of proposals added since the process started. */
   taken = 0;
-  /** True while the records of a chosen proposal are put. By it the store's tap tells a step from a repair. */
-  isMerging = false;
+  /** The chosen proposal whose records are being put. By it the store's tap tells a step from a repair. */
+  merging: Proposal | undefined;
   /** Called before the row of one of the slot's proposals is deleted. */
   beforeDeletion: (slot: number) => void = () => {};
   private readonly bySlot = new Map<number, readonly Pending[]>();
@@ -414,10 +414,10 @@ export class PendingProposals {
       if (applyRecord(this.store, entries[i], proposal.keys[i].record, encoded) && spreads)
         this.replicate(entries[i]);
     };
-    this.isMerging = true;
+    this.merging = proposal;
     if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
     else eachEncoded(row, CRC_BYTES, apply);
-    this.isMerging = false;
+    this.merging = undefined;
     let lastSeq = 0;
     for (const { dirtySeq } of entries) lastSeq = Math.max(lastSeq, dirtySeq);
     const ended = isLong(held) ? this.pace.chosen(proposal.slot) : undefined;

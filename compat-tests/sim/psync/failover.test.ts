@@ -5,6 +5,7 @@ import { BacklogMirror } from '../../../server/execution/psync/mirror/backlog-mi
 import { Differences } from '../../../server/execution/psync/mirror/differences.js';
 import { Mirror } from '../../../server/execution/psync/mirror/mirror.js';
 import { MirrorFeeds } from '../../../server/execution/psync/mirror/mirror-feeds.js';
+import { Recorder } from '../../../server/execution/psync/recorder.js';
 import { Stream } from '../../../server/execution/psync/stream.js';
 import { replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -223,6 +224,33 @@ it('every second around a failover can be restored, with the writes that were ac
   expect(seconds.at(-1)! - seconds[0] + 1).toBe(seconds.length);
   for (const [second, [steps]] of replica.stepsBySecond)
     expect([0, 1, 2]).toContain(scene.sentBySecond.get(second)! - steps);
+});
+
+describe('a second that ends among the unsent writes of a dying leader', () => {
+  /** Returns the steps that it lacks, or NaN if it is a gap. */
+  async function lacking(missesRounds: boolean): Promise<number> {
+    const scene = await followed();
+    const { first, second, third } = scene;
+    await scene.run(1800 - (third.clock!.now() % 1000), () => first);
+    const ended = Math.floor(third.clock!.now() / 1000);
+    const resume = omit(BacklogMirror, 'readOn');
+    const hear = missesRounds ? deafen(second) : () => {};
+    await scene.run(100, () => first).finally(hear);
+    // These steps overwrite all keys of the missed ones, so no repair shows the miss.
+    await scene.run(700, () => first);
+    first.crash();
+    resume();
+    expect(await wrongsOf(scene)).toEqual([]);
+    return scene.sentBySecond.get(ended)! - Number(scene.replica.stepsBySecond.get(ended));
+  }
+
+  it('can be restored', async () => expect([0, 1, 2]).toContain(await lacking(false)));
+  it('is a gap if the successor has missed rounds', async () => expect(await lacking(true)).toBeNaN());
+
+  it('is torn by a mutant that overlooks the miss', async () => {
+    onTestFinished(omit(Recorder, 'beginRound'));
+    await expect(lacking(true)).rejects.toThrow('to deeply equal');
+  });
 });
 
 it('write traffic moves the lead only after a copy has ended', async () => {

@@ -51,6 +51,8 @@ export class ChangeGroup {
   needs: Map<Feature, string> | undefined;
   /** True if the records may have held a part of a step after this group. It then goes with the next one. */
   isPartial = false;
+  /** True if this node may have missed a round since the last group with a proposal. */
+  followsMiss = false;
   /** True if it ends a transaction that may have another leader's writes, whose times are unknown. */
   endsCatchUp = false;
   /** Set for a group without changes. Gets the stream's offset here, or undefined if it is of no use. */
@@ -62,6 +64,8 @@ export class ChangeGroup {
   /** Returns a new group with some of the changes. The pages stay until both have released them. */
   part(has: (change: RecordChange | PlainCommand) => boolean): ChangeGroup {
     const part = new ChangeGroup(this.beganMs);
+    // The group that showed a miss may have no key of this part.
+    part.followsMiss = true;
     for (const change of this.changes) if (has(change)) part.changes.push(change);
     part.bytes = Math.floor((this.bytes * part.changes.length) / (this.changes.length || 1));
     const { releasePages } = this;

@@ -1,3 +1,4 @@
+import type { Ballot } from '../../../cluster/paxos/index.js';
 import type { Hold } from '../../../cluster/replication/index.js';
 import { largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, UNKNOWN } from '../../../storage/values/index.js';
@@ -5,7 +6,7 @@ import { type Definitions, definitionsOf, type GivenMoment } from '../backup/ind
 import { ChangeGroup } from './change-group.js';
 import { indexChanges, libraryChanges, swaps } from './definitions.js';
 import type { PsyncHost } from './host.js';
-import { marksByNumber } from './mirror/frames.js';
+import { marksByNumber, signatureOf } from './mirror/frames.js';
 import { hasSlot, type SlotRange } from './scope.js';
 import { type Tap, Taps } from './taps.js';
 
@@ -35,6 +36,9 @@ export class Recorder implements Tap {
   private readonly planned: PlannedSnapshot[] = [];
   /** True from a flush, which drops a replica's indexes, until they are sent again. */
   private mayLackIndexes = false;
+  /** The ballot of the last proposal that was merged. */
+  private ballot: Ballot | undefined;
+  private mayHaveMissed = false;
   // These three are as of the last recorded change.
   definitions: Definitions;
   private databases: readonly number[];
@@ -59,10 +63,15 @@ export class Recorder implements Tap {
 
   changed({ db: stored, slot, key }: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
     if (!hasSlot(this.slots, slot)) return;
+    const ballot = this.host.cluster.registers.held.merging?.ballot;
+    if (ballot !== undefined && ballot !== this.ballot) this.beginRound(ballot);
     const db = this.databases.indexOf(stored);
     if (db < 0 || before === after) return;
     const group = this.groupOfStep();
-    group.changes.push({ db, key, before, after, isOfProposal: this.host.cluster.registers.held.isMerging });
+    group.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
+    group.followsMiss ||= this.mayHaveMissed;
+    // A mirror may drop a group of deletions before the stream has it, so the doubt lasts up to a value.
+    if (this.mayHaveMissed && ballot !== undefined) this.mayHaveMissed = !(signatureOf(after, this.host.cluster.store.writers) > 0);
     const isLarge = largeSiblings(after) !== undefined;
     group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
     if (isLarge || (before !== UNKNOWN && largeSiblings(before) !== undefined))
@@ -141,6 +150,13 @@ export class Recorder implements Tap {
     const { open } = this;
     this.open = this.longCommand = undefined;
     if (open !== undefined) this.output.take(open);
+  }
+
+  /** A leader's rounds count up by one. Each gets its own group, so that a successor can date it. */
+  private beginRound(ballot: Ballot): void {
+    this.mayHaveMissed ||= ballot.proposer !== this.ballot?.proposer || ballot.round !== this.ballot.round + 1;
+    this.ballot = ballot;
+    this.closeIfWhole();
   }
 
   private betweenLongCommands(run: (goOn: () => void) => void): void {

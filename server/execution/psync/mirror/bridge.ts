@@ -3,34 +3,40 @@ import { seenOf, UNKNOWN } from '../../../../storage/values/index.js';
 import { type ChangeGroup, joinGroups, type RecordChange } from '../change-group.js';
 
 /**
- * Prepares the groups with which a new leader continues a stream. Its own steps keep their groups and times,
- * but only those behind the last change from elsewhere: up to there, its data may have lacked a part of a
- * step. The earlier groups become one transaction, which is dated no earlier than `stampedMs`.
+ * Prepares the groups with which a new leader continues a stream. None is dated earlier than `stampedMs`.
+ *
+ * The last leader's rounds stay apart as far as this node has missed none. So do its own steps behind the
+ * last change from elsewhere. In between, its data may have lacked a part of a step, so those groups become
+ * one transaction.
  */
-export function joinBridge(
-  groups: readonly ChangeGroup[],
-  stampedMs: number,
-  { names, store }: Assembly,
-): void {
+export function joinBridge(groups: readonly ChangeGroup[], stampedMs: number, { names, store }: Assembly): void {
+  const [corrections] = groups;
   // A flush counts too, because it may have voided writes that this node had yet to fetch.
   const last = groups.findLastIndex(({ changes }) =>
     changes.some(
       (one) => 'argv' in one || newDots(one).some(([writer]) => writer !== names.of(one.db, one.key)),
     ),
   );
-  const joined = groups.slice(0, Math.max(0, last) + 1);
+  const inherited = groups.slice(0, Math.max(0, last) + 1);
   // The last leader's final round is often applied only by its successor. Its own time is earlier.
   // Expiries may be dated too early by this, but a restore drops expired keys anyway.
   let writtenMs = stampedMs;
-  for (const { changes, beganMs } of joined)
+  for (const group of inherited) {
+    const { changes, beganMs } = group;
     for (const one of changes) {
       const times =
         'argv' in one ? [beganMs] : newDots(one).map(([, hlc]) => store.writers.timeScale.timeOf(hlc));
       writtenMs = Math.max(writtenMs, Math.min(beganMs, Math.max(...times)));
     }
-  joinGroups(joined);
-  joined.at(-1)!.beganMs = writtenMs;
-  for (const group of groups.slice(joined.length)) group.beganMs = Math.max(group.beganMs, writtenMs);
+    group.beganMs = writtenMs;
+  }
+  const first = corrections.changes.length > 0 ? 0 : inherited.findIndex((group) => !isNextRound(group));
+  if (first !== -1) joinGroups(inherited.slice(first));
+  for (const group of groups.slice(inherited.length)) group.beganMs = Math.max(group.beganMs, writtenMs);
+}
+
+function isNextRound({ changes, followsMiss }: ChangeGroup): boolean {
+  return !followsMiss && changes.every((one) => 'key' in one && (one.isOfProposal || newDots(one).length === 0));
 }
 
 /** Whether each write among the groups is a step of this node, and came whole, with its proposal. */
