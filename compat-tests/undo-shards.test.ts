@@ -85,7 +85,6 @@ for (const size of [4, 6])
     seconds.push(await recorded(dir));
     const judge = await stop();
     await recorder.stop();
-    console.log(recorder.output);
     for (const second of seconds) {
       await expectEnd(ringkv(nodes[0], 'restore', dir, '--until', `${second}`, '--replace'), 0, 'restored');
       await judge(second);

@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../environment.js';
 import {
+  ClusterLevel,
   fittingShards,
   type Member,
   membersToBe,

@@ -250,5 +250,6 @@ for (const seed of SEEDS)
     }
     await scene.run(NOTICED_MS);
     expect(await scene.wrongs()).toEqual([]);
-    console.log('GAPS', seed, scene.gaps, scene.replica.stepsBySecond.size, scene.shards);
+    // Only the second in which a leader fails or returns may be a gap.
+    expect(scene.gaps).toBeLessThan(7);
   });

@@ -12,11 +12,11 @@ import {
   flushDuringCopy,
   fullSources,
   levelAllDuringCopy,
-  waitDuringCopy,
   otherRelease,
   powerLosses,
   sourceIsBehind,
   voteInOpenRound,
+  waitDuringCopy,
   writeToAllDuringCopy,
   writeWhileCutOff,
 } from './scenes.js';

@@ -71,7 +71,8 @@ export class Recorder implements Tap {
     group.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
     group.followsMiss ||= this.mayHaveMissed;
     // A mirror may drop a group of deletions before the stream has it, so the doubt lasts up to a value.
-    if (this.mayHaveMissed && ballot !== undefined) this.mayHaveMissed = !(signatureOf(after, this.host.cluster.store.writers) > 0);
+    if (this.mayHaveMissed && ballot !== undefined)
+      this.mayHaveMissed = !(signatureOf(after, this.host.cluster.store.writers) > 0);
     const isLarge = largeSiblings(after) !== undefined;
     group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
     if (isLarge || (before !== UNKNOWN && largeSiblings(before) !== undefined))
@@ -154,7 +155,8 @@ export class Recorder implements Tap {
 
   /** A leader's rounds count up by one. Each gets its own group, so that a successor can date it. */
   private beginRound(ballot: Ballot): void {
-    this.mayHaveMissed ||= ballot.proposer !== this.ballot?.proposer || ballot.round !== this.ballot.round + 1;
+    this.mayHaveMissed ||=
+      ballot.proposer !== this.ballot?.proposer || ballot.round !== this.ballot.round + 1;
     this.ballot = ballot;
     this.closeIfWhole();
   }

@@ -9,7 +9,11 @@ import { type ChangeGroup, joinGroups, type RecordChange } from '../change-group
  * last change from elsewhere. In between, its data may have lacked a part of a step, so those groups become
  * one transaction.
  */
-export function joinBridge(groups: readonly ChangeGroup[], stampedMs: number, { names, store }: Assembly): void {
+export function joinBridge(
+  groups: readonly ChangeGroup[],
+  stampedMs: number,
+  { names, store }: Assembly,
+): void {
   const [corrections] = groups;
   // A flush counts too, because it may have voided writes that this node had yet to fetch.
   const last = groups.findLastIndex(({ changes }) =>
@@ -36,7 +40,9 @@ export function joinBridge(groups: readonly ChangeGroup[], stampedMs: number, { 
 }
 
 function isNextRound({ changes, followsMiss }: ChangeGroup): boolean {
-  return !followsMiss && changes.every((one) => 'key' in one && (one.isOfProposal || newDots(one).length === 0));
+  return (
+    !followsMiss && changes.every((one) => 'key' in one && (one.isOfProposal || newDots(one).length === 0))
+  );
 }
 
 /** Whether each write among the groups is a step of this node, and came whole, with its proposal. */
