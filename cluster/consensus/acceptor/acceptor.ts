@@ -27,6 +27,7 @@ const MAX_PROPOSALS = 64;
  */
 const MAX_UNSTORED_BYTES = 24 << 20;
 const SMALL_PROPOSAL_BYTES = 256 * 1024;
+/** With at most so many decided proposals that hold changes, `whenFewChangesWait` does not wait. */
 const FEW_CHANGES = 2;
 
 /**
@@ -213,6 +214,7 @@ export class Acceptor {
     promised.waiting = waiting;
     const isFirstVote = !this.held.mayHaveVoted(proposal);
     const value = checked(row.bytes);
+    // The store calls this only after `accept` has returned, so `held` below is set by then.
     const logged = (kept: Vote): void =>
       this.held.whenChecked(held, () => {
         // Do not vote yes on a proposal that this node has dropped as an orphan (one that can never be

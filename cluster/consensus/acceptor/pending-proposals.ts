@@ -157,6 +157,7 @@ export class PendingProposals {
     if (same.refused === 'vote') same.refused = null;
     const order = compareBallots(same.proposal.ballot, proposal.ballot);
     // The caller has already put the new row, so one of the two rows always stands for the vote.
+    // The deletion cannot pass an express row: a commit takes those along, also after their own batch failed.
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
     if (order < 0)
       Object.assign(same, { proposal, isChange, row: undefined }).releases.push(...this.holdPages(proposal));
@@ -372,6 +373,11 @@ export class PendingProposals {
     else if (outcome === 'orphan') this.drop(held);
   }
 
+  /**
+   * Reads a proposal's outcome from this node's records. A *dot* is the writer name and timestamp of one
+   * version. A *serial* version is one written through Paxos. Neither proof needs a majority, because each
+   * rests on a chosen version, and chosen is final.
+   */
   private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): 'chosen' | 'orphan' | 'unknown' {
     const { store } = this;
     let isOrphan = false;

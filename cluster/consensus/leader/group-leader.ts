@@ -36,9 +36,9 @@ const READERS_ELECT_MS = 5000;
 const UNRIVALLED_ELECT_MS = 1000;
 
 /**
- * Leads the register of one shard. Operations run in order of arrival. Every proposal
- * writes the chain key (`chain.ts`). A batch that writes nothing is answered once a majority has confirmed
- * the tenure.
+ * Leads the register of one shard. Operations run in order of arrival. Every new proposal writes the chain
+ * key (`chain.ts`); an inherited one may be proposed again in part. A batch that writes nothing is answered
+ * once a majority has confirmed the tenure, or under a read lease.
  */
 export class GroupLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
@@ -148,6 +148,7 @@ export class GroupLeader extends Leader {
     );
   }
 
+  /** Whether a new proposal of this tenure has been chosen. Inherited ones do not count (`linkRound`). */
   private get isLinked(): boolean {
     // Under one tenure the ballot rises only when a round is chosen.
     return this.ballot.round > this.linkRound;
@@ -244,6 +245,7 @@ export class GroupLeader extends Leader {
     if (this.tenureCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
     this.beforeCheck = this.confirming.length;
+    // This is the last chosen ballot. Its voters have promised the next, so they answer without a disk write.
     this.tenureCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
   }
 

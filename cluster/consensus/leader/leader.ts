@@ -30,13 +30,13 @@ import { Doubts, expireTasks, leaveToOthers, noteProgress, VOTERS_WAIT_MS, VoteS
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
 /**
- * A leader waits for one thing at a time. Only `advance` leaves the state `ready`. For each other state, the
- * table shows what the leader waits for, and what makes it `ready` again.
+ * A leader waits for one thing at a time. Only `advance` and `askEnds` leave the state `ready`. For each
+ * other state, the table shows what the leader waits for, and what makes it `ready` again.
  *
  *     loading         for records from its own disk         they have come
- *     preparing       for promises, and records of others   `askEnds`, `backOff`, `lose`
+ *     preparing       for promises, and records of others   `askEnds`, `backOff`, `lose`, `parkLongCopies`
  *     asking senders  whether old operations are wanted     the answers, or a tick
- *     proposing       for the votes on `round`              `chosen`, `lose`
+ *     proposing       for the votes on `round`              `chosen`, `lose`, `refusedHere`
  */
 type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 
@@ -203,6 +203,10 @@ export abstract class Leader {
     this.heldKeys.park(this.queue, this.suspended !== null);
   }
 
+  /**
+   * Reads the entries from a majority. Without a tenure, this is the prepare phase of a new ballot. With one,
+   * the present ballot is prepared again, because a promise reports only the records that were asked for.
+   */
   protected askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
     const { world, slot } = this;
@@ -274,7 +278,8 @@ export abstract class Leader {
 
   /**
    * Resolves inherited proposals, highest ballot first. If a majority's records do not decide one, it may
-   * have been chosen, so it is proposed again before anything else.
+   * have been chosen, so it is proposed again before anything else. Once it is chosen, its records make
+   * orphans of the lower ones that conflict with it. That is Paxos's rule that the highest ballot wins.
    */
   private resolve(): void {
     const { store } = this.world;
