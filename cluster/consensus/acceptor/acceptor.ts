@@ -278,7 +278,9 @@ export class Acceptor {
   adopt(slot: number, ballot: Ballot, proposals: readonly Proposal[]): number {
     const promised = this.promiseOf(slot);
     if (compareBallots(ballot, promised.ballot) > 0) promised.ballot = ballot;
-    for (const proposal of proposals) {
+    for (const told of proposals) {
+      // `hold` would delete the row of a lower ballot, although the disk may have refused the higher one's.
+      const proposal = this.held.underHighestBallot(told);
       const row = rebased(proposal, this.store);
       this.store.putSynced(proposalRow(proposal), checked(row.bytes));
       if (!this.held.has(proposal)) this.held.hold(row.proposal, changedKeys(row.bytes).length > 0);

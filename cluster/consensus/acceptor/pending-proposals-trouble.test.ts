@@ -84,6 +84,14 @@ describe('the row of a proposal', () => {
     expect(bench.savedRounds()).toEqual([]);
   });
 
+  it('stays if the disk refuses a higher ballot, and the lower one is adopted again', () => {
+    const proposal = hold(3, bench.key(A, 5));
+    failing(() => bench.accept({ ...proposal, ballot: ballot(7) }));
+    bench.acceptor.adopt(SLOT, ballot(4), [proposal]);
+    bench.disk.settle();
+    expect(bench.afterPowerLoss().held.of(SLOT)).toHaveLength(1);
+  });
+
   it('stays after a failed deletion if the proposal was adopted again', () => {
     const proposal = hold(3, bench.key(A, 5));
     bench.put(A, bench.record('other', 4, bench.otherSerial));

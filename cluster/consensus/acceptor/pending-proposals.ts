@@ -146,6 +146,12 @@ export class PendingProposals {
     return same !== undefined && same.refused !== 'vote';
   }
 
+  /** Returns the proposal with the ballot under which it is held, if that is higher than its own. */
+  underHighestBallot(proposal: Proposal): Proposal {
+    const { ballot } = this.openWith(proposal)?.proposal ?? proposal;
+    return compareBallots(ballot, proposal.ballot) > 0 ? { ...proposal, ballot } : proposal;
+  }
+
   /**
    * Adds an accepted proposal. If the same content is held already, only the higher ballot is kept: another
    * replica, or an old row on disk, may supply a lower one.
