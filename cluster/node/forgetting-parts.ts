@@ -45,7 +45,8 @@ export class ForgettingParts {
     const { grace, folderMarks: marks, hlc, counts, trees } = records;
     const otherSlots = new OtherSlots({
       trees,
-      areTreesExact: () => records.recounter.isRight && records.isUnharmed,
+      areTreesExact: () =>
+        records.recounter.isRight && records.isUnharmed && node.replica.fallbackLoads === 0,
       busyKeys: () => this.busyKeys(),
     });
     const options = {
