@@ -13,3 +13,13 @@ it('clients that a copy stalls count as slowed, and those that have left do not'
   for (let i = 0; i < 10; i++) window(0, 0);
   expect(meter.slowdown).toBe(UNMEASURED);
 });
+
+it('slow writes show beside a thousand times as many short reads', () => {
+  const meter = new LatencyMeter();
+  for (const [window, writeMs] of [3, 63].entries()) {
+    for (let tick = 1; tick <= 10; tick++) meter.addShortReads(1000 * (10 * window + tick), 0);
+    meter.add(writeMs, 10);
+    meter.endWindow(window === 0);
+  }
+  expect(meter.slowdown).toBe(16);
+});

@@ -6,6 +6,8 @@ const TAIL_SHARE = 0.01;
 const FEWEST_COMMANDS = 10;
 /** After a measured window, up to so many such windows are joined. */
 const MOST_THIN_WINDOWS = 10;
+/** More short reads would push all writes, which a slow disk delays, into the ignored share. */
+const READS_A_TICK = 5;
 /** The weight of one window in the moving average of the usual latency. */
 const LATEST = 1 / 16;
 
@@ -38,7 +40,7 @@ export class LatencyMeter {
    * waits only in its socket, where nothing can time it. The tick has waited for the same thread.
    */
   addShortReads(total: number, tickLateMs: number): void {
-    if (total > this.shortReads) this.add(tickLateMs, total - this.shortReads);
+    if (total > this.shortReads) this.add(tickLateMs, Math.min(READS_A_TICK, total - this.shortReads));
     this.shortReads = total;
   }
 
