@@ -324,12 +324,13 @@ function useOf({ command, keys, prefix }: Record<string, unknown>): CrossSlotUse
   return { command: String(command), keys: String(keys), prefix: String(prefix) };
 }
 
-function progressOf({ epoch, done, left, total, bytes }: Record<string, unknown>): RingProgress {
+function progressOf({ epoch, done, left, total, bytes, wasIdle }: Record<string, unknown>): RingProgress {
   return {
     epoch: Number(epoch),
     done: done === true,
     left: Number(left),
     total: Number(total),
     bytes: Number(bytes),
+    ...(wasIdle === true && { wasIdle }),
   };
 }

@@ -90,6 +90,8 @@ export interface CopyProgress {
 
 /** A member's progress with its part of a ring change. */
 export interface RingProgress {
+  /** Set in `clearing` if the member had no request under way when it learned of this ring. */
+  readonly wasIdle?: boolean;
   /** The ring epoch to which this report refers. */
   readonly epoch: number;
   readonly done: boolean;

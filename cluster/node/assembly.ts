@@ -431,6 +431,8 @@ export class Assembly {
       known: () => this.records.recounter.known,
       hints: this.hints,
       epochOf: (peer) => this.gossip.factsOf(peer)?.ring?.epoch ?? 0,
+      isBusy: () => this.node.forwarder.underWay + this.node.coordinator.writing > 0,
+      wasBusy: (member) => this.gossip.factsOf(member)?.ring?.wasIdle !== true,
       identityOf: (peer) => this.node.members.identityOf(peer),
       writeQuorum,
       requestTimeout,

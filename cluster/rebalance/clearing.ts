@@ -170,15 +170,17 @@ export class Clearing implements MigrationTask {
   }
 
   /**
-   * Once all members use this ring, none sends a new request for the rows. A step that is still under way is
-   * repeated if the next ring refuses it. A plain write would fail, so a cluster without shards waits. So
-   * does a node that leaves, for its own clients.
+   * Once all members use this ring, none sends a new request for the rows. A plain write from before would
+   * fail if the next ring refused it, so no member may have had one under way. A node that leaves waits for
+   * its own clients.
    */
   private mayBeginEarly(): boolean {
     // Shards have just moved to leaders with cold caches. Drops would add to their clients' delay.
     if (this.world.pace.allowsLongBatches !== true) return false;
     const { shards, isLeaving, peers } = this.world.topology();
-    return shards > 1 && !isLeaving && peers.every((peer) => this.world.epochOf(peer) >= this.epoch);
+    const isDone = (peer: number): boolean =>
+      this.world.epochOf(peer) >= this.epoch && !this.world.wasBusy(peer);
+    return shards > 1 && !isLeaving && !this.world.isBusy() && peers.every(isDone);
   }
 
   /** Yields the slots that match the predicate, still have rows, and are past their waiting time. */

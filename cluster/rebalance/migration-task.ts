@@ -42,6 +42,10 @@ export interface MigrationWorld {
   readonly hints: Pick<HintStore, 'isHinted' | 'loaded' | 'count'>;
   /** Returns the ring epoch that the peer last reported in its gossip, or 0 if it has reported none. */
   readonly epochOf: (peer: number) => number;
+  /** Whether this node has requests under way. */
+  readonly isBusy: () => boolean;
+  /** Whether the member had such requests when it learned of its present ring. */
+  readonly wasBusy: (member: number) => boolean;
   /** Returns a string that changes whenever the peer restarts in a way that could have lost data. */
   readonly identityOf: (peer: number) => string;
   readonly writeQuorum: () => Level;

@@ -62,6 +62,8 @@ export class MigrationNode extends ReplicaBench {
       known: () => this.recounter.known,
       hints: this.hints,
       epochOf: (peer) => this.epochs[peer] ?? 0,
+      isBusy: () => false,
+      wasBusy: () => false,
       identityOf: (peer) => this.identities[peer] ?? '',
       writeQuorum: () => this.writeQuorum,
       requestTimeout: () => REQUEST_MS,

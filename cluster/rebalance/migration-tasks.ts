@@ -22,6 +22,7 @@ export class MigrationTasks {
   private before = { sent: 0, received: 0 };
   private said: RingProgress | undefined;
   private sayAtMs = 0;
+  private wasIdle = false;
 
   /** False while the members wait to hear that this node has finished moving slots in the current epoch. */
   private hasToldEnd = false;
@@ -65,6 +66,7 @@ export class MigrationTasks {
     const { sent, received } = world.streams.streamed;
     this.before = { sent, received };
     this.hasToldEnd = ring.phase === 'stable' || ring.regrouping === true;
+    this.wasIdle = ring.phase === 'clearing' && !world.isBusy();
     this.clearing = new Clearing(world);
     if (ring.regrouping) this.migrationTask = world.regrouping;
     else if (ring.phase === 'copying') this.migrationTask = new Copying(world);
@@ -84,6 +86,6 @@ export class MigrationTasks {
     const { left, total } = this.migrationTask;
     const moved = received - this.before.received;
     const bytes = ring.phase === 'clearing' ? moved + sent - this.before.sent : moved;
-    return { epoch, done: this.isDone, left, total, bytes };
+    return { epoch, done: this.isDone, left, total, bytes, ...(this.wasIdle && { wasIdle: true }) };
   }
 }

@@ -1,5 +1,6 @@
 // Directed runs in which old owners drop their shards as soon as they may. Each returns its violations.
 import { LocalKeyspace } from '../../../cluster/keyspace/local-keyspace.js';
+import { Replica } from '../../../cluster/replication/replica.js';
 import { around } from '../mutants/mutant.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 
@@ -32,6 +33,18 @@ export function promptClearing(seed: number): readonly string[] {
   scene.reach('clearing');
   const tookMs = scene.reach('stable');
   if (tookMs > REQUEST_MS / 2) scene.world.checker.violation(`clearing took ${tookMs} ms`);
+  return scene.violations;
+}
+
+/** One member has a write of the sealed ring under way, which the stable ring would refuse. */
+export function clearingBesideWrite(seed: number): readonly string[] {
+  const scene = new SealedJoin(seed);
+  const undo = around(Replica.prototype, 'settle', () => {});
+  for (const key of KEYS.slice(0, 4)) scene.send(scene.first, `KV.AT ONE SET ${key} new`);
+  scene.reach('clearing');
+  undo();
+  const tookMs = scene.reach('stable');
+  if (tookMs < REQUEST_MS) scene.world.checker.violation(`clearing took only ${tookMs} ms`);
   return scene.violations;
 }
 

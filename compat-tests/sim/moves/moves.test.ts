@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
-import { promptClearing, walksOverDroppedRows } from './early-clearing.js';
+import { clearingBesideWrite, promptClearing, walksOverDroppedRows } from './early-clearing.js';
 import { copyBesideClients, copyBesideSlowerDisks, heldUpCachedReads, MB, PacedCopy } from './paced-copy.js';
 import {
   refillOfIndexedKeys,
@@ -32,6 +32,10 @@ it('a copy of many slots at once waits for a disk that stalls', () => {
 describe('the old owners of shards', () => {
   it('drop them as soon as all members know the ring, if they are idle', () => {
     expect(promptClearing(1)).toEqual([]);
+  });
+
+  it('wait for a plain write that began before', () => {
+    expect(clearingBesideWrite(1)).toEqual([]);
   });
 
   it('hide no key from a walk that began before', () => {

@@ -9,7 +9,7 @@ import { type DataKey, dataKey, type RecordStore } from '../../../storage/record
 import { SingleRecord } from '../../../storage/values/index.js';
 import { interruptedRefill } from '../growth/refill.js';
 import { around, inScene, type Mutant, replace, type Undo } from '../mutants/mutant.js';
-import { promptClearing, walksOverDroppedRows } from './early-clearing.js';
+import { clearingBesideWrite, promptClearing, walksOverDroppedRows } from './early-clearing.js';
 import { copyBesideClients, heldUpCachedReads } from './paced-copy.js';
 import { refillOfIndexedKeys, stalledWideCopy, troubledJoin, writesOverUnloggedRows } from './raw-rows.js';
 
@@ -82,6 +82,9 @@ export const moveMutants: readonly Mutant[] = [
   ),
   inScene('clearing: timed wait', 'old owners wait though all members know the ring', promptClearing, () =>
     replace(Clearing.prototype, 'mayBeginEarly', () => () => false),
+  ),
+  inScene('clearing: write overtaken', 'the ring moves on under a plain write', clearingBesideWrite, () =>
+    replace(Clearing.prototype, 'mayBeginEarly', () => () => true),
   ),
   inScene('pace: own clients only', 'a node that copies asks no other member', copyBesideClients, () =>
     replace(LatencyLimit.prototype, 'askPeers', () => () => {}),
