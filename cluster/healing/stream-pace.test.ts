@@ -22,6 +22,7 @@ interface Span {
 class Bench {
   throttle = 1 << 30;
   share = 25;
+  isShareSet = true;
   /** Share of its time that clients want; infinite: they ask again as soon as they are answered. */
   wanted = 0;
   /** What the meter is wrong by, at most. */
@@ -35,7 +36,7 @@ class Bench {
       streamThrottle: () => this.throttle,
       repairThrottle: () => this.throttle,
       streamShare: () => this.share,
-      isDefault: () => false,
+      isDefault: (name) => name === 'stream-share' && !this.isShareSet,
     },
     limit: { bytesPerSecond: undefined, copied: () => {} },
     served: () => this.served,
@@ -112,6 +113,13 @@ describe('the pace of slots that move', () => {
     bench.run(5);
     const [least] = range(bench.run(21, 3).map(({ moved }) => moved));
     expect((least * CAPACITY) / MOVED).toBeGreaterThan(4750);
+  });
+
+  it('falls to 2000 records a second on a saturated machine if no share is set', () => {
+    const bench = Object.assign(new Bench(), { wanted: 0.01, isShareSet: false });
+    Object.assign(bench, { busy: () => 1 });
+    bench.run(10);
+    expect(bench.pace.bound).toBe(2000);
   });
 
   it('begins slowly beside clients, and has found its pace after ten seconds', () => {

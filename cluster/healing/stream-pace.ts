@@ -22,6 +22,8 @@ const SLOWER = 0.5;
  */
 const SLOWEST = 5000;
 const FASTEST = 1e6;
+/** The lowest limit unless `stream-share` is set. Beside clients most rows are cached, and so cost more. */
+const DEFAULT_SLOWEST = 2000;
 /** Moving this many records costs as much as reading or writing one record for a client. */
 const MOVED_PER_SERVED = 4;
 /**
@@ -139,7 +141,8 @@ export class StreamPace implements Throttle {
   private next(busy: number, servedNow: number, takenNow: number): number {
     const share = this.options.settings.streamShare() / 100;
     if (share === 1 || servedNow < FEW_SERVED) return FASTEST;
-    const least = Math.max(SLOWEST, (MOVED_PER_SERVED * this.servedPerSecond * share) / (1 - share));
+    const slowest = this.options.settings.isDefault('stream-share') ? DEFAULT_SLOWEST : SLOWEST;
+    const least = Math.max(slowest, (MOVED_PER_SERVED * this.servedPerSecond * share) / (1 - share));
     const now = Math.min(this.perSecond, Math.max(least, 2 * takenNow));
     const next = busy >= FULL ? now * SLOWER : now * Math.exp(BUSY - busy);
     return Math.min(FASTEST, Math.max(least, next));

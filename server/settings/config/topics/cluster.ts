@@ -91,7 +91,7 @@ export const CLUSTER = {
   'stream-share': row(
     integer(1, 100),
     '40',
-    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and this share never limits it to less than 5000 records a second. 100 = no limit, so clients may have to wait.",
+    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and this share never limits it to less than 5000 records a second, or 2000 if it is not set. 100 = no limit, so clients may have to wait.",
     mutable,
   ),
   'replica-priority': row(
