@@ -23,12 +23,12 @@ export const MEASURED = {
   nodeBytes: 450 * 1024 ** 2,
   /** The memory that RocksDB's index needs per key. */
   indexBytes: 1.5,
-  /** The keys a second that a node of a sharded cluster receives. These three rates are estimates. */
-  fillKeysPerSecond: 40_000,
-  /** The bytes a second that bound this rate for long values. */
+  /** The keys a second that a node of a sharded cluster receives, from `npm run bench -- bulk`. */
+  fillKeysPerSecond: 25_000,
+  /** The bytes a second that bound this rate for long values. It is an estimate. */
   fillBytesPerSecond: 40 * 1024 ** 2,
   /** The bytes a second that a node of an unsharded cluster receives as table files. */
-  tableBytesPerSecond: 60 * 1024 ** 2,
+  tableBytesPerSecond: 160 * 1024 ** 2,
   /** The largest number of nodes for which a placement has been computed. No such cluster has run. */
   nodes: 1000,
 } as const;
