@@ -221,7 +221,8 @@ it('no node records changes once the last replica has gone', { tags: ['long'] },
   expect(scene.world.nodes.map(({ instance }) => instance!.store.tap)).toEqual([null, null, null]);
 });
 
-for (const seed of SEEDS)
+// In seed 30 a node that was cut off is asked to resume before it hears that its streams are outdated.
+for (const seed of new Set([...SEEDS, 30]))
   it(`one copy lasts through faults, splits and joins: seed ${seed}`, {
     tags: seed === 1 ? [] : ['long'],
   }, async () => {

@@ -29,7 +29,7 @@ const EMPTY_ANSWER_MS = 500;
 const OPENING_MS = 30_000;
 /** A replica that lacks a feature is refused at once for so long, since each try may read all keys. */
 const REFUSED_MS = 30_000;
-/** With shards, a request to resume begins a new stream only after so long. */
+/** With shards, a request to resume is turned down only after so long. */
 const HOLDER_MS = 2000;
 
 const NO_SLOTS = passingFailure('this node leads no slots at present');
@@ -164,12 +164,14 @@ export class Feeds {
   }
 
   private get isWanted(): boolean {
-    const now = this.host.clock.elapsed();
-    const mayHaveHolder = this.scope !== UNSHARDED && this.scope !== LED_SHARDS;
-    // A node that has just returned may not see the member yet that has the stream which is asked for.
-    const isEarly = ({ request, openedMs }: Feed): boolean =>
-      mayHaveHolder && request.offset >= 0 && now - openedMs < HOLDER_MS;
-    return this.living.some((feed) => feed.stream === undefined && !isEarly(feed));
+    return this.living.some((feed) => feed.stream === undefined && !this.awaitsHolder(feed));
+  }
+
+  /** A node that has just returned has no stream or an old one, and may not see the member with the new. */
+  private awaitsHolder({ request: { id, offset }, openedMs }: Feed): boolean {
+    const { scope, stream, host } = this;
+    if (scope === UNSHARDED || scope === LED_SHARDS || offset < 0) return false;
+    return !stream?.continues(id, offset) && host.clock.elapsed() - openedMs < HOLDER_MS;
   }
 
   private get mayLead(): boolean {
@@ -231,7 +233,8 @@ export class Feeds {
   private startFeeds(): void {
     const { stream } = this;
     if (stream !== undefined)
-      for (const feed of this.living) if (feed.stream === undefined) this.start(feed, stream);
+      for (const feed of this.living)
+        if (feed.stream === undefined && !this.awaitsHolder(feed)) this.start(feed, stream);
     if (stream !== undefined || this.isStarting) return;
     if (!this.mayLead) return;
     if (this.scope === LED_SHARDS) return this.startStream(0);

@@ -13,8 +13,8 @@ const MOVE_MS = 10_000;
 const SPLIT_LOOK_MS = 5;
 
 /**
- * With shards, leads move by themselves: to a node that returns, to a new replica, and at a split. This delays
- * each of those until the next leader can continue the stream. Every wait is bounded, and none is needed for
+ * With shards, leads move by themselves: to a node that returns, to a new replica, and at a split. This
+ * delays each until the next leader can continue the stream. Every wait is bounded, and none is needed for
  * safety: a leader without a mirror begins a new stream.
  */
 export class Succession {

@@ -26,7 +26,7 @@ interface Order {
 }
 
 /**
- * Finds the offset of a joined stream that belongs to the snapshots of all its shards. The stream stands still
+ * Finds the joined stream's offset that belongs to the snapshots of all its shards. The stream stands still
  * while they are taken, and then goes exactly up to each.
  */
 export class Cuts {

@@ -126,7 +126,7 @@ export class Merge {
   }
 
   /**
-   * Every shard sends the libraries, so only one's count. A write does not if another shard has already brought
+   * Every shard sends the libraries, so only one's count. A write does not if another shard has brought
    * the flush that will void it. If the flush spares it, the shard sends it again behind that flush.
    */
   private counts({ db, isDefinition }: Write, shard: MergedShard, isLast: boolean): boolean {
