@@ -11,7 +11,7 @@ import { startAs } from './harness/layouts.js';
 import { Move } from './harness/move.js';
 import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
-import { temporaryFolder } from './harness/servers.js';
+import { MAIN, temporaryFolder } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
 import { waysFromRedis } from './operating/moving-in.js';
 
@@ -84,6 +84,13 @@ it('each master gives its own keys, to `--cluster backup` and on the way back to
   const [first] = machines;
   await node.command('MSET', ...KEYS.flatMap((key) => [key, 'old']));
 
+  for (const tool of [
+    `backup --follow history --port ${first.ours}`,
+    `import redis://127.0.0.1:${first.ours} --merge --port ${node.port}`,
+  ]) {
+    const refused = started(`exec ${process.execPath} ${MAIN} ${tool}`, first.dir);
+    expect([await refused.ended(), refused.output]).toEqual([1, expect.stringContaining('ordinary port')]);
+  }
   await run(`redis-cli --cluster backup 127.0.0.1:${first.ours} .`, first.dir);
   const files = readdirSync(first.dir).filter((name) => name.endsWith('.rdb'));
   const checks = await Promise.all(

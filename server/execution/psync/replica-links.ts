@@ -207,7 +207,10 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     return undefined;
   }
 
-  private objectionTo({ syncOptions }: ClientState): string | undefined {
+  private objectionTo({ syncOptions, isOnClusterPort }: ClientState): string | undefined {
+    // Our tools would take the keys of one node for the whole cluster.
+    if (syncOptions?.capabilities.has('ringkv') && this.scopeOf(isOnClusterPort) === LED_SHARDS)
+      return 'ERR cluster-client-port sends only the keys of one master: name the ordinary port';
     const { origin, followed } = this.host.server();
     if (origin.isLoading) return 'LOADING Redis data files are still being loaded';
     // The source of the import would replace its data with a copy of the copy.

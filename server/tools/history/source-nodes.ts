@@ -4,6 +4,7 @@ import { WholeFile } from '../../../storage/folder/index.js';
 import { type Granted, nameOf, PsyncLink, type StreamPlace } from '../follow/index.js';
 import {
   addressOfMember,
+  isDynamo,
   isPassing,
   type NodeAddress,
   NodeLink,
@@ -91,11 +92,12 @@ export class SourceNodes {
         );
       return [];
     }
-    const { members } = ringView(ring);
+    const view = ringView(ring);
+    const { members } = view;
     const folders = foldersIn(ring);
     this.folders = folders;
     if (members.length < 2) return folders;
-    if (offset instanceof Error && offset.message.startsWith('ERR Dynamo mode'))
+    if (isDynamo(view))
       throw new Error('Dynamo mode has no stream of changes: schedule backups with backup-interval');
     const nodes = [
       ...new Set([nameOf(this.given), ...members.map(({ address }) => address).filter(Boolean)]),

@@ -28,4 +28,4 @@ export {
 export { ProgressLine } from './progress.js';
 export { isFit, type SeenMember } from './readiness.js';
 export type { RetentionGiven } from './retention-options.js';
-export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';
+export { fieldsOf, isDynamo, type MemberRow, type RingView, ringView } from './ring-view.js';
