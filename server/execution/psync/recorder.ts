@@ -158,7 +158,9 @@ export class Recorder implements Tap {
     this.mayHaveMissed ||=
       ballot.proposer !== this.ballot?.proposer || ballot.round !== this.ballot.round + 1;
     this.ballot = ballot;
-    this.closeIfWhole();
+    // A repair of one of its keys may have decided this proposal, and must stay in its group.
+    const last = this.open?.changes.at(-1);
+    if (last !== undefined && 'key' in last && last.isOfProposal) this.closeIfWhole();
   }
 
   private betweenLongCommands(run: (goOn: () => void) => void): void {
