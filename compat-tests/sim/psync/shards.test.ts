@@ -214,6 +214,23 @@ it('the port for cluster clients streams the shards that its node leads, and cop
   expect(replica.copies).toBe(2);
 });
 
+it('a slow node loses its leads although no mirror is ready', async () => {
+  onTestFinished(returns(Mirror, 'compare'));
+  const scene = await ShardScene.followed();
+  const { slowMembers, node } = scene.first.instance!.assembly;
+  slowMembers.diskLags();
+  await scene.busy(2000);
+  expect(node.topology.firstLive.includes(node.topology.self)).toBe(false);
+});
+
+it('the lag grows while the shards hold the joined stream up', async () => {
+  const scene = await ShardScene.followed();
+  onTestFinished(returns(ChangeStream, 'release'));
+  await scene.busy(4000);
+  const infos = scene.world.nodes.map((node) => scene.ask(node, 'INFO replication')).join();
+  expect(Number(/psync_lag_seconds:(\d+)/.exec(infos)?.[1])).toBeGreaterThan(1);
+});
+
 it('no node records changes once the last replica has gone', { tags: ['long'] }, async () => {
   const scene = await ShardScene.followed();
   scene.replica.cut();

@@ -52,7 +52,11 @@ export class Feed {
     if (this.request.joiner !== undefined) return { nowMs: this.host.clock.now(), needs: [...stream.needs] };
     const now = this.host.clock.elapsed();
     const oldestMs = stream.backlog.addedMsAt(this.acked ?? this.sent ?? Infinity) ?? now;
-    return { id: stream.id, offset: stream.backlog.end, lagMs: Math.floor(now - oldestMs) };
+    return {
+      id: stream.id,
+      offset: stream.backlog.end,
+      lagMs: Math.floor(Math.max(now - oldestMs, stream.heldBackMs)),
+    };
   }
 
   /** Returns the oldest offset of the stream that the replica may still ask for, if any. */

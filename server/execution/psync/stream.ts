@@ -94,6 +94,11 @@ export abstract class Stream {
     return { id, offset, ancestors, generation, stampedSecond, needed, keptMs, needs, ...this.facts };
   }
 
+  /** For how long changes may have waited outside the backlog. */
+  get heldBackMs(): number {
+    return 0;
+  }
+
   /** Whether a replica that has `offset` bytes of the stream `id` can resume here. */
   continues(id: string, offset: number): boolean {
     const end = id === this.id ? this.backlog.end : this.ancestors.find((one) => one.id === id)?.offset;

@@ -7,6 +7,8 @@ import type { Streams } from './streams.js';
 
 /** A node whose mirrors are not ready after so long takes its leads anyway, and replicas copy anew. */
 const STAND_BACK_MS = 120_000;
+/** It does so sooner if the stream stays with a slow member, because clients come first. */
+const SLOW_HOLDER_MS = 1000;
 /** A ring change waits at most so long for mirrors. */
 const MOVE_MS = 10_000;
 /** Clients are paused during a split, so its streams are looked at more often than a node ticks. */
@@ -19,6 +21,7 @@ const SPLIT_LOOK_MS = 5;
  */
 export class Succession {
   private behindSinceMs: number | undefined;
+  private wellHeldMs = 0;
   private phase = { epoch: 0, sinceMs: 0 };
   private unreadySinceMs: number | undefined;
 
@@ -31,14 +34,17 @@ export class Succession {
 
   tick(now: number): void {
     const { cluster, log } = this.host;
-    const isBehind = this.streams.all.some((feeds) => this.isBehind(feeds));
+    const behind = this.streams.all.filter((feeds) => this.isBehind(feeds));
+    const isBehind = behind.length > 0;
+    if (behind.every(({ holder }) => cluster.node.topology.slow[holder!.peer] === 0)) this.wellHeldMs = now;
     if (isBehind && this.behindSinceMs === undefined)
       log.info(
         {},
         'other replicas lead in place of this node until it can continue the streams that are followed; no action is needed',
       );
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? now) : undefined;
-    cluster.slowMembers.standBack(isBehind && now - this.behindSinceMs! < STAND_BACK_MS);
+    const hasTime = now - this.behindSinceMs! < STAND_BACK_MS && now - this.wellHeldMs < SLOW_HOLDER_MS;
+    cluster.slowMembers.standBack(isBehind && hasTime);
     this.tellIfUnready(now);
   }
 

@@ -71,6 +71,10 @@ export class JoinedStream extends Stream {
     return { marks, definitions: '', shards, doubtedUntil };
   }
 
+  override get heldBackMs(): number {
+    return this.stampedSecond && this.host.clock.now() - 1000 * (this.stampedSecond + 1);
+  }
+
   tick(): void {
     const { host, scope } = this;
     const now = host.clock.elapsed();
