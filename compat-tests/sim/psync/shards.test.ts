@@ -227,8 +227,8 @@ it('the lag grows while the shards hold the joined stream up', async () => {
   const scene = await ShardScene.followed();
   onTestFinished(returns(ChangeStream, 'release'));
   await scene.busy(4000);
-  const infos = scene.world.nodes.map((node) => scene.ask(node, 'INFO replication')).join();
-  expect(Number(/psync_lag_seconds:(\d+)/.exec(infos)?.[1])).toBeGreaterThan(1);
+  const figures = scene.world.nodes.map(({ instance }) => instance!.server!.frontend.replicas.figures());
+  expect(Math.max(...figures.map((one) => Number(one['psync_lag_seconds'] ?? 0)))).toBeGreaterThan(1);
 });
 
 it('no node records changes once the last replica has gone', { tags: ['long'] }, async () => {
