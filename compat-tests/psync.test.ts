@@ -191,6 +191,17 @@ describe('one node', () => {
   });
 });
 
+it('the SYNC that Redis sends after a refused PSYNC is refused too, even if the cause has gone', async () => {
+  const node = await lone();
+  const redis = await node.connect();
+  onTestFinished(() => redis.close());
+  await node.command('KV.FOLLOW', 'BEGIN', `127.0.0.1:${node.port}`);
+  const refusal = await redis.command('PSYNC', '?', '-1');
+  expect(refusal).toMatch(/^-ERR no Redis can follow/);
+  await node.command('KV.FOLLOW', 'END');
+  expect(await redis.command('SYNC')).toBe(refusal);
+});
+
 it('CLIENT PAUSE does not hold the acknowledgement that starts the stream', async () => {
   const node = await lone();
   const socket = connect(node.port, '127.0.0.1').on('error', () => {});

@@ -27,9 +27,20 @@ function isOneOfSeveral({ client, server }: ServerCall): boolean {
   return client.isOnClusterPort && topology !== null && !topology.unsharded && !topology.alone;
 }
 
+/**
+ * Redis sends SYNC at once if its PSYNC is refused. Were that served, because the cause has just gone, the
+ * replica would have no offsets, and could never resume. So it gets the same error, and connects again.
+ */
+const refusals = new WeakMap<ServerCall['client'], string>();
+
 function follow(call: ServerCall, from: StreamPlace | undefined): void {
+  const { client } = call;
+  const refusal = refusals.get(client);
+  refusals.delete(client);
+  if (refusal !== undefined && from === undefined) return call.reply.error(refusal);
   const { reply, done } = call.later();
-  call.server.replicas.follow(call.client, from, (failure) => {
+  call.server.replicas.follow(client, from, (failure) => {
+    if (failure !== undefined && from !== undefined) refusals.set(client, failure);
     if (failure !== undefined) reply.error(failure);
     done();
   });
