@@ -1,7 +1,7 @@
 import { commandTable } from '../../commands/index.js';
 import type { CommandGroup, CommandRow } from '../../services/table/index.js';
 import { ABSENT_COMMANDS, categoriesOf } from '../../services/table/index.js';
-import { tableRow } from './markdown.js';
+import { byText, codeList, table } from './markdown.js';
 
 const TITLES: Readonly<Record<CommandGroup, string>> = {
   string: 'Strings',
@@ -46,24 +46,20 @@ export function commandsPage(): string {
     'At level `SERIAL` every command with keys is linearizable, and needs one slot unless it is a blocking pop. `EXEC` is',
     'linearizable if it watches a key or contains a linearizable command. Except in Dynamo mode, so is every write at a',
     'level of a majority or above ([guarantees](guarantees.md)).',
+    '',
+    'A command that is not `@fast` is in the ACL category `@slow`. `HELP` lists the subcommands of',
+    `${codeList(rows.filter((row) => row.subcommands.some(isHelp)).map(nameOf))}.`,
   ];
   for (const [group, title] of Object.entries(TITLES)) {
     const own = rows.filter((row) => row.spec.group === group).flatMap(withSubcommands);
-    parts.push(
-      '',
-      `## ${title}`,
-      '',
-      '| command | what it does | keys on a sharded cluster | ACL categories |',
-      '|---|---|---|---|',
-    );
-    for (const row of own) parts.push(line(row));
+    parts.push('', `## ${title}`, '', ...section(own.filter((row) => !isHelp(row))));
   }
   return `${[...parts, ...absentCommands()].join('\n')}\n`;
 }
 
 function absentCommands(): string[] {
-  const table = commandTable();
-  const isThere = (name: string): boolean => table.named(name) !== undefined;
+  const commands = commandTable();
+  const isThere = (name: string): boolean => commands.named(name) !== undefined;
   const rows = ABSENT_COMMANDS.flatMap(([names, why]) => {
     const absent = names.split(' ').filter((name) => !name.endsWith('*') && !isThere(name));
     if (absent.length === 0) return [];
@@ -91,27 +87,56 @@ function withSubcommands(row: CommandRow): readonly CommandRow[] {
   return row.spec.arity === -1 ? [row, ...row.subcommands] : row.subcommands;
 }
 
-function line(row: CommandRow): string {
-  const { syntax, summary, note } = row.spec;
-  return tableRow([
-    `\`${syntax}\``,
-    [summary, ...(note === undefined ? [] : [note])].join('. '),
-    keysOnCluster(row),
-    categoriesOf(row.spec).join(' '),
-  ]);
+function isHelp(row: CommandRow): boolean {
+  return nameOf(row).endsWith(' HELP');
+}
+
+function nameOf(row: CommandRow): string {
+  return row.spec.name.toUpperCase().replace('|', ' ');
+}
+
+/** The categories that all rows have stand above the table, and the notes that several have below it. */
+function section(rows: readonly CommandRow[]): string[] {
+  const common = categories(rows[0]).filter((name) => rows.every((row) => categories(row).includes(name)));
+  const shared = byText(rows, ({ spec }) => spec.note ?? '').filter(
+    ([note, same]) => note !== '' && same.length > 1,
+  );
+  const cells = rows.map((row) => {
+    const { syntax, summary, note } = row.spec;
+    const ownNote = shared.some(([text]) => text === note) ? 'See below' : note;
+    return [
+      `\`${syntax}\``,
+      ownNote === undefined ? summary : `${summary}. ${ownNote}`,
+      keysOnCluster(row),
+      categories(row)
+        .filter((name) => !common.includes(name))
+        .join(' '),
+    ];
+  });
+  return [
+    ...(common.length === 0 ? [] : [`All are in ${codeList(common)}.`, '']),
+    ...table(['command', 'what it does', 'if sharded', 'ACL'], cells),
+    ...shared.flatMap(([note, same]) => ['', `${codeList(same.map(nameOf))}: ${note}.`]),
+  ];
+}
+
+function categories(row: CommandRow): string[] {
+  return categoriesOf(row.spec).filter((name) => name !== '@slow');
 }
 
 function keysOnCluster(row: CommandRow): string {
   const { serial } = row;
   if (serial === undefined) return places(row);
-  return `${places(row)}, ${serial === true ? 'linearizable' : 'conditions linearizable'}`;
+  const decided = serial === true ? 'linearizable' : 'conditions linearizable';
+  return places(row) === '' ? decided : `${places(row)}, ${decided}`;
 }
 
+/** Says where a command's keys may be. A single key may be anywhere, so it needs no entry. */
 function places(row: CommandRow): string {
   if (!row.hasKeys) return '';
   const { arity, counted, flags, keys, keysOf, name, reaches } = row.spec;
   if (keys.first > 0 && keys.first === keys.last && keysOf === undefined && !reaches && counted === undefined)
-    return 'one key';
+    return '';
   // These blocking commands wait on each key separately. BLMOVE (fixed arity) is excluded because it writes
   // two keys at once, and XREADGROUP has its own note.
   if (flags.includes('blocking') && arity < 0 && name !== 'xreadgroup') return 'any slots';

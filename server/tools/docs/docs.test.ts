@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { commandTable } from '../../commands/index.js';
+import { categoriesOf } from '../../services/table/index.js';
 import { SETTINGS } from '../../settings/config/index.js';
 import { commandsPage } from './commands-page.js';
 import { PAGES } from './generate.js';
@@ -16,13 +18,25 @@ describe('the reference pages', () => {
     expect(listed.sort()).toEqual(Object.keys(SETTINGS).sort());
   });
 
+  it('may leave @slow out, because exactly the commands without @fast have it', () => {
+    for (const { spec } of commandTable().rows.flatMap((row) => [row, ...row.subcommands]))
+      expect(categoriesOf(spec).includes('@slow'), spec.syntax).toBe(!categoriesOf(spec).includes('@fast'));
+  });
+
+  it('gives a note of several commands once, with their names', () => {
+    const lines = commandsPage()
+      .split('\n')
+      .filter((line) => line.includes('agree on epochs'));
+    expect(lines).toEqual([expect.stringMatching(/^`CLUSTER BUMPEPOCH`, `CLUSTER SET-CONFIG-EPOCH`: /)]);
+  });
+
   it.each([
     ['BLPOP', 'any slots'],
     ['XREAD', 'any slots'],
     ['BLMOVE', 'one slot'],
     ['LMPOP', 'one slot'],
-    ['XGROUP CREATE', 'one key'],
-  ])('says that %s takes %s on a sharded cluster', (command, keys) => {
+    ['XGROUP CREATE', ''],
+  ])('says that %s takes "%s" on a sharded cluster', (command, keys) => {
     const lines = commandsPage().split('\n');
     expect(lines.find((line) => line.startsWith(`| \`${command} `))).toContain(` | ${keys} | `);
   });

@@ -10,7 +10,7 @@ import {
   type SettingName,
   type SettingRow,
 } from '../../settings/config/index.js';
-import { tableRow } from './markdown.js';
+import { byText, codeList, tableRow } from './markdown.js';
 
 /** The settings that a usual cluster needs. They open the page. */
 const COMMON: readonly SettingName[] = [
@@ -88,6 +88,7 @@ export function settingsPage(): string {
     'change. Those marked *shared* must be [the same on all nodes](cluster.md#settings-that-all-nodes-share).',
     '',
     'A size is a number of bytes, or has a unit: `kb`, `mb` and `gb` are powers of 1,024, and `k`, `m` and `g` of 1,000.',
+    'A range without further words allows only whole numbers.',
     ...section('Start with these', COMMON),
     ...topics,
     ...section('Tuning', TUNING),
@@ -105,7 +106,8 @@ function settingRow(name: SettingName): string {
   const row: SettingRow = SETTINGS[name];
   const marks = [row.mutable ? 'live' : '', row.shared ? 'shared' : ''].filter((mark) => mark !== '');
   const needsUnit = row.unit !== undefined && row.unit !== 'bytes';
-  const allowed = needsUnit ? `${row.kind.allowed} (${row.unit})` : row.kind.allowed;
+  const range = row.kind.allowed.replace(/a whole number from (?=\S+ to )/, '');
+  const allowed = needsUnit ? `${range} (${row.unit})` : range;
   const byDefault = row.byDefault === '' ? '' : `\`${row.byDefault}\``;
   return tableRow([`\`${name}\``, byDefault, allowed, marks.join(', '), row.doc]);
 }
@@ -121,14 +123,14 @@ function ofRedis(): string[] {
     '',
     '| setting of Redis | here |',
     '|---|---|',
-    ...Object.entries(REDIS_SETTINGS).map(([name, { doc }]) => tableRow([`\`${name}\``, doc])),
+    ...sharedRows(REDIS_SETTINGS, ({ doc }) => doc),
     '',
     'Some values of the next settings promise safety that RingKV does not give. `CONFIG SET` refuses those values. In a file',
     'they are ignored, and the log says why.',
     '',
     '| setting of Redis | why |',
     '|---|---|',
-    ...Object.entries(BROKEN_PROMISES).map(([name, { reason }]) => tableRow([`\`${name}\``, reason])),
+    ...sharedRows(BROKEN_PROMISES, ({ reason }) => reason),
     '',
     'These have no effect, and the log names them in a warning at the start, or at their first `CONFIG SET`. That command',
     'checks their values as Redis does, `CONFIG GET` shows them, and `CONFIG REWRITE` saves them.',
@@ -147,6 +149,13 @@ function ofRedis(): string[] {
     '',
     ...block([...ONLY_IN_FILES]),
   ];
+}
+
+/** Returns one line for all settings that have the same text. */
+function sharedRows<T>(settings: Readonly<Record<string, T>>, textOf: (setting: T) => string): string[] {
+  return byText(Object.keys(settings), (name) => textOf(settings[name])).map(([text, names]) =>
+    tableRow([codeList(names), text]),
+  );
 }
 
 function block(names: string[]): string[] {
