@@ -169,7 +169,8 @@ withCluster(
     await machines.carryOut(blocksOf('First cluster').filter(isOfThree).slice(0, 3));
   },
   () => {
-    procedure(['First cluster', 'Sharding'], 'three nodes have met, and change their mode', async () => {
+    const titles = ['First cluster', 'Sharding', 'From three nodes to shards'];
+    procedure(titles, 'three nodes have met, and change their mode', async () => {
       const said = await machines.carryOut(blocksOf('First cluster').filter(isOfThree).slice(3));
       expect(saidBy(said, 'ringkv status')).toMatch(
         /^3 of 3 nodes up, ring 1 \(stable\), unsharded\nreplicas 3: 3 copies/,
