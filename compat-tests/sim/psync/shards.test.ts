@@ -8,7 +8,7 @@ import { Merge } from '../../../server/execution/psync/joined/merge.js';
 import { UnitReader } from '../../../server/execution/psync/joined/units.js';
 import { BacklogMirror } from '../../../server/execution/psync/mirror/backlog-mirror.js';
 import { Mirror } from '../../../server/execution/psync/mirror/mirror.js';
-import { Succession } from '../../../server/execution/psync/succession.js';
+import { MirrorWaits } from '../../../server/execution/psync/mirror-waits.js';
 import { around, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import { SEEDS } from './scene.test-support.js';
@@ -65,7 +65,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
       const { firstLive, self } = scene.second.instance!.node.topology;
       return firstLive.includes(self) ? wrongs : ['it leads nothing'];
     },
-    () => returns(Succession, 'isBehind', false),
+    () => returns(MirrorWaits, 'isBehind', false),
   ],
   [
     'a frozen leader wakes up with its old streams',
@@ -124,7 +124,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
     'shards split with writes that their streams have not sent',
     async () => {
       const scene = await ShardScene.followed();
-      const undo = [returns(ChangeStream, 'release'), returns(Succession, 'holdsRing', false)];
+      const undo = [returns(ChangeStream, 'release'), returns(MirrorWaits, 'holdsRing', false)];
       await pushing(scene, 500);
       await scene.split().finally(() => undo.map((one) => one()));
       await pushing(scene, 500);
@@ -160,7 +160,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
       await scene.run(NOTICED_MS);
       return scene.wrongs();
     },
-    () => returns(Succession, 'holdsRing', false),
+    () => returns(MirrorWaits, 'holdsRing', false),
   ],
   [
     'all clocks are set back by an hour',

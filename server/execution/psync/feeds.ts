@@ -175,7 +175,7 @@ export class Feeds {
   }
 
   private get mayLead(): boolean {
-    // A new stream would cost a copy. This node is about to give the lead back instead (`Succession`).
+    // A new stream would cost a copy. This node is about to give the lead back instead (`MirrorWaits`).
     return !this.isStopped && mayLead(this.host, this.scope) && !this.lacksMirror;
   }
 

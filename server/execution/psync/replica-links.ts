@@ -11,10 +11,10 @@ import {
 import type { ClientState } from '../../services/client/index.js';
 import { featuresOf } from './features.js';
 import type { PsyncHost } from './host.js';
+import { MirrorWaits } from './mirror-waits.js';
 import { ReplicaLink } from './replica-link.js';
 import { ALL_SHARDS, LED_SHARDS, leaderOf, type Scope, streamWidth, UNSHARDED } from './scope.js';
 import { Streams } from './streams.js';
-import { Succession } from './succession.js';
 import { type FeedReply, type FeedState, NO_LEADER } from './wire.js';
 
 /** A replica tries again each second, so the same failure is logged only this often. */
@@ -26,14 +26,14 @@ const LAST_LOOK_MS = 20;
 /** The replicas that are connected to this node. Their bytes come from the leader, which may be this node. */
 export class ReplicaLinks implements ReplicaCalls, NodePart {
   readonly streams: Streams;
-  private readonly succession: Succession;
+  private readonly mirrorWaits: MirrorWaits;
   private readonly links = new Map<ClientState, ReplicaLink>();
   private failures = 0;
   private logged = { failure: '', atMs: 0 };
 
   constructor(private readonly host: PsyncHost) {
     this.streams = new Streams(host);
-    this.succession = new Succession(host, this.streams);
+    this.mirrorWaits = new MirrorWaits(host, this.streams);
   }
 
   follow(client: ClientState, from: StreamPlace | undefined, done: (failure?: string) => void): void {
@@ -139,17 +139,17 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
   peerUp(): void {
     if (!this.host.cluster.node.ready) return;
     this.streams.discover();
-    this.succession.tick(this.host.clock.elapsed());
+    this.mirrorWaits.tick(this.host.clock.elapsed());
   }
 
   ringChanged(topology: Topology, before: Topology): void {
     this.streams.ringChanged(topology, before);
-    this.succession.ringChanged(topology);
+    this.mirrorWaits.ringChanged(topology);
   }
 
   tick(_: number, elapsedMs: number): void {
     this.streams.tick(elapsedMs);
-    this.succession.tick(elapsedMs);
+    this.mirrorWaits.tick(elapsedMs);
     for (const link of this.links.values()) {
       const objection = this.objectionTo(link.client);
       if (objection === undefined) link.tick(elapsedMs);

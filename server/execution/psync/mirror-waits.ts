@@ -9,8 +9,8 @@ import type { Streams } from './streams.js';
 const STAND_BACK_MS = 120_000;
 /** It does so sooner if the stream stays with a slow member, because clients come first. */
 const SLOW_HOLDER_MS = 1000;
-/** A ring change waits at most so long for mirrors. */
-const MOVE_MS = 10_000;
+/** The end of a move of slots, and the start of an automatic split, each wait at most so long for mirrors. */
+const RING_CHANGE_WAIT_MS = 10_000;
 /** Clients are paused during a split, so its streams are looked at more often than a node ticks. */
 const SPLIT_LOOK_MS = 5;
 
@@ -19,7 +19,7 @@ const SPLIT_LOOK_MS = 5;
  * delays each until the next leader can continue the stream. Every wait is bounded, and none is needed for
  * safety: a leader without a mirror begins a new stream.
  */
-export class Succession {
+export class MirrorWaits {
   private behindSinceMs: number | undefined;
   private wellHeldMs = 0;
   private phase = { epoch: 0, sinceMs: 0 };
@@ -68,7 +68,7 @@ export class Succession {
     const { membership, members } = this.host.cluster.node;
     const isUnready = this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors);
     this.unreadySinceMs = isUnready ? (this.unreadySinceMs ?? now) : undefined;
-    const awaitsMirrors = isUnready && now - this.unreadySinceMs! < MOVE_MS;
+    const awaitsMirrors = isUnready && now - this.unreadySinceMs! < RING_CHANGE_WAIT_MS;
     if (awaitsMirrors === membership.awaitsMirrors) return;
     membership.awaitsMirrors = awaitsMirrors;
     members.tellAll();
@@ -88,7 +88,7 @@ export class Succession {
     this.streams.discover();
     const lacks = ({ scope, lacksMirror }: Feeds): boolean =>
       lacksMirror && topology.targets(scope.first).includes(self);
-    return now - this.phase.sinceMs < MOVE_MS && this.streams.all.some(lacks);
+    return now - this.phase.sinceMs < RING_CHANGE_WAIT_MS && this.streams.all.some(lacks);
   }
 
   /** Whether this node would take a lead from the member that has the stream, and could not continue it. */
