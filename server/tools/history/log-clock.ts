@@ -49,7 +49,10 @@ export class LogClock {
     if (isInTransaction && last?.to === passed.from - 1)
       this.note({ gaps: gaps.with(-1, { ...last, to: passed.to }) });
     else if (isInTransaction)
-      this.addGap(passed, "the lead changed just then, or the clocks of the shards' leaders differ");
+      this.addGap(
+        passed,
+        "the lead changed just then, a flush reached the shards in different seconds, or the clocks of the shards' leaders differ",
+      );
     else if (second - before > JUMP_SECONDS)
       this.addGap(passed, "the leader's clock has jumped ahead, or the leader has stood still");
     else if (second - before > STEADY_SECONDS) this.pause = passed;
