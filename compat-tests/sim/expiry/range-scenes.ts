@@ -4,7 +4,7 @@ import { COMMANDS_DB } from '../commands/sim-server.js';
 import { lateCopy } from '../scenarios/healing/forgetting-scenes.js';
 import type { SimSettings } from '../world/sim-instance.js';
 import { CALM_MS, DOTS_MS, Expiring, type Layout } from './expiring.js';
-import { expectLive, KEYS, LONG_MS, NO_HEALING } from './scenes.js';
+import { expectLive, KEYS, LONG_MS, NO_HEALING, staleFallback } from './scenes.js';
 
 const [KEY] = KEYS;
 export const MANY = Array.from({ length: 300 }, (_, i) => `key${i}`);
@@ -64,23 +64,7 @@ export function deleteMissed(seed: number, isBack = true): readonly string[] {
 
 /** All replicas have the tombstones. A fallback has older values, and cannot deliver its hints for long. */
 export function doomstone(seed: number): readonly string[] {
-  const scene = new Expiring(seed, 'Dynamo', { repairIntervalSeconds: 0 });
-  const { world } = scene;
-  const replicas = world.replicasOf(KEY);
-  const [first, , third] = replicas;
-  third.crash();
-  world.runFor(LONG_MS);
-  scene.sendEach(first, KEYS, 'SET $ old');
-  world.runFor(2000);
-  const holders = world.nodes.filter(({ instance }) => instance?.store.peek(COMMANDS_DB, KEY)?.record);
-  scene.cut(holders.find((node) => !replicas.includes(node))!, [third]);
-  third.start();
-  world.runFor(LONG_MS);
-  scene.sendEach(first, KEYS, 'KV.AT ALL DEL $');
-  world.runFor(CALM_MS + DOTS_MS);
-  scene.heal();
-  world.runFor(LONG_MS);
-  return expectLive(scene, first, 0);
+  return staleFallback(seed, 'DEL $', (fallback, replica, scene) => scene.cut(fallback, [replica]));
 }
 
 /** A hint's or a repair's value reaches a follower that has dropped the tombstone. */

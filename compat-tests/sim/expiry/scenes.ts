@@ -73,8 +73,15 @@ export function renewalMissed(seed: number): readonly string[] {
   return scene.violations;
 }
 
-/** All replicas agree, but a fallback that is away has older values and hints for them. */
-export function fallbackReturns(seed: number): readonly string[] {
+/**
+ * A fallback takes values and hints for a replica that is down. `keepApart` stops their delivery until long
+ * after the command `ending` has ended the keys on all replicas.
+ */
+export function staleFallback(
+  seed: number,
+  ending: string,
+  keepApart: (fallback: SimNode, replica: SimNode, scene: Expiring) => void,
+): readonly string[] {
   const scene = new Expiring(seed, 'Dynamo', { repairIntervalSeconds: 0 });
   const { world } = scene;
   const replicas = world.replicasOf(KEY);
@@ -83,16 +90,20 @@ export function fallbackReturns(seed: number): readonly string[] {
   world.runFor(LONG_MS);
   scene.sendEach(first, KEYS, 'SET $ old');
   world.runFor(2000);
-  world.nodes
-    .find((node) => !replicas.includes(node) && node.instance!.store.peek(COMMANDS_DB, KEY)?.record)!
-    .crash();
+  const holders = world.nodes.filter(({ instance }) => instance?.store.peek(COMMANDS_DB, KEY)?.record);
+  keepApart(holders.find((node) => !replicas.includes(node))!, third, scene);
   third.start();
   world.runFor(LONG_MS);
-  scene.sendEach(first, KEYS, `KV.AT ALL SET $ new PX ${CALM_MS}`);
+  scene.sendEach(first, KEYS, `KV.AT ALL ${ending}`);
   world.runFor(CALM_MS + DOTS_MS);
   scene.heal();
   world.runFor(LONG_MS);
   return expectLive(scene, first, 0);
+}
+
+/** All replicas agree, but a fallback that is away has older values and hints for them. */
+export function fallbackReturns(seed: number): readonly string[] {
+  return staleFallback(seed, `SET $ new PX ${CALM_MS}`, (fallback) => fallback.crash());
 }
 
 /** A copy of a folder has older values that never expire. */
