@@ -14,7 +14,7 @@ import {
   RequestKeys,
   type StoredKey,
 } from '../replication/index.js';
-import { DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
+import { DEFAULT, type Level, NOBODY, slotOf, writesThroughRegisters } from '../ring/index.js';
 import type { CallDone, Failure, PeerId } from '../rpc/index.js';
 import { digestA, stateOf } from '../versions/index.js';
 import { liveVersion } from './policy.js';
@@ -94,8 +94,8 @@ export class VictimDeletes {
    */
   isStep(): boolean {
     const levels = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
-    const { hasSteps, hasSerialWrites } = this.context.topology();
-    return (hasSteps || hasSerialWrites) && this.node.coordinator.aboveMajority(levels) >= 0;
+    const topology = this.context.topology();
+    return writesThroughRegisters(topology) && this.node.coordinator.aboveMajority(levels) >= 0;
   }
 
   /**

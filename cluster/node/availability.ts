@@ -1,6 +1,6 @@
 import type { Greeting, Members, Membership } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { DEFAULT, type Level, QUORUM, servesLevel } from '../ring/index.js';
+import { DEFAULT, type Level, QUORUM, servesLevel, writesThroughRegisters } from '../ring/index.js';
 import type { ClusterSettings } from '../settings.js';
 
 /**
@@ -127,6 +127,6 @@ export class Availability implements NodePart {
     if (voteless.length === 0 && topology.voteless.size === 0) return;
     topology.voteless = new Set(voteless);
     topology.empty = new Set(voteless.filter((member) => lackOf(member) === 'data'));
-    if (topology.hasSteps || topology.hasSerialWrites) this.served.clear();
+    if (writesThroughRegisters(topology)) this.served.clear();
   }
 }

@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { MemoryLedger } from '../memory-ledger.js';
-import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { DEFAULT, ONLY_GROUP, type Topology, writesThroughRegisters } from '../ring/index.js';
 import { Effect, Failure, tooFewReachable } from '../rpc/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
@@ -181,9 +181,7 @@ export class Coordinator extends Versioning {
   /** Returns how many replicas the operation's level needs, or 0 if its register's majority is enough. */
   neededInRegister({ request }: Operation): number {
     const topology = this.topology();
-    const keepsLevel = topology.hasSteps
-      ? request.isWrite || request.step
-      : request.isWrite && topology.hasSerialWrites;
+    const keepsLevel = request.isWrite ? writesThroughRegisters(topology) : topology.hasSteps && request.step;
     const group = topology.groupOf(request.keys.slot);
     const above = keepsLevel || request.isJoint ? this.aboveMajority(request, group) : 0;
     return above > 0 ? topology.majorityOf(group) + above : 0;

@@ -65,6 +65,11 @@ export {
   shapeObjection,
 } from './saved-ring.js';
 export { fittingShards, shardsFor } from './shard-table.js';
+export {
+  slotRegistersMayRefuseReads,
+  slotRegistersSeeAllWrites,
+  writesThroughRegisters,
+} from './sharded-by-slot.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
 export {

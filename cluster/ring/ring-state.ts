@@ -49,9 +49,7 @@ export interface RingState {
    * Set if the cluster keeps within each slot what three nodes promise: writes at a majority level are synced
    * and linearizable. It means nothing while the ring is unsharded.
    *
-   * This version sets it only together with `shards`. Releases 0.23 to 0.25 set it alone when a cluster
-   * sharded itself, and each slot's own register then takes the writes. Such a ring stays until an operator
-   * runs `ringkv shard --consensus`, because the change moves data and so needs free disk space.
+   * This version sets it only together with `shards`. A ring with it alone is older (`sharded-by-slot.ts`).
    */
   readonly serialWrites?: true;
   /**

@@ -1,4 +1,4 @@
-import { ClusterLevel } from '../../ring/index.js';
+import { slotRegistersSeeAllWrites } from '../../ring/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
@@ -68,10 +68,7 @@ export class SlotLeader extends Leader {
    * after a majority has told its records. If no task can run, this asks for the records and returns none.
    */
   private freshTasks(tasks: readonly Task[]): readonly Task[] {
-    const { hasSerialWrites, hasSloppyMajorities, clusterLevel } = this.world.topology();
-    // In a cluster that sharded itself before 0.26.0, all writes at a majority go through the register.
-    if (hasSerialWrites && !hasSloppyMajorities && clusterLevel >= ClusterLevel.SerialOverwrites)
-      return tasks;
+    if (slotRegistersSeeAllWrites(this.world.topology())) return tasks;
     // The leader must ask first. A voter's objection to the proposal would come too late: this node has
     // accepted it by then, and a successor could not tell it from a chosen one.
     const count = tasks.findIndex(({ isFresh, operation }) => !isFresh && !operation.request.isJoint);

@@ -1,7 +1,7 @@
 // The rules that send a request through a register although its consistency level does not require that.
 
 import type { Node } from '../../../cluster/node/index.js';
-import { slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { slotOf, type Topology, writesThroughRegisters } from '../../../cluster/ring/index.js';
 import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -42,18 +42,17 @@ export function promoteIfJoint(node: Node, request: Routable): void {
 /**
  * Whether a cluster with shards sends a request through a register although the request need not be
  * linearizable. It does so for every write whose level is a majority or more. It does so for a read at such a
- * level only if `isTogether`: the read must be consistent with other keys or commands. See
- * `promoteInSlot` for a cluster that has sharded itself without shards.
+ * level only if `isTogether`: the read must be consistent with other keys or commands.
  */
 export function becomesStep({ topology, coordinator }: Node, request: Leveled, isTogether = false): boolean {
-  const { hasSteps, hasSerialWrites } = topology;
-  const mayBe = request.isWrite ? hasSteps || hasSerialWrites : hasSteps && isTogether;
+  const mayBe = request.isWrite ? writesThroughRegisters(topology) : topology.hasSteps && isTogether;
   return mayBe && coordinator.aboveMajority(request) >= 0;
 }
 
 /**
- * In a cluster that has sharded itself, sends a write with keys of one slot through that slot's register.
- * This works before the call's keys are added.
+ * Sends a write with keys of one slot through that slot's register, if the cluster has serial writes. With
+ * shards only the parts of a long command need this, since `Executor.isStep` covers other calls. It works
+ * before the call's keys are added.
  */
 export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
   if (!call.isWrite || call.serial || !node.ready || !node.topology.hasSerialWrites) return;

@@ -1,5 +1,10 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level, type Topology } from '../../../cluster/ring/index.js';
+import {
+  DEFAULT,
+  type Level,
+  slotRegistersMayRefuseReads,
+  type Topology,
+} from '../../../cluster/ring/index.js';
 import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
 import type { KeyTrace, KeyUse } from '../../services/tracking/index.js';
 import type { Payload } from './call-codec.js';
@@ -109,13 +114,7 @@ export abstract class Routable implements Request {
 
 /**
  * Whether a quorum read of several keys of a slot fails rather than show half of a write, as on three nodes.
- * The register of a single slot cannot be read while disks are full, so plain reads stand in there.
  */
-export function readsSlotsWhole({
-  hasSerialWrites,
-  hasSloppyMajorities,
-  shards,
-  failingDisks,
-}: Topology): boolean {
-  return hasSerialWrites && !hasSloppyMajorities && (shards > 0 || failingDisks.length === 0);
+export function readsSlotsWhole(topology: Topology): boolean {
+  return topology.hasSerialWrites && !topology.hasSloppyMajorities && !slotRegistersMayRefuseReads(topology);
 }

@@ -1,4 +1,4 @@
-import { DEFAULT, parseLevel } from '../../../cluster/ring/index.js';
+import { DEFAULT, parseLevel, writesThroughRegisters } from '../../../cluster/ring/index.js';
 import type { Walks } from './keyspace.js';
 import { masterWalks } from './master-walks.js';
 import type { ServerCall } from './server-call.js';
@@ -29,7 +29,7 @@ export function walksOf(call: ServerCall): Walks {
  */
 function refusalOf({ server, client, whole }: ServerCall, onlySlot?: number): string | null {
   const topology = server.topology();
-  if (topology === null || !(topology.hasSteps || topology.hasSerialWrites)) return null;
+  if (topology === null || !writesThroughRegisters(topology)) return null;
   if (topology.peers.every((peer) => topology.alive[peer] === 1)) return null;
   if (client.readonlyMode && whole.readLevel === DEFAULT) return null;
   const byDefault = parseLevel(server.settings.values.readQuorum)!;
