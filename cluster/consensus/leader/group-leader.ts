@@ -86,7 +86,7 @@ export class GroupLeader extends Leader {
       hopeless: () => this.lose(NO_BALLOT),
     });
     this.roundDelay = new RoundDelay(world.clock, () => world.plan(this));
-    this.lagging = new LaggingKeys(group, world, () => this.wake());
+    this.lagging = new LaggingKeys(group, world, () => this.heldTasks.wake());
   }
 
   override get waiting(): number {
@@ -112,7 +112,7 @@ export class GroupLeader extends Leader {
   }
 
   get hasLongScript(): boolean {
-    return this.suspended !== null;
+    return this.heldTasks.suspended !== null;
   }
 
   /**
@@ -192,7 +192,8 @@ export class GroupLeader extends Leader {
   }
 
   private readEarly(): void {
-    const { world, replyLogs, isBlocked, lacks } = this;
+    const { world, replyLogs } = this;
+    const { isBlocked, lacks } = this.heldTasks;
     this.hasNewReads = false;
     // Unless the leader is steady, its records may lack a write that is or will be chosen. The reads then
     // keep their places, and run in a normal batch.
@@ -338,7 +339,7 @@ export class GroupLeader extends Leader {
     const { world } = this;
     const first = this.queue.first();
     // Readers and a suspended script propose nothing, but need the catch-up that follows the first proposal.
-    const needsCatchUp = this.isLinkWanted || this.suspended !== null;
+    const needsCatchUp = this.isLinkWanted || this.hasLongScript;
     const mustLink = needsCatchUp && !this.isLinked && world.store.writeError === null;
     if (first.length === 0 && !mustLink) return;
     if (this.isLinked && !this.hasBacklog && this.roundDelay.delays(this.queue.waiting.length)) return;
@@ -358,7 +359,8 @@ export class GroupLeader extends Leader {
     // would drag this node's clock along.
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    const { replyLogs, isBlocked, lacks, lagging } = this;
+    const { replyLogs, lagging } = this;
+    const { isBlocked, lacks } = this.heldTasks;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
@@ -384,7 +386,7 @@ export class GroupLeader extends Leader {
     if (batch.isTooLarge) {
       // The writes vanish with the batch. The logs in memory and a suspended run may already rest on them.
       this.replyLogs.clear();
-      this.suspended?.spoil();
+      this.heldTasks.suspended?.spoil();
       // The last operation made the batch too large. Fail it, and run the others again.
       this.world.end(batch.waiting.pop()!, TOO_LARGE);
       this.queue.putFirst(batch.waiting);

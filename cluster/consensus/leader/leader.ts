@@ -1,7 +1,6 @@
 import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { Backoff, type Ballot, compareBallots, NO_BALLOT, NO_VOTE, nextBallot } from '../../paxos/index.js';
-import type { Suspension } from '../../replication/index.js';
 import { tooFewReachable } from '../../rpc/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
@@ -13,8 +12,8 @@ import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Tas
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { CommitNotifier } from './commit-notifier.js';
-import { Duel, noteLongRun, yieldLongScript } from './duel.js';
-import { HeldKeys } from './held-keys.js';
+import { Duel, yieldLongScript } from './duel.js';
+import { HeldTasks } from './held-tasks.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import { KnownKeys } from './known-keys.js';
 import { votesFirst } from './lagging-keys.js';
@@ -24,7 +23,6 @@ import { RetryQueue } from './retry-queue.js';
 import { isMajority } from './round-time.js';
 import { type Ask, endIfUnknowable, isUnsent, LeaderRound } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
-import { SuspendedTask } from './suspended-task.js';
 import { Doubts, expireTasks, leaveToOthers, noteProgress, VOTERS_WAIT_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
@@ -87,19 +85,12 @@ export abstract class Leader {
   protected readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
   private readonly duel: Duel;
-  private readonly heldKeys: HeldKeys;
+  protected readonly heldTasks: HeldTasks;
   protected readonly catchUp: CatchUp;
   /** The replicas that have promised since this node became leader, and have not gone down since. */
   protected readonly promised = new Set<number>();
-  /** The task whose run goes on between the rounds, or has finished and waits for its round. */
-  protected suspended: SuspendedTask | null = null;
   /** True if the last batch ended before all waiting steps had run. */
   protected hasBacklog = false;
-  /**
-   * True if the parked tasks return to the queue at the next `advance`, when no batch is taking tasks from
-   * it.
-   */
-  private isWoken = false;
 
   constructor(
     readonly slot: number,
@@ -107,7 +98,12 @@ export abstract class Leader {
   ) {
     this.knownKeys = new KnownKeys(slot, world);
     this.duel = new Duel(slot, world);
-    this.heldKeys = new HeldKeys(world, () => this.wake());
+    this.heldTasks = new HeldTasks(slot, world, this.queue, {
+      ballot: () => this.ballot,
+      knows: this.knows,
+      missed: (task) => this.missed(task),
+      plan: () => world.plan(this),
+    });
     this.catchUp = new CatchUp(slot, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
     this.commitNotifier = new CommitNotifier(slot, world);
@@ -159,11 +155,10 @@ export abstract class Leader {
    * lead, since ballots keep rivals apart. The pauses for a rival only let one of them finish.
    */
   advance(): void {
-    const hasYielded = this.suspended !== null && yieldLongScript(this.world, this.slot, this.queue);
+    const hasYielded =
+      this.heldTasks.suspended !== null && yieldLongScript(this.world, this.slot, this.queue);
     // A sender that cannot reach the coordinator sends the script here again. It needs a new ballot then.
     if (hasYielded && !this.busy) this.endTenure();
-    if (this.isWoken) this.queue.unpark();
-    this.isWoken = false;
     this.park();
     if (!this.senders.busy) this.leave('asking senders');
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
@@ -192,7 +187,7 @@ export abstract class Leader {
     this.wanted = false;
     this.senders.parkUnanswered();
     if (this.isUnsettled() || this.world.isPaused(this)) return;
-    const unknown = this.suspended?.deliver(this.tenure);
+    const unknown = this.heldTasks.suspended?.deliver(this.tenure);
     if (unknown?.length) return this.askFor(unknown);
     if (this.hasBacklog) this.queue.takeTurns();
     this.runNext();
@@ -200,7 +195,7 @@ export abstract class Leader {
 
   /** Sets aside the tasks that must stay out of the rounds. */
   protected park(): void {
-    this.heldKeys.park(this.queue, this.suspended !== null);
+    this.heldTasks.park();
   }
 
   /**
@@ -332,42 +327,6 @@ export abstract class Leader {
     return stateOf(entry).tenure === this.tenure;
   };
 
-  protected readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean =>
-    this.heldKeys.blocks(task, entries);
-
-  /**
-   * Holds the task in its place in the queue until the data that its last run lacked has been fetched, or
-   * until its suspended run has finished.
-   */
-  protected readonly lacks = (task: Task): void => {
-    task.isHeld = true;
-    if (task.operation.suspension !== null) this.suspend(task, task.operation.suspension);
-    else if (!task.entries.every(this.knows)) this.missed(task);
-    task.operation.obtain!(() => {
-      task.isHeld = false;
-      this.wake();
-    });
-  };
-
-  private suspend(task: Task, suspension: Suspension): void {
-    const host = { knows: this.knows, missed: () => this.missed(task), plan: () => this.world.plan(this) };
-    this.suspended = new SuspendedTask(task, this.world, host);
-    suspension.source = this.suspended;
-    noteLongRun(this.world, this.slot, this.ballot, task);
-    suspension.onEnd.push(() => {
-      this.suspended = null;
-      this.wake();
-    });
-    // Park the tasks that wait for it, so that those behind them get their turn.
-    this.world.plan(this);
-  }
-
-  /** Makes the leader look again at all its tasks, including the parked ones. */
-  protected wake(): void {
-    this.isWoken = true;
-    this.world.plan(this);
-  }
-
   /** Called when a script has needed a key that must first be read from a majority. */
   protected abstract missed(task: Task): void;
 
@@ -375,7 +334,7 @@ export abstract class Leader {
   protected endTenure(): void {
     this.tenure = 0;
     this.promised.clear();
-    this.suspended?.spoil();
+    this.heldTasks.suspended?.spoil();
   }
 
   protected roundEnds(_round: LeaderRound): void {}

@@ -53,7 +53,8 @@ export class SlotLeader extends Leader {
 
   protected runNext(): void {
     // A step that has gone back to its sender has nothing left to obtain.
-    for (const task of this.scanningSteps.splice(0)) if (task.operation.obtain !== null) this.lacks(task);
+    for (const task of this.scanningSteps.splice(0))
+      if (task.operation.obtain !== null) this.heldTasks.lacks(task);
     const first = this.freshTasks(this.queue.first());
     const steps = first.filter(isInOrder);
     const others = first.filter((task) => !task.isHeld && !isInOrder(task));
@@ -85,7 +86,8 @@ export class SlotLeader extends Leader {
   }
 
   private runSteps(tasks: readonly Task[], othersWait: boolean): void {
-    const { world, knows, isBlocked, stepLacks: lacks } = this;
+    const { world, knows, stepLacks: lacks } = this;
+    const { isBlocked } = this.heldTasks;
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const replyLogEntries = this.keepReplyLogs(tasks);
     const unknown = [...replyLogEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
@@ -112,7 +114,7 @@ export class SlotLeader extends Leader {
 
   /** Fails the last task, which has made the batch too large. The others run again. */
   private refuseLast({ waiting }: Batch): void {
-    this.suspended?.spoil();
+    this.heldTasks.suspended?.spoil();
     this.world.end(waiting.pop()!, TOO_LARGE);
     this.queue.putFirst(waiting);
     this.world.plan(this);
@@ -125,7 +127,8 @@ export class SlotLeader extends Leader {
   }
 
   private readonly stepLacks = (task: Task): void => {
-    if (task.operation.suspension !== null || !task.entries.every(this.knows)) return this.lacks(task);
+    if (task.operation.suspension !== null || !task.entries.every(this.knows))
+      return this.heldTasks.lacks(task);
     task.isHeld = true;
     this.scanningSteps.push(task);
   };
@@ -137,7 +140,8 @@ export class SlotLeader extends Leader {
   }
 
   private runOthers(tasks: readonly Task[]): void {
-    const { world, knows, isBlocked, lacks } = this;
+    const { world, knows } = this;
+    const { isBlocked, lacks } = this.heldTasks;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
