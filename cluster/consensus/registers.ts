@@ -247,7 +247,7 @@ export class Registers implements SerialOperations {
     }
     const hasMissedSome = topology.epoch > before.epoch + 1;
     for (const leader of this.leaders.values())
-      if (hasMissedSome || !topology.sameReplicas(leader.slot, before)) leader.replicasChanged();
+      if (hasMissedSome || !topology.sameReplicas(leader.group, before)) leader.replicasChanged();
   }
 
   /**
@@ -349,7 +349,7 @@ export class Registers implements SerialOperations {
       this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.questionOf(request);
     // The reply is late: its request has already ended.
     if (question === undefined) return body.ok;
-    const answer = this.wire.readPromise(body, question.slot, question.entries, question.rebuild);
+    const answer = this.wire.readPromise(body, question.group, question.entries, question.rebuild);
     if (answer === undefined) return false;
     if (this.admits(answer.proposals, answer.records)) question.answered(peer, request, answer);
     else question.answered(peer, request, { ...answer, vote: 'none', proposals: [], records: [] });
@@ -461,7 +461,7 @@ export class Registers implements SerialOperations {
       takeTenure: () => this.nextTenure++,
       plan: (leader) => this.plan(leader),
       isPaused: (leader) =>
-        this.waitsForLongProposal(leader.slot) || options.pause.delays(leader, () => this.plan(leader)),
+        this.waitsForLongProposal(leader.group) || options.pause.delays(leader, () => this.plan(leader)),
       encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
       sendPrepare: (peer, question) => {
         this.counters.asks++;

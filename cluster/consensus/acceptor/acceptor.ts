@@ -80,7 +80,8 @@ class Promised {
 }
 
 /**
- * This node's Paxos acceptor (Lamport 1998) for every slot that it replicates.
+ * This node's Paxos acceptor (Lamport 1998) for every register that it replicates. As in rows and messages,
+ * `slot` names a register here: it is the first slot of the register's group, and not the slot of a key.
  *
  * Guarantees: a yes is synced to disk before it is sent. No ballot below a promise is accepted. Accepting a
  * ballot also promises the same proposer's next ballot.

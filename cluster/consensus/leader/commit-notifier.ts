@@ -11,13 +11,13 @@ import type { LeaderRound } from './rounds.js';
  */
 const LATE_MS = 300;
 /**
- * The most chosen proposals of one slot that wait for late votes, unless the cluster is busy. Beyond that,
+ * The most chosen proposals of one group that wait for late votes, unless the cluster is busy. Beyond that,
  * the records of the oldest are sent as an ordinary replicated write.
  */
 const MAX_LATE = 16;
 /**
- * The most chosen proposals of one slot that wait for late votes while the cluster is busy. It is higher than
- * `MAX_LATE`, because sending the records would double the replicas' work.
+ * The most chosen proposals of one group that wait for late votes while the cluster is busy. It is higher
+ * than `MAX_LATE`, because sending the records would double the replicas' work.
  */
 const MAX_LATE_IF_BUSY = 1024;
 /** After any replica has missed a round, `hasStraggler` stays true for this long, in ms. */
@@ -35,7 +35,7 @@ interface Told {
 }
 
 /**
- * Tells a slot's other replicas which proposals were chosen. A replica that has accepted a proposal needs
+ * Tells a group's other replicas which proposals were chosen. A replica that has accepted a proposal needs
  * only this notice; if the notice is lost, it finds out the outcome as after any lost round
  * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, because the client may read from
  * them next. While a shard's rounds follow each other closely, the notice shares a frame with
@@ -53,7 +53,7 @@ export class CommitNotifier {
   private missedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly slot: number,
+    private readonly group: number,
     private readonly world: LeaderWorld,
   ) {}
 
@@ -74,18 +74,18 @@ export class CommitNotifier {
    * must replicate the records.
    */
   chosen({ id, proposal, bytes, yes, failed, time }: LeaderRound): boolean {
-    const { world, slot } = this;
-    const told = otherReplicas(world.topology(), slot);
+    const { world, group } = this;
+    const told = otherReplicas(world.topology(), group);
     const isNextNear = world.topology().hasSteps && time.startedMs - this.chosenMs < PATIENT_MS / 2;
     this.chosenMs = world.elapsedMs();
     // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
     // the proposal would start a round to learn its outcome.
     for (const replica of told) world.sendSettled(replica, proposal, isNextNear);
-    if (told.length + 1 < world.topology().sizeOf(slot) || failed.size > 0) {
+    if (told.length + 1 < world.topology().sizeOf(group) || failed.size > 0) {
       world.missedBy(
         world
           .topology()
-          .replicas(slot)
+          .replicas(group)
           .filter((replica) => !yes.has(replica)),
       );
       world.over(id);
@@ -147,7 +147,7 @@ export class CommitNotifier {
   }
 
   /**
-   * Called when the slot's replicas have changed. Sends out the records of all rounds with missing votes,
+   * Called when the group's replicas have changed. Sends out the records of all rounds with missing votes,
    * since it is unknown which replica has them.
    */
   replicasChanged(): void {

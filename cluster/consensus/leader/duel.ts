@@ -10,7 +10,7 @@ import { giveBack } from './waiting.js';
  */
 const PAUSE_MS = 400;
 /**
- * The slot's coordinator pauses only after losing to a rival leader this many times. It must pause
+ * The group's coordinator pauses only after losing to a rival leader this many times. It must pause
  * eventually, because an unreachable rival may also consider itself the coordinator.
  */
 const COORDINATOR_DEFEATS = 3;
@@ -27,17 +27,17 @@ export class Duel {
   private untilMs = 0;
 
   constructor(
-    private readonly slot: number,
+    private readonly group: number,
     private readonly world: Pick<LeaderWorld, 'elapsedMs' | 'topology' | 'progress' | 'acceptor'>,
   ) {}
 
   get yields(): boolean {
-    const { world, slot } = this;
+    const { world, group } = this;
     if (this.defeats === 0) return false;
-    if (world.progress.quietMs >= PAUSE_MS || !world.acceptor.held.of(slot).some(({ open }) => open))
+    if (world.progress.quietMs >= PAUSE_MS || !world.acceptor.held.of(group).some(({ open }) => open))
       this.end();
     const { firstLive, self } = world.topology();
-    if (firstLive[slot] === self && this.defeats < COORDINATOR_DEFEATS) return false;
+    if (firstLive[group] === self && this.defeats < COORDINATOR_DEFEATS) return false;
     return world.elapsedMs() < this.untilMs;
   }
 
@@ -55,10 +55,10 @@ export class Duel {
 }
 
 /** Call when a run of the task is suspended. If it is not the script's first, rivals wait for it. */
-export function noteLongRun({ scriptClaims }: LeaderWorld, slot: number, ballot: Ballot, task: Task): void {
-  task.suspendedIn = slot;
-  scriptClaims.runBegan(slot, ballot.round);
-  task.operation.suspension!.onEnd.push(() => scriptClaims.runEnded(slot));
+export function noteLongRun({ scriptClaims }: LeaderWorld, group: number, ballot: Ballot, task: Task): void {
+  task.suspendedIn = group;
+  scriptClaims.runBegan(group, ballot.round);
+  task.operation.suspension!.onEnd.push(() => scriptClaims.runEnded(group));
 }
 
 /**
@@ -66,9 +66,9 @@ export function noteLongRun({ scriptClaims }: LeaderWorld, slot: number, ballot:
  * is not the coordinator. Each round of the coordinator would spoil the script here, and each new start would
  * depose the coordinator, so no long script would end on either node. Returns true in that case.
  */
-export function yieldLongScript(world: LeaderWorld, slot: number, queue: RetryQueue): boolean {
+export function yieldLongScript(world: LeaderWorld, group: number, queue: RetryQueue): boolean {
   const { firstLive, self } = world.topology();
-  if (firstLive[slot] === self || world.acceptor.follows(slot, world.proposer)) return false;
+  if (firstLive[group] === self || world.acceptor.follows(group, world.proposer)) return false;
   giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
   return true;
 }

@@ -122,12 +122,12 @@ export class GroupLeader extends Leader {
   becomeSteady(isNeeded = false): void {
     const { world } = this;
     const isStalled = isNeeded && this.hasLongScript && !this.busy && !this.inherited.any;
-    const seesAll = world.topology().liveReplicas(this.slot) === world.topology().sizeOf(this.slot);
+    const seesAll = world.topology().liveReplicas(this.group) === world.topology().sizeOf(this.group);
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
     // The catch-up needs a majority of replicas that have promised, and only a new prepare phase gets them.
-    if (!this.hasOwnPromise || !isMajority(world.topology(), this.slot, this.promised)) {
-      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.slot)) return;
+    if (!this.hasOwnPromise || !isMajority(world.topology(), this.group, this.promised)) {
+      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.group)) return;
       // Ending the tenure would take it from under tasks that have run and are not yet answered.
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
@@ -139,12 +139,12 @@ export class GroupLeader extends Leader {
   }
 
   private get hasOwnPromise(): boolean {
-    return this.world.acceptor.follows(this.slot, this.world.proposer);
+    return this.world.acceptor.follows(this.group, this.world.proposer);
   }
 
   private get isSteady(): boolean {
     return (
-      this.isLinked && !this.inherited.any && this.world.tenureVersion(this.slot) === this.membershipVersion
+      this.isLinked && !this.inherited.any && this.world.tenureVersion(this.group) === this.membershipVersion
     );
   }
 
@@ -167,13 +167,13 @@ export class GroupLeader extends Leader {
 
   override advance(): void {
     const { world } = this;
-    if (world.topology().firstLive[this.slot] === world.topology().self) this.ledMs = world.elapsedMs();
+    if (world.topology().firstLive[this.group] === world.topology().self) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
     else giveBack(world, this.queue, (task) => isStep(task) && task.sinceMs < this.ledMs);
     // Too few disks can store a vote, so no round will end. Reads that are sent again do without the register
     // (`diskless-read.ts`), but a retry must first look into the reply log.
-    if (lacksWriters(world.topology(), this.slot)) {
+    if (lacksWriters(world.topology(), this.group)) {
       this.doubts.returnSteps(world);
       giveBack(
         world,
@@ -200,9 +200,9 @@ export class GroupLeader extends Leader {
     if (!this.isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this))
       return;
     const tasks = this.queue.first();
-    const replyLogEntries = pinReplyLogs(world.store, tasks, this.slot);
+    const replyLogEntries = pinReplyLogs(world.store, tasks, this.group);
     const batch = new ReadBatch(world, tasks, {
-      group: this.slot,
+      group: this.group,
       replyLogs,
       replyLogEntries,
       knows: this.knowsSettled,
@@ -266,7 +266,7 @@ export class GroupLeader extends Leader {
   private confirmed({ answers }: Ask): void {
     assert(this.isLinked, 'a leader answers nothing before one of its own proposals is chosen');
     assert(
-      isMajority(this.world.topology(), this.slot, answers),
+      isMajority(this.world.topology(), this.group, answers),
       'a majority confirms the tenure for a read',
     );
     // A majority had promised no rival after these tasks ran, so no rival had chosen a write before they ran.
@@ -346,8 +346,8 @@ export class GroupLeader extends Leader {
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const chain = new Chain(world.store, this.slot);
-    const replyLogEntries = pinReplyLogs(world.store, first, this.slot);
+    const chain = new Chain(world.store, this.group);
+    const replyLogEntries = pinReplyLogs(world.store, first, this.group);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
     // Decide this first: a fetch of missing records may lose the tenure before it returns.
@@ -368,7 +368,7 @@ export class GroupLeader extends Leader {
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
     const batch = new GroupBatch(world, tasks, {
-      group: this.slot,
+      group: this.group,
       replyLogs,
       replyLogEntries,
       knows,

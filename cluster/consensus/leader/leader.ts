@@ -40,6 +40,7 @@ type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 
 /**
  * Leads the register of one group of slots, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
+ * A group is a shard (`GroupLeader`), or in a cluster without shards a single slot (`SlotLeader`).
  *
  * The leader's *tenure* is a ballot that a majority has promised, including this node. Under the tenure, the
  * merge of a majority's records is a key's current state. Operations run here in sequence, and their writes
@@ -69,7 +70,7 @@ export abstract class Leader {
   /** Entries that stay pinned between calls of `advance`, such as the keys of inherited proposals. */
   private kept: readonly RecordEntry[] = [];
   protected readonly knownKeys: KnownKeys;
-  /** Whether the leader should resolve the slot's pending proposals even though no operation is waiting. */
+  /** Whether the leader should resolve the group's pending proposals even though no operation is waiting. */
   wanted = false;
   private isRetired = false;
   readonly preparePhase: PreparePhase;
@@ -93,21 +94,22 @@ export abstract class Leader {
   protected hasBacklog = false;
 
   constructor(
-    readonly slot: number,
+    /** The number of the group's first slot. It stands for the group wherever a slot is asked for. */
+    readonly group: number,
     protected readonly world: LeaderHost,
   ) {
-    this.knownKeys = new KnownKeys(slot, world);
-    this.duel = new Duel(slot, world);
-    this.heldTasks = new HeldTasks(slot, world, this.queue, {
+    this.knownKeys = new KnownKeys(group, world);
+    this.duel = new Duel(group, world);
+    this.heldTasks = new HeldTasks(group, world, this.queue, {
       ballot: () => this.ballot,
       knows: this.knows,
       missed: (task) => this.missed(task),
       plan: () => world.plan(this),
     });
-    this.catchUp = new CatchUp(slot, world);
+    this.catchUp = new CatchUp(group, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
-    this.commitNotifier = new CommitNotifier(slot, world);
-    this.preparePhase = new PreparePhase(slot, world, {
+    this.commitNotifier = new CommitNotifier(group, world);
+    this.preparePhase = new PreparePhase(group, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
@@ -156,7 +158,7 @@ export abstract class Leader {
    */
   advance(): void {
     const hasYielded =
-      this.heldTasks.suspended !== null && yieldLongScript(this.world, this.slot, this.queue);
+      this.heldTasks.suspended !== null && yieldLongScript(this.world, this.group, this.queue);
     // A sender that cannot reach the coordinator sends the script here again. It needs a new ballot then.
     if (hasYielded && !this.busy) this.endTenure();
     this.park();
@@ -164,21 +166,21 @@ export abstract class Leader {
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
     const topology = this.world.topology();
     // This node is no longer a replica, so it must not count its own vote.
-    if (topology.isReplica[this.slot] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
+    if (topology.isReplica[this.group] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
     if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
-    const needed = topology.majorityOf(this.slot);
-    const live = topology.liveReplicas(this.slot);
+    const needed = topology.majorityOf(this.group);
+    const live = topology.liveReplicas(this.group);
     if (live < needed) return this.handOn(tooFewReachable(live, needed));
     // The rival's script is long work that this leader's tasks wait for, so they must not time out.
-    if (this.world.scriptClaims.mustWait(this.slot)) return this.world.progress.made();
+    if (this.world.scriptClaims.mustWait(this.group)) return this.world.progress.made();
     // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
-    if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
-    if (this.world.tenureVersion(this.slot) !== this.membershipVersion) {
+    if (live > needed && !isNew && !this.world.acceptor.mayVote(this.group)) return this.handOn(NOT_VOTING);
+    if (this.world.tenureVersion(this.group) !== this.membershipVersion) {
       // A replica came or went, so other nodes may have coordinated plain writes, which no ballot shows. The
       // promises still hold. A new tenure number makes the leader read every key from a majority again.
-      this.membershipVersion = this.world.tenureVersion(this.slot);
+      this.membershipVersion = this.world.tenureVersion(this.group);
       if (this.tenure !== 0) this.tenure = this.world.takeTenure();
     }
     if (this.tenure === 0) return this.askFor(entriesOf(this.queue.first()));
@@ -204,11 +206,11 @@ export abstract class Leader {
    */
   protected askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
-    const { world, slot } = this;
+    const { world, group } = this;
     if (this.tenure === 0) {
       // With a failing disk this node cannot vote. Preparing would only keep deposing other leaders.
       if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-      const round = Math.max(this.ballot.round, world.acceptor.promised(slot).round) + this.backoff.lead;
+      const round = Math.max(this.ballot.round, world.acceptor.promised(group).round) + this.backoff.lead;
       // No other process has this ballot: `proposer` names the node and its synced count of starts.
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
@@ -238,13 +240,13 @@ export abstract class Leader {
    */
   private askEnds(ask: Ask): void {
     const { world } = this;
-    assert(isMajority(world.topology(), this.slot, ask.answers), 'a tenure is promised by a majority');
+    assert(isMajority(world.topology(), this.group, ask.answers), 'a tenure is promised by a majority');
     this.leave('preparing');
     if (this.tenure === 0) {
       this.tenure = world.takeTenure();
       this.knownKeys.begin();
       this.backoff.won(world.elapsedMs());
-      this.membershipVersion = world.tenureVersion(this.slot);
+      this.membershipVersion = world.tenureVersion(this.group);
       this.senders.reset();
     } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
@@ -351,14 +353,14 @@ export abstract class Leader {
   }
 
   /**
-   * Whether this node's own acceptor has open proposals in the slot, which must end before anything else
+   * Whether this node's own acceptor has open proposals in the group, which must end before anything else
    * runs. Starts to resolve them.
    */
   private isUnsettled(): boolean {
     const { held } = this.world.acceptor;
-    if (!held.of(this.slot).some(isOpen)) return false;
-    held.recheck(this.slot, this.queue.length > 0);
-    const left = held.of(this.slot).filter(isOpen);
+    if (!held.of(this.group).some(isOpen)) return false;
+    held.recheck(this.group, this.queue.length > 0);
+    const left = held.of(this.group).filter(isOpen);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();
     // A chosen proposal stays open while its records are being reloaded. It ends without the leader's help.
@@ -375,7 +377,7 @@ export abstract class Leader {
     assert(compareBallots(this.ballot, this.lastProposed) > 0, 'a ballot carries only one proposal');
     assert(tasks.length === 0 || !this.inherited.any, 'inherited proposals are resolved before new ones');
     this.lastProposed = this.ballot;
-    const proposal = { slot: this.slot, ballot: this.ballot, keys };
+    const proposal = { slot: this.group, ballot: this.ballot, keys };
     const round = new LeaderRound(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
@@ -443,7 +445,7 @@ export abstract class Leader {
 
   private chosen(round: LeaderRound): void {
     const { world } = this;
-    assert(isMajority(world.topology(), this.slot, round.yes), 'a proposal is chosen by a majority');
+    assert(isMajority(world.topology(), this.group, round.yes), 'a proposal is chosen by a majority');
     this.leave('proposing');
     // Each yes has also promised the next ballot, so the tenure goes on without a prepare phase.
     this.ballot = nextBallot(round.proposal.ballot);
@@ -472,7 +474,7 @@ export abstract class Leader {
     this.inherited.clear();
     this.keep([]);
     if (round !== null) {
-      world.missedBy(world.topology().replicas(this.slot));
+      world.missedBy(world.topology().replicas(this.group));
       this.doubts.add(round);
       this.wanted = true;
     }
@@ -483,7 +485,7 @@ export abstract class Leader {
   }
 
   /**
-   * Ends the tenure because the slot's replicas have changed. If this node is no longer one of them, waiting
+   * Ends the tenure because the group's replicas have changed. If this node is no longer one of them, waiting
    * tasks move elsewhere at the end of the turn.
    */
   replicasChanged(): void {

@@ -3,24 +3,24 @@ import { Resending } from '../../paxos/index.js';
 import type { Topology } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** Returns the slot's other replicas that are up. */
-export function otherReplicas(topology: Topology, slot: number): number[] {
+/** Returns the group's other replicas that are up. */
+export function otherReplicas(topology: Topology, group: number): number[] {
   const { alive, self } = topology;
   const others: number[] = [];
-  for (const replica of topology.replicas(slot))
+  for (const replica of topology.replicas(group))
     if (replica !== self && alive[replica] === 1) others.push(replica);
   return others;
 }
 
-/** Whether the voters include this node and a majority of the slot's replicas. Fallbacks do not count. */
+/** Whether the voters include this node and a majority of the group's replicas. Fallbacks do not count. */
 export function isMajority(
   topology: Topology,
-  slot: number,
+  group: number,
   voters: Pick<ReadonlySet<number>, 'has'>,
 ): boolean {
   let votes = 0;
-  for (const replica of topology.replicas(slot)) if (voters.has(replica)) votes++;
-  return voters.has(topology.self) && 2 * votes > topology.sizeOf(slot);
+  for (const replica of topology.replicas(group)) if (voters.has(replica)) votes++;
+  return voters.has(topology.self) && 2 * votes > topology.sizeOf(group);
 }
 
 /**
@@ -61,7 +61,7 @@ export class RoundTime {
 
   constructor(
     private readonly world: World,
-    private readonly slot: number,
+    private readonly group: number,
     private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys' | 'size'>,
     private readonly failed: Set<number>,
   ) {
@@ -79,7 +79,7 @@ export class RoundTime {
     const topology = this.world.topology();
     // Paxos would take any majority. But the leader runs the next operations on its own records, and judges
     // lost rounds by its own acceptor, so that acceptor must miss nothing.
-    return this.voted.size >= topology.majorityOf(this.slot) && this.voted.has(topology.self);
+    return this.voted.size >= topology.majorityOf(this.group) && this.voted.has(topology.self);
   }
 
   /**
@@ -87,12 +87,12 @@ export class RoundTime {
    * have failed or are down.
    */
   get isHopeless(): boolean {
-    const { failed, slot } = this;
+    const { failed, group } = this;
     const topology = this.world.topology();
     if (failed.has(topology.self)) return true;
-    if (failed.size === 0 && !topology.missesReplica(slot)) return false;
-    const possible = otherReplicas(topology, slot).filter((peer) => !failed.has(peer)).length + 1;
-    return possible < topology.majorityOf(slot);
+    if (failed.size === 0 && !topology.missesReplica(group)) return false;
+    const possible = otherReplicas(topology, group).filter((peer) => !failed.has(peer)).length + 1;
+    return possible < topology.majorityOf(group);
   }
 
   /** Whether the round has timed out and must be given up. */
@@ -108,7 +108,8 @@ export class RoundTime {
    */
   isOwnDiskLate(): boolean {
     const { voted, world } = this;
-    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.slot)) return false;
+    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.group))
+      return false;
     const behindMs = ++this.ticksBehind * TICK_MS;
     return behindMs >= OWN_VOTE_MS && behindMs >= 4 * (this.lasted - behindMs);
   }
@@ -162,7 +163,7 @@ export class RoundTime {
     const isQuiet = Math.min(this.lasted, world.progress.quietMs) >= workMs;
     const mayLack = (peer: number): boolean =>
       isQuiet && !world.isHeldUp(peer) && !world.progress.isBusy(peer);
-    const peers = otherReplicas(world.topology(), this.slot).filter(
+    const peers = otherReplicas(world.topology(), this.group).filter(
       (peer) => !voted.has(peer) && (failed.has(peer) || mayLack(peer)),
     );
     return peers.length > 0 && this.sending.isDue(now) ? peers : [];

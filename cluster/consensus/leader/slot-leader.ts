@@ -96,7 +96,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
     const batch = new SlotStepBatch(world, tasks, {
-      group: this.slot,
+      group: this.group,
       replyLogs: new Map(),
       replyLogEntries,
       knows,
@@ -121,7 +121,7 @@ export class SlotLeader extends Leader {
   }
 
   private keepReplyLogs(tasks: readonly Task[]): ReplyLogEntries {
-    const entries = pinReplyLogs(this.world.store, tasks, this.slot);
+    const entries = pinReplyLogs(this.world.store, tasks, this.group);
     this.keep([...entries.values()]);
     return entries;
   }
@@ -156,7 +156,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
     const batch = new SlotBatch(world, tasks, {
-      group: this.slot,
+      group: this.group,
       replyLogs: new Map(),
       replyLogEntries,
       knows,

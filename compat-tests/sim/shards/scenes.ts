@@ -213,7 +213,7 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
     Leader.prototype,
     'propose',
     (self, propose, ...args) => {
-      if (args[0].some(({ key }) => key === LAST)) register = self.slot;
+      if (args[0].some(({ key }) => key === LAST)) register = self.group;
       propose(...args);
     },
   );
