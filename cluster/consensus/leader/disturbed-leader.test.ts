@@ -3,7 +3,7 @@ import { RecordEntry } from '../../../storage/records/record-cache.js';
 import { readerOf } from '../../kit.test-support.js';
 import { NO_BALLOT } from '../../paxos/ballot.js';
 import { Message } from '../../rpc/messages.js';
-import { encodeProposal } from '../proposal.js';
+import { encodeProposal, type Proposal } from '../proposal.js';
 import { TOO_LARGE } from '../refusals.js';
 import { ballot, SLOT } from '../register.test-support.js';
 import { PutOperation, RegistersBench } from '../registers.test-support.js';
@@ -56,6 +56,29 @@ function answer(damaged?: string, by = 1, asked = bench.frames.sent()): void {
     }
   }
 }
+
+/** Replica 1 answers the open prepare request, and reports these pending proposals. */
+function promise(vote: 'yes' | 'none', ...proposals: Proposal[]): void {
+  const { request, keys } = bench.theirs.readPrepare(readerOf(bench.sent(Message.Prepare)[0].body))!;
+  const entries = keys.map(({ key }) => bench.loaded(key));
+  bench.theirs.sendPromise(0, request, { ...YES, vote }, proposals, keys, entries);
+  bench.take(1, Message.Promise, bench.written());
+  bench.settle();
+}
+
+it('a leader that has backed off does not revive a proposal that all replicas have since forgotten', () => {
+  bench.topology.setAlive(2, false);
+  const operation = writes(A);
+  bench.begin(operation);
+  bench.settle();
+  promise('yes', bench.others.proposal(ballot(0), bench.others.key(B, 7, bench.others.otherSerial)));
+  promise('none');
+  // Meanwhile a rival completes the proposal, its key is deleted, and the tombstone is collected.
+  ticks(10);
+  answer();
+  expect(operation.ends).toEqual([null]);
+  expect(bench.others.value(B)).toBe(null);
+});
 
 it('a replica whose disk is full takes the tenure from nobody until it can vote itself', () => {
   bench.disk.writeFailure = new Error('full');

@@ -336,6 +336,9 @@ export abstract class Leader {
   protected endTenure(): void {
     this.tenure = 0;
     this.promised.clear();
+    // Acceptors report these to the next tenure if they are still undecided. A copy kept here could outlive
+    // the tombstone that shows its outcome, and proposing it then would bring a deleted key back.
+    this.inherited.clear();
     this.heldTasks.suspended?.spoil();
   }
 
@@ -470,8 +473,6 @@ export abstract class Leader {
     if (round !== null) world.over(round.id);
     this.leave('proposing');
     this.endTenure();
-    // The acceptors still hold these, and report them again to the next tenure.
-    this.inherited.clear();
     this.keep([]);
     if (round !== null) {
       world.missedBy(world.topology().replicas(this.group));
