@@ -31,7 +31,7 @@ export class AcceptorBench {
   readonly plain: number;
   readonly held: PendingProposals;
   readonly acceptor: Acceptor;
-  /** `key chosen` or `key orphan`, of the first key of each proposal. */
+  /** The first key and the outcome of each proposal, as in `key chosen`. */
   readonly outcomes: string[] = [];
   /** Keys that had to be sent to the other replicas. */
   readonly spread: string[] = [];
@@ -49,7 +49,7 @@ export class AcceptorBench {
     this.held = new PendingProposals(
       store,
       () => this.elapsed,
-      ({ keys }, chosen) => void this.outcomes.push(`${keys[0].key} ${chosen ? 'chosen' : 'orphan'}`),
+      ({ keys }, outcome) => void this.outcomes.push(`${keys[0].key} ${outcome}`),
       ({ key }) => void this.spread.push(key),
       () => this.isHopeless,
     );

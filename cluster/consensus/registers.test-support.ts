@@ -16,6 +16,7 @@ import { WritePause } from '../replication/write-pause.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
 import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
+import { FlushMarks } from '../versions/flush-marks.js';
 import { HybridClock } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
@@ -70,7 +71,8 @@ export function operationOf(request: Request): Operation {
  * The registers of node 0 of three; the others are the test, which writes with `theirs` what node 0 reads.
  */
 export class RegistersBench {
-  readonly disk = new ReplicaStoreBench();
+  readonly flushMarks = new FlushMarks(1);
+  readonly disk = new ReplicaStoreBench((db, record) => this.flushMarks.admit(db, record));
   readonly store = this.disk.store;
   topology = liveTopology(3);
   readonly frames = new Frames();

@@ -14,6 +14,7 @@ import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../r
 import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
+import type { Outcome } from './acceptor/pending.js';
 import { PendingProposals } from './acceptor/pending-proposals.js';
 import type { FetchFrom } from './acceptor/proposal-bases.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
@@ -95,7 +96,7 @@ export class Registers implements SerialOperations {
     this.held = new PendingProposals(
       store,
       () => clock.elapsed(),
-      (proposal, chosen) => this.resolved(proposal, chosen),
+      (proposal, outcome) => this.resolved(proposal, outcome),
       options.spread,
       (slot, certainty) => this.isHopeless(slot, certainty),
     );
@@ -414,7 +415,9 @@ export class Registers implements SerialOperations {
     this.options.plan();
   }
 
-  private resolved(proposal: Proposal, chosen: boolean): void {
+  private resolved(proposal: Proposal, outcome: Outcome): void {
+    if (outcome === 'flushed') return this.leaders.get(proposal.slot)?.flushed(proposal);
+    const chosen = outcome === 'chosen';
     if (!chosen) this.counters.orphans++;
     if (!chosen) this.options.names.orphaned(proposal.keys);
     this.leaders.get(proposal.slot)?.resolved(proposal, chosen);

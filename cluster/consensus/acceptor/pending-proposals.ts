@@ -31,7 +31,7 @@ import {
 } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 import { LongProposalPace } from './long-proposal-pace.js';
-import { areMany, FEW_KEYS, isOpen, keyOf, NONE, Pending, proposalsOf } from './pending.js';
+import { areMany, FEW_KEYS, isOpen, keyOf, NONE, type Outcome, Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
 
@@ -63,8 +63,8 @@ export class PendingProposals {
   constructor(
     private readonly store: RecordStore,
     private readonly elapsedMs: () => number,
-    /** Called when a proposal turns out to be chosen, or to be an orphan, which can never be chosen. */
-    private readonly resolved: (proposal: Proposal, chosen: boolean) => void,
+    /** Called when a proposal is no longer open. */
+    private readonly resolved: (proposal: Proposal, outcome: Outcome) => void,
     /** Sends the entry's record, which was just stored, to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
     /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
@@ -375,8 +375,8 @@ export class PendingProposals {
     // whole or not at all. The proposal is checked again when that record arrives.
     if (held.lacking !== -1) return;
     const outcome = held.chosen ? 'chosen' : this.judge(proposal.keys, entries);
-    if (outcome === 'chosen') this.settle(held);
-    else if (outcome === 'orphan') this.drop(held);
+    if (outcome === 'orphan') this.drop(held);
+    else if (outcome !== 'unknown') this.settle(held, outcome);
   }
 
   /**
@@ -384,7 +384,7 @@ export class PendingProposals {
    * version. A *serial* version is one written through Paxos. Neither proof needs a majority, because each
    * rests on a chosen version, and chosen is final.
    */
-  private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): 'chosen' | 'orphan' | 'unknown' {
+  private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): Outcome | 'unknown' {
     const { store } = this;
     let isOrphan = false;
     let isVoid = true;
@@ -404,11 +404,12 @@ export class PendingProposals {
       isVoid &&= store.admit(db, record) === null;
     }
     if (isOrphan) return 'orphan';
-    // If all its records were flushed, treat the proposal as chosen: merging it changes nothing.
-    return isVoid ? 'chosen' : 'unknown';
+    // A flush erases both proofs. The data is the same either way, since merging void records changes
+    // nothing, but the replies are not (`Leader.flushed`). No flush voids a chain key or a reply log.
+    return isVoid ? 'flushed' : 'unknown';
   }
 
-  private settle(held: Pending): void {
+  private settle(held: Pending, outcome: Outcome): void {
     assert(!held.orphan, 'an orphan is never merged');
     held.open = false;
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
@@ -417,7 +418,7 @@ export class PendingProposals {
     if (held.spreads || areMany(this.of(held.proposal.slot)) || isLong(held) || held.refused !== null)
       this.keep(held);
     else this.store.quietly(() => this.keep(held));
-    this.release(held, true);
+    this.release(held, outcome);
   }
 
   private keep(held: Pending): void {
@@ -455,7 +456,7 @@ export class PendingProposals {
     held.open = false;
     held.orphan = true;
     this.remove(held);
-    this.release(held, false);
+    this.release(held, 'orphan');
   }
 
   private remove(held: Pending): void {
@@ -496,10 +497,10 @@ export class PendingProposals {
     if (!held.chosen) this.loadAndCheck(held);
   }
 
-  private release({ proposal, entries, notices }: Pending, chosen: boolean): void {
-    if (chosen && notices !== undefined) for (const tell of notices.splice(0).flat()) tell();
+  private release({ proposal, entries, notices }: Pending, outcome: Outcome): void {
+    if (outcome === 'chosen' && notices !== undefined) for (const tell of notices.splice(0).flat()) tell();
     this.markSettled(entries, true);
-    this.resolved(proposal, chosen);
+    this.resolved(proposal, outcome);
   }
 
   /**

@@ -8,6 +8,12 @@ export const FEW_KEYS = 2048;
 export const MOST_WAITING = 32;
 const MOST_WAITING_BYTES = 1 << 20;
 
+/**
+ * What has become of a proposal. An `orphan` can never be chosen. If it is `flushed`, a flush has voided all
+ * its records, so they cannot show whether it was chosen.
+ */
+export type Outcome = 'chosen' | 'orphan' | 'flushed';
+
 /** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
   /**

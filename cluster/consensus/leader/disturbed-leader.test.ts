@@ -179,3 +179,33 @@ describe('a key whose record is damaged at a replica that is needed', () => {
     expect(one.ends).toEqual([expect.stringMatching(/^NOQUORUM .* damaged.*; the write was not applied$/)]);
   });
 });
+
+describe('a write whose undecided proposal is flushed', () => {
+  const IN_DOUBT = expect.stringContaining('may have been applied');
+
+  it.each([
+    ['succeeds once a majority has voted for it', ['flush', 'yes'], null],
+    ['is in doubt if its round is then lost', ['flush', 'no'], IN_DOUBT],
+    ['is in doubt if its round was lost before', ['no', 'flush'], IN_DOUBT],
+  ] as const)('%s', (_, events, end) => {
+    const operation = writes(A);
+    bench.begin(operation);
+    bench.settle();
+    promise('yes');
+    const request = bench.sent(Message.Accept)[0].body.readUInt32BE(0);
+    for (const event of events) {
+      expect(operation.ends).toEqual([]);
+      if (event === 'flush') {
+        bench.flushMarks.raise([bench.hlc.latest]);
+        bench.registers.held.recheck(SLOT);
+      } else {
+        bench.theirs.sendVote(0, request, { vote: event, promised: ballot(100) });
+        bench.take(1, Message.Accepted, bench.written());
+      }
+      bench.settle();
+    }
+    expect(operation.ends).toEqual([end]);
+    expect(bench.others.value(A)).toBe(null);
+    expect(bench.registers.inFlight).toBe(0);
+  });
+});

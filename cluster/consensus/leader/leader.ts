@@ -477,6 +477,7 @@ export abstract class Leader {
     if (round !== null) {
       world.missedBy(world.topology().replicas(this.group));
       this.doubts.add(round);
+      if (round.isFlushed) this.doubts.giveUp(world, round.proposal);
       this.wanted = true;
     }
     if (promised.round > this.ballot.round) this.ballot = { ...this.ballot, round: promised.round };
@@ -526,6 +527,17 @@ export abstract class Leader {
     if (chosen) for (const task of tasks) this.world.end(task, null);
     else this.queue.putFirst(tasks);
     this.world.plan(this);
+  }
+
+  /**
+   * Called when a flush has voided all records of an undecided proposal. That does not make its replies true:
+   * a rival may have given the same lock to another client before the flush. A round that is under way can
+   * still be chosen by its votes. The tasks of a lost one "may have been applied".
+   */
+  flushed(proposal: Proposal): void {
+    if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.round.isFlushed = true;
+    this.duel.end();
+    this.doubts.giveUp(this.world, proposal);
   }
 
   peerDown(peer: number): void {
