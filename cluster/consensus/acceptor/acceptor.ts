@@ -245,6 +245,7 @@ export class Acceptor {
   /** Whether the slot has no room for a new proposal of this length. */
   private isFull(slot: number, bytes: number): boolean {
     const held = this.held.of(slot);
+    // Chosen proposals that only wait for their data rows are normally the oldest, and get extra room.
     if (held.length >= MAX_PROPOSALS + (held[0]?.open ? 0 : MOST_WAITING)) return true;
     const isBehind = (one: Pending): boolean => !one.open && one !== this.held.of(one.proposal.slot).at(-1);
     if (bytes <= SMALL_PROPOSAL_BYTES || !held.some(isBehind)) return false;
@@ -338,11 +339,16 @@ export class Acceptor {
     this.store.whenOver(seq, promised.whenSynced(done));
   }
 
-  /** Puts the promise into the commit that is about to delete a proposal's row, which may imply it. */
+  /**
+   * Puts the promise into the commit that is about to delete a proposal's row, which may imply it. Unlike the
+   * records (`whenKept`), it is always in that very commit. So the disk gets both changes or neither, and the
+   * deletion need not wait.
+   */
   private savePromise(slot: number): void {
     const promised = this.promises.get(slot);
     // The slot was given up, and its promise with it (`forget`).
     if (promised === undefined) return;
+    // An earlier commit with the same promise does not count, because it may fail.
     if (promised.savedSeq === this.store.rowsSeq && promised.saved === promised.ballot) return;
     promised.saved = promised.ballot;
     promised.savedSeq = this.store.putRow(promiseRow(slot), promiseValue(promised.ballot));

@@ -444,8 +444,9 @@ export class PendingProposals {
   }
 
   /**
-   * Calls `run` once the records are in the commit log. Only then may the proposal's row be deleted: in the
-   * same commit, the deletion could reach the disk before the records.
+   * Calls `run` once the records are in the commit log. Only then may the proposal's row be deleted. A
+   * commit is atomic, but the records need not share the deletion's: a repair may have put some into an
+   * earlier commit, which can fail although the next succeeds.
    */
   private whenKept(entries: readonly RecordEntry[], run: Done): void {
     whenLogged(this.store, entries, run);

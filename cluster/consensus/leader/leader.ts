@@ -132,6 +132,7 @@ export abstract class Leader {
     this.state = state;
   }
 
+  /** Ends the wait if the leader is in this state. So a caller need not know what the leader waits for. */
   protected leave(state: State): void {
     if (this.state !== state) return;
     this.state = 'ready';
@@ -140,6 +141,7 @@ export abstract class Leader {
     this.preparePhase.drop();
   }
 
+  /** Returns the receiver of the promises with this id. A shard's leader has a second one, for reads. */
   questionOf(_id: number): Question {
     return this.preparePhase;
   }
@@ -313,7 +315,7 @@ export abstract class Leader {
    */
   protected abstract runNext(): void;
 
-  /** Whether this node has read the key from a majority under the current tenure. */
+  /** Whether the key is already marked as current under this tenure. Unlike `knows`, this marks none. */
   private readonly isKnown = (entry: RecordEntry): boolean =>
     stateOf(entry).tenure === this.tenure && entry.record !== undefined;
 
@@ -342,6 +344,7 @@ export abstract class Leader {
     this.heldTasks.suspended?.spoil();
   }
 
+  /** Called when a round is won or lost, before its tasks are answered or put in doubt. */
   protected roundEnds(_round: LeaderRound): void {}
 
   /**
@@ -387,6 +390,7 @@ export abstract class Leader {
     this.wanted = false;
     // Queued tasks need a new confirmation of the tenure, because theirs may be stale after this round.
     for (const task of this.queue.waiting) task.confirmed = false;
+    // A refusal from inside `accept` precedes all sending, so it leaves no doubt. A later one is just a vote.
     let refused: Vote | null = null;
     let isNow = true;
     const bytes = world.encode(proposal);
@@ -478,8 +482,10 @@ export abstract class Leader {
       world.missedBy(world.topology().replicas(this.group));
       this.doubts.add(round);
       if (round.isFlushed) this.doubts.giveUp(world, round.proposal);
+      // Lead again even with an empty queue, to learn the outcome.
       this.wanted = true;
     }
+    // Nothing is sent under this ballot. It only makes `askFor` begin above the rival.
     if (promised.round > this.ballot.round) this.ballot = { ...this.ballot, round: promised.round };
     if (promised !== NO_BALLOT) this.duel.beaten();
     this.backoff.lost(world.elapsedMs(), world.random.next());
