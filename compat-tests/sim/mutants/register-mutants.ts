@@ -8,6 +8,7 @@ import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world
 import { PreparePhase } from '../../../cluster/consensus/leader/prepare-phase.js';
 import type { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
 import type { Ask, LeaderRound } from '../../../cluster/consensus/leader/rounds.js';
+import type { Proposal } from '../../../cluster/consensus/proposal.js';
 import { DamagedKeyRecovery } from '../../../cluster/consensus/recovery/damaged-key-recovery.js';
 import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.js';
 import type { AskAnswer } from '../../../cluster/consensus/register-wire.js';
@@ -21,6 +22,7 @@ import {
   deposedLeaderReads,
   leaderReturns,
   leadersInStep,
+  overtakenAndFlushed,
   proposalOvertaken,
   proposalReachesNobody,
   proposalSentAgain,
@@ -244,6 +246,16 @@ export const registerMutants: readonly Mutant[] = [
   ),
   mutant('accepted is chosen', 'an acceptor takes whatever it has accepted for chosen', IN_ROUNDS, () =>
     replace(PendingProposals.prototype, 'judge', () => () => 'chosen'),
+  ),
+  inScene('flushed is chosen', 'a lost round succeeds once a flush has voided it', overtakenAndFlushed, () =>
+    replace<Leader, [Proposal], void>(
+      Leader.prototype,
+      'flushed',
+      () =>
+        function (proposal) {
+          this.resolved(proposal, true);
+        },
+    ),
   ),
   inScene(
     'put away early',

@@ -168,6 +168,24 @@ export const proposalOvertaken: Scene = (seed) => {
   return oneWinner(scene, rival, reply());
 };
 
+/** As in `proposalOvertaken`, but a flush erases the rival's write before the beaten leader has read it. */
+export const overtakenAndFlushed: Scene = (seed) => {
+  const scene = withTwoLeaders(sharded(seed));
+  const { world, first, second, third } = scene;
+  // Unlike a lock, this cannot succeed once more after the flush.
+  const swap = serial(`SET ${KEY} taken IFEQ free`);
+  scene.ask(first, serial(`SET ${KEY} free`));
+  const reply = scene.send(first, swap);
+  untilAccepted(scene, first);
+  world.network.cut(first.address, third.address);
+  const rival = scene.ask(second, swap);
+  const flushed = scene.send(third, 'FLUSHALL');
+  world.runFor(ROUND_MS);
+  world.network.mend(first.address, third.address);
+  scene.expect('the flush', flushed(), 'OK');
+  return oneWinner(scene, rival, reply());
+};
+
 /**
  * A leader misses its rival's write of a key that it has cached, and wins the register back for another key.
  * The ring has `serialWrites`, because otherwise a leader reads from a majority before every operation.
