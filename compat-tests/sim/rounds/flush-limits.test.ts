@@ -1,0 +1,106 @@
+// These scenes show the known faults under "Flushes" in cluster/consensus/README.md. Each expects the wrong
+// reply, and the right one without the flush. A mend must change both the scene and that list.
+import { describe, expect, it } from 'vitest';
+import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+/** A key of slot 0, in whose order `ThreeNodes` names the nodes. */
+const KEY = '{06S}key';
+const SWAP = `SET ${KEY} taken IFEQ free`;
+/** Long enough for a chosen proposal's data rows to be written, ms. */
+const STORED_MS = 200;
+
+const serial = (line: string): string => `KV.AT SERIAL ${line}`;
+const holdsProposal = ({ instance }: SimNode): boolean => instance!.assembly.registers.held.isAnyOpen;
+
+/** Advances in steps that are much shorter than the way of a message. */
+function until({ world }: ThreeNodes, isReached: () => boolean): void {
+  const end = world.queue.now + NOTICED_MS;
+  while (!isReached() && world.queue.now < end) world.runFor(0.1);
+  expect(isReached()).toBe(true);
+}
+
+/** The first and the second node do not hear each other, so both lead. */
+function withTwoLeaders(value?: string): ThreeNodes {
+  const scene = new ThreeNodes(1, { sharding: 'yes', sloppy: 'default', requestTimeoutMs: 10_000 });
+  scene.world.network.cutBoth(scene.first.address, scene.second.address);
+  scene.world.runFor(NOTICED_MS);
+  if (value !== undefined) scene.ask(scene.first, serial(`SET ${KEY} ${value}`));
+  return scene;
+}
+
+describe.each([
+  ['with a flush', true],
+  ['without a flush', false],
+])('%s', (_, isFlushed) => {
+  function flushUntilHeard(scene: ThreeNodes, { instance }: SimNode): void {
+    if (!isFlushed) return;
+    scene.send(scene.second, 'FLUSHDB');
+    until(scene, () => instance!.store.flushedUpTo(COMMANDS_DB) > 0);
+  }
+
+  it('a leader swaps a value that a rival has replaced', () => {
+    const scene = withTwoLeaders('free');
+    expect(scene.ask(scene.second, SWAP)).toBe('OK');
+    flushUntilHeard(scene, scene.third);
+    expect(scene.ask(scene.first, SWAP)).toBe(isFlushed ? 'OK' : 'nil');
+  });
+
+  it.each([
+    ['its own swap', 'first', 'third'],
+    ['a forwarded swap', 'third', 'first'],
+  ] as const)('a beaten leader decides %s', (_, sender, hearer) => {
+    const scene = withTwoLeaders('free');
+    const { world, first, second, third } = scene;
+    const reply = scene.send(scene[sender], SWAP);
+    until(scene, () => holdsProposal(first));
+    world.network.cut(first.address, third.address);
+    expect(scene.ask(second, SWAP)).toBe('OK');
+    flushUntilHeard(scene, scene[hearer]);
+    world.network.mend(first.address, third.address);
+    expect(reply()).toBe(isFlushed ? 'OK' : 'nil');
+  });
+
+  it('a leader decides an increment that a rival has completed and overwritten', () => {
+    const scene = withTwoLeaders();
+    const { world, first, second, third } = scene;
+    const reply = scene.send(first, serial(`INCR ${KEY}`));
+    until(scene, () => holdsProposal(third));
+    world.network.cut(third.address, first.address);
+    expect(scene.ask(second, serial(`GET ${KEY}`))).toBe('1');
+    flushUntilHeard(scene, third);
+    expect(scene.ask(second, serial(`SET ${KEY} 10`))).toBe('OK');
+    world.network.mend(first.address, second.address);
+    world.network.mend(second.address, first.address);
+    expect(reply()).toBe(isFlushed ? '11' : '1');
+  });
+
+  it('a follower that gets no hint decides an acknowledged write to two databases', () => {
+    const scene = new ThreeNodes(1, { maxHintsBytes: 0 });
+    const { world, first, second, third } = scene;
+    const select = `SELECT ${SECOND_DB}`;
+    third.crash();
+    world.runFor(NOTICED_MS);
+    const reply = scene.send(first, 'MULTI', `SET ${KEY} old`, select, `SET ${KEY} kept`, 'EXEC');
+    until(scene, () => holdsProposal(second));
+    world.network.cut(first.address, second.address);
+    expect(reply()).toContain('[OK OK OK]');
+    second.crash();
+    world.runFor(STORED_MS);
+    // Under its old writer name, the leader's next version would prove the proposal chosen.
+    first.crash();
+    world.network.healAll();
+    for (const node of [first, second]) node.start();
+    const hasPeer = ({ instance }: SimNode): boolean =>
+      instance?.node.ready === true && instance.node.topology.liveReplicas(0) === 2;
+    until(scene, () => [first, second].every(hasPeer));
+    flushUntilHeard(scene, first);
+    expect(scene.ask(first, `SET ${KEY} new`)).toBe('OK');
+    until(scene, () => !holdsProposal(second));
+    first.crash();
+    third.start();
+    world.runFor(2 * NOTICED_MS);
+    expect(scene.ask(second, select, serial(`GET ${KEY}`))).toBe(isFlushed ? 'OK nil' : 'OK kept');
+  });
+});
