@@ -322,23 +322,24 @@ export class Frontend {
   }
 
   private makeContext(): ServerContext {
+    // These two are built from the context, and so after it. With getters in the literal, V8 would keep it as
+    // a hash table, and each command reads dozens of its fields.
+    return Object.defineProperties(this.makeServices(), {
+      clients: { enumerable: true, get: (): ServerContext['clients'] => this.listener.clients },
+      blocking: { enumerable: true, get: (): ServerContext['blocking'] => this.blocking },
+    }) as ServerContext;
+  }
+
+  private makeServices(): Omit<ServerContext, 'clients' | 'blocking'> {
     const { host, keyspace, ringMeter } = this;
     const { cluster, settings, policies, clock, log, limitedLog } = host;
     const { node, records } = cluster;
-    const clients = () => this.listener.clients;
-    const blocking = () => this.blocking;
     const table = commandTable(settings.values.renameCommand);
     return {
       settings,
       table,
       users: usersOf(settings, table),
       denials: new DenialLog(() => settings.values.acllogMaxLen, clock.now),
-      get clients() {
-        return clients();
-      },
-      get blocking() {
-        return blocking();
-      },
       census: new Census(clock.elapsed),
       stats: new Stats(settings.values, clock.elapsed, clock.now),
       keyspace,

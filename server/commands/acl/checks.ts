@@ -15,7 +15,7 @@ export function denialOf(
   table: CommandTable,
 ): Denial | null {
   const denial = rights.denial(row, argv);
-  if (denial !== null || row.spec.name !== 'kv.at') return denial;
+  if (denial !== null || row.name !== 'kv.at') return denial;
   const inner = argv.slice(2);
   const innerRow = table.find(inner);
   return innerRow?.arityFits(inner.length) ? rights.denial(innerRow, inner) : null;

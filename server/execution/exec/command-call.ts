@@ -107,7 +107,7 @@ export class CommandCall extends Routable implements OwnCall {
     this.notices = null;
     this.owner = owner;
     this.tracked = this.uses = undefined;
-    this.overwrites = row.spec.overwrites?.(argv) === true;
+    this.overwrites = row.overwrites?.(argv) === true;
     this.takeSettings(client);
     this.hasRun = false;
     this.done = false;

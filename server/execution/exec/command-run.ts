@@ -80,8 +80,8 @@ export class CommandRun extends KeyAccess implements ServerCall {
     const { row, argv } = this;
     if (row.oneKey) this.takeKey(argv[1]);
     else this.takeKeys(row.keysOf(argv, this.db));
-    const { valueAt } = row.spec;
-    if (this.isStaged && valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
+    const valueAt = this.isStaged ? row.spec.valueAt : undefined;
+    if (valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
   }
 
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {

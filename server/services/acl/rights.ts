@@ -72,7 +72,7 @@ export class Rights {
    */
   denial(row: CommandRow, argv: readonly string[]): Denial | null {
     if (this.isAll) return null;
-    const plan = this.plans.get(row.spec.name) ?? this.planFor(row);
+    const plan = this.plans.get(row.name) ?? this.planFor(row);
     return plan.shortcut?.(argv) ? null : this.denialBy(plan, row, argv);
   }
 

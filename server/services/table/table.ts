@@ -80,7 +80,10 @@ export class CommandRow {
   readonly joinsBy: RowSpec['fanout' | 'gathers'];
   /** True if the command subscribes or unsubscribes. CLIENT REPLY does not turn its replies off. */
   readonly subscribes: boolean;
-  /** A copy of `spec.serial`. All rows have the same object shape, unlike the specs. */
+  /** Copies of the fields that each call reads. All rows have the same object shape, unlike the specs. */
+  readonly name: string;
+  readonly overwrites: RowSpec['overwrites'];
+  private readonly magnifies: RowSpec['magnifies'];
   readonly serial: RowSpec['serial'];
   readonly subcommands: readonly CommandRow[];
   /** Counts the calls that were run. */
@@ -119,6 +122,9 @@ export class CommandRow {
     this.answersAlike = spec.fanout !== 'sum';
     this.joinsBy = spec.fanout ?? spec.gathers;
     this.subscribes = spec.waitGroup === 'subscriptions';
+    this.name = spec.name;
+    this.overwrites = spec.overwrites;
+    this.magnifies = spec.magnifies;
     this.serial = spec.serial;
     this.noAuth = spec.flags.includes('no_auth');
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandRow(sub, this));
@@ -143,8 +149,8 @@ export class CommandRow {
 
   /** Whether the command's reply may be long. */
   mayReplyAtLength(argv: readonly string[], hasLargeValue = true): boolean {
-    const { returnsValues, hasShortReply, magnifies } = this.spec;
-    if (!hasLargeValue) return magnifies?.(argv) === true;
+    if (!hasLargeValue) return this.magnifies?.(argv) === true;
+    const { returnsValues, hasShortReply } = this.spec;
     if (returnsValues !== undefined) return returnsValues === true || returnsValues(argv);
     return (!this.isWrite || this.reaches) && !hasShortReply;
   }

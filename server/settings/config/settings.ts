@@ -64,6 +64,8 @@ export class Settings {
   private constructor(private readonly inputs: SettingInputs) {
     this.values = {} as SettingValues;
     for (const [name, row] of Object.entries(ROWS)) this.put(name, row.byDefault);
+    // V8 keeps an object that has grown key by key as a hash table. A copy has fields, which are read faster.
+    this.values = { ...this.values };
   }
 
   /** Loads the settings from flags, environment and config file. Throws SettingError if any are invalid. */
