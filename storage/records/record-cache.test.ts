@@ -30,6 +30,19 @@ function kept(cache: RecordCache): string {
 }
 
 describe('the record cache', () => {
+  it('gives a read the entry that writes use, also after an eviction and beside other databases', () => {
+    const cache = cacheOf(50);
+    let indexed = 0;
+    for (let i = 0; i < 5000; i++) {
+      const [db, key] = [(i >> 9) % 2, `k${(i * i) % 131}`];
+      if (cache.readIndex.find(db, key) !== undefined) indexed++;
+      cache.readIndex.prefetch([key, 'absent']);
+      expect(cache.getForRead(db, 0, key)).toBe(cache.get(db, key));
+      cache.trim();
+    }
+    expect(indexed).toBeGreaterThan(1000);
+  });
+
   it('drops the entries of absent keys although it has room, unless they are pinned or still read', () => {
     const cache = cacheOf(100);
     const [live, pinned, ...others] = make(cache, 'lprg', 3);

@@ -1,5 +1,6 @@
 import { copyOf, fnv1a, type KeyRecord, LargeVersion, SingleRecord } from '../values/index.js';
 import { bodiesOf, type StoredBody } from './bodies.js';
+import { ReadIndex } from './lookup/read-index.js';
 import { PageCache } from './page-cache.js';
 import { isShort, type RowCache } from './row-cache.js';
 import type { Uncached } from './uncached.js';
@@ -225,6 +226,7 @@ export class RecordCache {
   /** The memory of the unsaved tree nodes of the `unsaved` entries, as measured at the last tick. */
   unsavedBytes = 0;
   private readonly dbs: Map<string, RecordEntry>[] = [];
+  readonly readIndex = new ReadIndex<RecordEntry>();
   private hand: Iterator<RecordEntry> = [].values();
   /** The database whose entries the clock hand is passing over. */
   private handDb = -1;
@@ -276,6 +278,16 @@ export class RecordCache {
       else this.fetch(entry);
       this.mayHaveAbsent = true;
     }
+    entry.hot = true;
+    entry.passing = false;
+    return entry;
+  }
+
+  /** Like `getOrMake`, but faster for a key that was read before and is far from the processor's cache. */
+  getForRead(db: number, slot: number, key: string): RecordEntry {
+    const known = this.readIndex.find(db, key);
+    const entry = known ?? this.getOrMake(db, slot, key);
+    if (known === undefined) this.readIndex.add(entry, this.size);
     entry.hot = true;
     entry.passing = false;
     return entry;
@@ -410,6 +422,7 @@ export class RecordCache {
     this.rows.leaves(entry);
     if (entry.body !== null) leaveBody(entry);
     this.dbs[entry.db].delete(entry.key);
+    this.readIndex.remove(entry);
     this.bytes -= entry.bytes;
     this.size--;
   }

@@ -210,6 +210,20 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
+  /** Returns the key's entry for a read that uses it at once, and so needs no pin. */
+  entryToRead(db: number, slot: number, key: string): RecordEntry {
+    this.counters.lookups++;
+    countWork();
+    const entry = this.cache.getForRead(db, slot, key);
+    if (entry.pins === 0) this.cache.trim();
+    return entry;
+  }
+
+  /** Makes `entryToRead` faster for these keys, and changes nothing. */
+  prefetch(keys: readonly string[]): void {
+    this.cache.readIndex.prefetch(keys);
+  }
+
   /** The entry's pins, without that of a load which has just ended. */
   usersOf(entry: RecordEntry): number {
     return entry.pins - (this.loads.ending === entry ? 1 : 0);

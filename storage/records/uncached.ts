@@ -1,6 +1,6 @@
 import { fnv1a, type KeyRecord, SingleRecord, UNKNOWN } from '../values/index.js';
-import { KeyFilter } from './key-filter.js';
 import { DATABASES, type DataKey } from './key-layout.js';
+import { KeyFilter } from './lookup/key-filter.js';
 
 /**
  * The Bloom filter may take this fraction of the cache size, in addition to the cache. With 100-byte values

@@ -47,15 +47,18 @@ export class CachedReads {
     this.now = now;
   }
 
+  /** Announces keys that `find` will be asked for next. */
+  prefetch(keys: readonly string[]): void {
+    this.context.store.prefetch(keys);
+  }
+
   /** Returns the key's entry with its record, or undefined if the read must take the usual way. */
   find(db: number, slot: number, key: string): RecordEntry | undefined {
     const group = this.context.topology().groupOf(slot);
     if (group !== this.group) this.checker = this.checkerOf(group);
     this.group = group;
     if (this.checker === NOBODY) return undefined;
-    const { store } = this.context;
-    const entry = store.pin(db, slot, key);
-    store.unpin(entry);
+    const entry = this.context.store.entryToRead(db, slot, key);
     if (!this.isAtHand(entry, this.now)) return undefined;
     return !this.isLocal && entry.record !== null && this.leased.needsWriteBack(entry.record!)
       ? undefined

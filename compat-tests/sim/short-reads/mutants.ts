@@ -6,6 +6,7 @@ import { ShortWay } from '../../../server/connections/net/short-way.js';
 import type { CommandCall } from '../../../server/execution/exec/index.js';
 import { Redirects } from '../../../server/execution/node/redirects.js';
 import { ReadCounts } from '../../../server/services/hot-keys/read-counts.js';
+import { ReadIndex } from '../../../storage/records/lookup/read-index.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { Takeovers } from '../read-lease/takeovers.js';
 import * as scenes from './scenes.js';
@@ -82,6 +83,18 @@ export const shortReadMutants: readonly Mutant[] = [
           if (checker === 0) self.group = group;
         },
       ),
+  ),
+  mutant('read ahead', 'decoded commands return in the wrong order', scenes.interruptedPipeline, () =>
+    around(ShortWay.prototype, 'giveBackAhead', (self: { ahead: unknown[] }, original, ...all: unknown[]) => {
+      self.ahead.reverse();
+      original(...all);
+    }),
+  ),
+  mutant(
+    'evicted entry',
+    'a read finds an entry that has left the cache',
+    scenes.evictedEntry,
+    always(ReadIndex.prototype, 'remove'),
   ),
   mutant('missed round', 'a follower shows its old record', scenes.missedRound, anyRecord),
   mutant('missed flush', 'a follower shows a flushed record', scenes.missedFlush, anyRecord),

@@ -128,6 +128,29 @@ export const behindWrite = sceneOf((scene) =>
   scene.check(scene.first, 'GET k; SET k new; GET k', 'old OK new'),
 );
 
+/** `GET k k` lacks a short row, and the user may not read `secret`: both interrupt the reads around them. */
+export const interruptedPipeline = sceneOf((scene) => {
+  scene.ask(scene.first, 'ACL SETUSER u on nopass +@all ~k');
+  for (const node of [scene.first, scene.second]) {
+    scene.check(node, 'AUTH u x', 'OK');
+    for (let place = 0; place < 20; place++) {
+      const steps = Array.from({ length: 20 }, (_, i) => (i % 2 ? ['GET k', 'old'] : [`ECHO ${i}`, `${i}`]));
+      steps[place] = place % 3 ? ['GET secret', 'NOPERM'] : ['GET k k', 'ERR'];
+      scene.check(node, steps.map(([text]) => text).join('; '), steps.map(([, due]) => due).join(' '));
+    }
+  }
+});
+
+export const evictedEntry = sceneOf((scene) => {
+  const { first, world } = scene;
+  scene.check(first, 'GET k', 'old');
+  const { cache } = first.instance!.assembly.store;
+  cache.pack(cache.size);
+  scene.ask(first, 'SET k new');
+  world.runFor(10);
+  scene.check(first, 'GET k', 'new');
+});
+
 export const missedRound = sceneOf((scene) => {
   scene.deafen();
   scene.ask(scene.first, 'SET k new');

@@ -19,6 +19,8 @@ import { objectionTo } from './command-checks.js';
 const MOST_ARGUMENT_BYTES = 16 * 1024;
 /** The most reads of one connection that wait for their leader together. Later ones wait behind them. */
 const MOST_WAITING = 512;
+/** This many commands of a pipeline are decoded together, so that their keys can be prefetched. */
+const MOST_AHEAD = 16;
 
 /** The part of a session that the short way uses. */
 export interface Reader {
@@ -61,6 +63,8 @@ export class ShortWay implements CallOwner {
   private unconfirmed: FoundRecord[] = [];
   private waiting: WaitingRead[] = [];
   private waitingBytes = 0;
+  /** The current connection's commands that are decoded and not yet taken, with the next one last. */
+  private ahead: Decoded[] = [];
   /** When the last answered read ended. The next one of a pipeline starts then. */
   private endedAt = 0;
 
@@ -88,12 +92,38 @@ export class ShortWay implements CallOwner {
       if (this.unconfirmed.length > 0)
         this.waiting.push({ argv, row, records: this.records, kind: cached.kind });
       else this.answer(reader, this.records, cached.kind, argv === first ? startedAt : this.endedAt);
-      const next = this.hasRoom(out) ? decoder.next() : null;
+      const next = this.hasRoom(out) ? this.next(decoder) : null;
       if (next === null) return this.askLeaders(reader, now, startedAt);
       row = Array.isArray(next) ? this.rowOf(next) : undefined;
       if (row === undefined) return this.leave(reader, next);
       argv = next as string[];
     }
+  }
+
+  private next(decoder: RequestDecoder): Decoded | null {
+    return this.ahead.pop() ?? this.readAhead(decoder);
+  }
+
+  private readAhead(decoder: RequestDecoder): Decoded | null {
+    let next = decoder.next();
+    if (next === null) return null;
+    const ahead: Decoded[] = [];
+    const keys: string[] = [];
+    for (let name = ''; next !== null; next = ahead.length < MOST_AHEAD ? decoder.next() : null) {
+      ahead.push(next);
+      // Any other command, such as AUTH or MULTI, may change the limits for decoding those behind it.
+      if (!Array.isArray(next) || (next[0] !== name && this.rowOf(next) === undefined)) break;
+      if (argumentBytes(next) > MOST_ARGUMENT_BYTES) break;
+      name = next[0];
+      if (next.length > 1) keys.push(next[1]);
+    }
+    if (keys.length > 1) this.host.reads.cached.prefetch(keys);
+    this.ahead = ahead.reverse();
+    return ahead.pop()!;
+  }
+
+  private giveBackAhead(decoder: RequestDecoder): void {
+    if (this.ahead.length > 0) for (const command of this.ahead.splice(0)) decoder.giveBack(command);
   }
 
   private hasRoom(out: ReplyWriter): boolean {
@@ -149,6 +179,7 @@ export class ShortWay implements CallOwner {
     const { keys } = this.call;
     const { cached, checks } = this.host.reads;
     this.records = new Array(keys.count);
+    if (keys.count > 1) cached.prefetch(this.call.command.argv);
     let allBytes = 0;
     for (let i = 0; i < keys.count; i++) {
       const { db, slot, key } = keys.at(i);
@@ -177,11 +208,11 @@ export class ShortWay implements CallOwner {
     const { call } = this;
     const { command, keys, server } = call;
     const { client, decoder, out } = reader;
-    client.lastCommand = command.row.spec.name;
+    client.lastCommand = command.row.name;
     client.lastCommandMs = call.now;
     command.startedAt = startedAt;
     for (let i = 0; i < keys.count; i++) server.hotKeys.counts.read(client.db, keys.at(i).key);
-    const isLone = isLast && keys.count === 1 && decoder.buffered === 0;
+    const isLone = isLast && keys.count === 1 && this.ahead.length === 0 && decoder.buffered === 0;
     if (keys.count > 0) this.host.reads.cached.count(kind, keys.slot, keys.count, isLone);
     call.readAtOnce(records);
     const error = command.reply.errorLine;
@@ -198,6 +229,7 @@ export class ShortWay implements CallOwner {
    * round trip, and here that command would have to wait for theirs.
    */
   private leave({ decoder }: Reader, next: Decoded): Decoded | null {
+    this.giveBackAhead(decoder);
     if (this.unconfirmed.length === 0) return next;
     decoder.giveBack(next);
     for (const { argv } of this.takeWaiting().reverse()) decoder.giveBack(argv);
@@ -212,6 +244,7 @@ export class ShortWay implements CallOwner {
 
   private askLeaders(reader: Reader, now: number, startedAt: number): null {
     const { unconfirmed } = this;
+    this.giveBackAhead(reader.decoder);
     if (unconfirmed.length === 0) return null;
     const reads = this.takeWaiting();
     reader.shortReads = 'waiting';

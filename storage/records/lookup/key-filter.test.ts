@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fnv1a } from '../values/writers.js';
+import { fnv1a } from '../../values/writers.js';
 import { KeyFilter } from './key-filter.js';
 
 function filled(keys: number, mostBytes: number): KeyFilter {
