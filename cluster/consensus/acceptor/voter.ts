@@ -206,7 +206,8 @@ export class Voter {
     const voted = this.wire.readSettled(body);
     if (voted === undefined) return false;
     this.acceptor.whenVoted(voted.slot, voted.ballot, ({ vote }) => {
-      // Two votes are a majority only in the ring for which the leader checked that (`votesFirst`).
+      // Two votes are a majority only in the ring for which the leader checked that (`votesFirst`). It may
+      // have sent its vote in a later epoch, but a change of replicas would have ended its round first.
       if (vote === 'yes' && epoch === this.world.topology().epoch) this.acceptor.held.chosen(voted, false);
     });
     return true;

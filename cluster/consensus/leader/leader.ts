@@ -270,7 +270,8 @@ export abstract class Leader {
 
   private inherit(proposal: Proposal): void {
     const { ballot } = proposal;
-    // Skip this tenure's own earlier rounds. Each was chosen, or the next would not have begun.
+    // Skip this tenure's own earlier rounds. Each was chosen: none is under way here, and a round that ends
+    // unchosen also ends the tenure.
     if (ballot.proposer === this.world.proposer && compareBallots(ballot, this.first) >= 0) return;
     this.inherited.add(proposal);
   }
