@@ -43,6 +43,11 @@ export class Spreader {
   tick(elapsedMs: number): void {
     if (elapsedMs < this.tellNextMs) return;
     this.tellNextMs = elapsedMs + TELL_EVERY_MS;
+    this.tellAll();
+  }
+
+  /** Sends the fact at once to the live peers that have not confirmed it, ahead of any later message. */
+  tellAll(): void {
     for (const peer of this.node.topology.peers) if (this.node.isUp(peer)) this.tellIfBehind(peer);
   }
 

@@ -58,6 +58,8 @@ export class Flushing {
   private begun = 0;
   /** The names of this node's unfinished flushes. */
   private readonly underWay = new Set<string>();
+  /** Why the marks are not on disk. Several peers send the same marks, and each must hear of a failure. */
+  private saveError: Error | null = null;
 
   constructor(
     private readonly node: Peers,
@@ -208,18 +210,28 @@ export class Flushing {
     if (raised.length > 0) {
       for (const db of raised) this.store.readmit(db, this.marks.all[db]);
       this.store.tap?.flushed(raised);
-      this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
+      this.save();
       this.flushed(raised);
       // Forward the marks to all peers, including new members that the flushing node does not know yet and
-      // that might gain slots.
-      this.spreader.hurry();
-    }
-    this.store.whenSettled((error) => {
+      // that might gain slots. They must go ahead of this node's next vote: a leader without them would
+      // take the flushed record for a missing one, and build on an older record of its own.
+      if (this.node.ready) this.spreader.tellAll();
+      else this.spreader.hurry();
+    } else if (this.saveError !== null) this.save();
+    this.store.whenSettled((later) => {
+      const error = later ?? this.saveError;
       done(
         error === null
           ? null
           : `MISCONF Errors writing to disk: ${error.message}; a restart may undo the flush`,
       );
+    });
+  }
+
+  private save(): void {
+    this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
+    this.store.whenSettled((error) => {
+      this.saveError = error;
     });
   }
 

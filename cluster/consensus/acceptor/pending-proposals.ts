@@ -10,17 +10,12 @@ import {
   type RecordStore,
   whenLogged,
 } from '../../../storage/records/index.js';
-import {
-  hasOneWriter,
-  type KeyRecord,
-  LONG_BYTES,
-  SingleRecord,
-  seenOf,
-} from '../../../storage/values/index.js';
+import { type KeyRecord, LONG_BYTES, SingleRecord, seenOf } from '../../../storage/values/index.js';
 import { compareBallots } from '../../paxos/index.js';
 import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord, stateOf } from '../../versions/index.js';
+import { isChainKey } from '../leader/internal-keys.js';
 import {
   changedKeys,
   eachEncoded,
@@ -29,8 +24,8 @@ import {
   rebased,
   sameProposal,
 } from '../proposal.js';
-import { knowsMoreSerial } from '../serial-names.js';
 import { LongProposalPace } from './long-proposal-pace.js';
+import { isOrphan } from './orphans.js';
 import { areMany, FEW_KEYS, isOpen, keyOf, NONE, type Outcome, Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
@@ -283,7 +278,11 @@ export class PendingProposals {
    */
   private mayDecide(held: Pending, entry: RecordEntry): boolean {
     if (held.lacking !== -1) return held.entries[held.lacking].record !== undefined;
-    return held.chosen || this.judge([keyOf(held, entry)], [entry]) !== 'unknown';
+    if (held.chosen) return true;
+    const outcome = this.judge([keyOf(held, entry)], [entry]);
+    if (outcome !== 'flushed') return outcome !== 'unknown';
+    held.isChained ??= held.entries.some(isChainKey);
+    return !held.isChained;
   }
 
   /** Returns the records that this node's pending proposals would give the key. */
@@ -386,7 +385,6 @@ export class PendingProposals {
    */
   private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): Outcome | 'unknown' {
     const { store } = this;
-    let isOrphan = false;
     let isVoid = true;
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
@@ -395,15 +393,9 @@ export class PendingProposals {
       // That proves as much, because a key gets a new writer name after an orphan (`serial-names.ts`). One
       // key decides for all, and outweighs newer versions of the others, which then came after the proposal.
       if (seenOf(own, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
-      // Serial versions in records are chosen. Had this proposal been chosen first, that version's leader
-      // would have built on it; to be chosen later, it would have to have seen that version. Versions that
-      // most replicas have forgotten prove nothing: flushed ones are ignored, and a client's old context
-      // cannot bring back a collected one (`admit-context.ts`). The writer's own earlier ones are all seen.
-      if (own != null && !(hasOneWriter(own) && own.writer === writer))
-        isOrphan ||= knowsMoreSerial(own.context, record.context, store.writers, store.flushedUpTo(db));
       isVoid &&= store.admit(db, record) === null;
     }
-    if (isOrphan) return 'orphan';
+    if (isOrphan(keys, entries, store)) return 'orphan';
     // A flush erases both proofs. The data is the same either way, since merging void records changes
     // nothing, but the replies are not (`Leader.flushed`). No flush voids a chain key or a reply log.
     return isVoid ? 'flushed' : 'unknown';

@@ -16,6 +16,8 @@ export type Outcome = 'chosen' | 'orphan' | 'flushed';
 
 /** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
+  /** Whether it writes a chain key, so that no flushed key decides it. It is found out when first needed. */
+  isChained: boolean | undefined = undefined;
   /**
    * True until the proposal is merged into the records or dropped, and true again if the disk refuses the
    * merged records. Readers of its keys normally wait meanwhile.

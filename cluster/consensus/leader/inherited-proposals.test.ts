@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { INTERNAL_DB } from '../../../storage/records/index.js';
 import type { Proposal } from '../proposal.js';
 import { AcceptorBench, ballot } from '../register.test-support.js';
 import { adoptable, InheritedProposals } from './inherited-proposals.js';
@@ -73,6 +74,19 @@ describe('a new leader proposes again', () => {
   it('no key of an orphan', () => {
     bench.put(B, bench.record('other', 4, bench.otherSerial));
     expect(keysOf(proposal())).toEqual([]);
+  });
+
+  it('the rest of a proposal whose flushed key was rewritten, unless its chain key was too', () => {
+    const { store } = bench;
+    const head = { ...bench.key('{t}head 0', 6), db: INTERNAL_DB };
+    const chained = bench.proposal(ballot(3), bench.key(A, 5), head);
+    bench.put(A, bench.record('after the flush', 9, bench.otherSerial));
+    const entries = [bench.loaded(A), store.pin(INTERNAL_DB, chained.slot, head.key)];
+    store.flushedUpTo = (db) => (db === INTERNAL_DB ? 0 : 7);
+    store.admit = (db, record) => (db === INTERNAL_DB ? record : null);
+    expect(adoptable(chained, entries, store)).toEqual([head]);
+    entries[1].record = bench.record('', 10, bench.otherSerial);
+    expect(adoptable(chained, entries, store)).toEqual([]);
   });
 
   it('the unapplied keys of a chosen proposal', () => {

@@ -1,8 +1,8 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import { compareBallots } from '../../paxos/index.js';
 import { hlcIn } from '../../versions/index.js';
+import { isOrphan } from '../acceptor/orphans.js';
 import { type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
-import { knowsMoreSerial } from '../serial-names.js';
 
 /**
  * A set of undecided proposals from earlier rounds, each with its highest known ballot. A leader must resolve
@@ -79,12 +79,8 @@ export function adoptable(
   const unseen = keys.filter(({ writer, hlc }, i) => hlcIn(contexts[i], writer) < hlc);
   // One dot in the records proves that the whole proposal was chosen, whatever was written afterwards.
   // Otherwise a serial version that it has not seen was chosen without it, and so in its place.
-  const isOrphan =
-    unseen.length === keys.length &&
-    keys.some(({ db, record }, i) =>
-      knowsMoreSerial(contexts[i], record.context, store.writers, store.flushedUpTo(db)),
-    );
+  if (unseen.length === keys.length && isOrphan(keys, entries, store)) return [];
   // A proposal that is no orphan may have been chosen. If it was not, choosing it is still safe, since no
   // other write has come between.
-  return isOrphan ? [] : unseen.filter(({ db, record }) => store.admit(db, record) !== null);
+  return unseen.filter(({ db, record }) => store.admit(db, record) !== null);
 }

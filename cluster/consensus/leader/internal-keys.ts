@@ -23,6 +23,11 @@ export function answerKey(replyLog: RecordEntry, step: number): string {
   return `${replyLog.key} answer ${step}`;
 }
 
+/** Whether the key is one that every proposal of a shard writes (`chain.ts`). */
+export function isChainKey({ db, key }: RecordEntry): boolean {
+  return db === INTERNAL_DB && /^\{[^}]*\}head \d+$/.test(key);
+}
+
 /** Whether the key holds a reply log or one of its long replies. */
 export function isOfReplyLog({ db, key }: RecordEntry): boolean {
   return db === INTERNAL_DB && key.includes('}journal ');

@@ -1,6 +1,6 @@
-// These scenes show the known faults under "Flushes" in cluster/consensus/README.md. Each expects the wrong
-// reply, and the right one without the flush. A mend must change both the scene and that list.
+// A flush erases the dots by which rival leaders decide proposals: see cluster/consensus/README.md.
 import { describe, expect, it } from 'vitest';
+import { Query } from '../../../cluster/keyspace/keyspace-questions.js';
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -10,6 +10,7 @@ const KEY = '{06S}key';
 const SWAP = `SET ${KEY} taken IFEQ free`;
 /** Long enough for a chosen proposal's data rows to be written, ms. */
 const STORED_MS = 200;
+const IN_DOUBT = /^NOQUORUM .*may have been applied/;
 
 const serial = (line: string): string => `KV.AT SERIAL ${line}`;
 const holdsProposal = ({ instance }: SimNode): boolean => instance!.assembly.registers.held.isAnyOpen;
@@ -40,17 +41,14 @@ describe.each([
     until(scene, () => instance!.store.flushedUpTo(COMMANDS_DB) > 0);
   }
 
-  it('a leader swaps a value that a rival has replaced', () => {
+  it('a leader does not swap a value that a rival has replaced', () => {
     const scene = withTwoLeaders('free');
     expect(scene.ask(scene.second, SWAP)).toBe('OK');
     flushUntilHeard(scene, scene.third);
-    expect(scene.ask(scene.first, SWAP)).toBe(isFlushed ? 'OK' : 'nil');
+    expect(scene.ask(scene.first, SWAP)).toBe('nil');
   });
 
-  it.each([
-    ['its own swap', 'first', 'third'],
-    ['a forwarded swap', 'third', 'first'],
-  ] as const)('a beaten leader decides %s', (_, sender, hearer) => {
+  function beatenSwap(sender: 'first' | 'third', hearer: 'first' | 'third'): string {
     const scene = withTwoLeaders('free');
     const { world, first, second, third } = scene;
     const reply = scene.send(scene[sender], SWAP);
@@ -59,10 +57,19 @@ describe.each([
     expect(scene.ask(second, SWAP)).toBe('OK');
     flushUntilHeard(scene, scene[hearer]);
     world.network.mend(first.address, third.address);
-    expect(reply()).toBe(isFlushed ? 'OK' : 'nil');
+    return reply();
+  }
+
+  it('a beaten leader does not acknowledge its own swap', () => {
+    expect(beatenSwap('first', 'third')).toMatch(isFlushed ? IN_DOUBT : /^nil$/);
   });
 
-  it('a leader decides an increment that a rival has completed and overwritten', () => {
+  // This is the known fault of the README: with the flush, the right reply is `nil` or an error.
+  it('a beaten leader of a slot acknowledges a forwarded swap only if a flush has erased the rival', () => {
+    expect(beatenSwap('third', 'first')).toBe(isFlushed ? 'OK' : 'nil');
+  });
+
+  it('a leader does not repeat an increment that a rival has completed and overwritten', () => {
     const scene = withTwoLeaders();
     const { world, first, second, third } = scene;
     const reply = scene.send(first, serial(`INCR ${KEY}`));
@@ -73,10 +80,11 @@ describe.each([
     expect(scene.ask(second, serial(`SET ${KEY} 10`))).toBe('OK');
     world.network.mend(first.address, second.address);
     world.network.mend(second.address, first.address);
-    expect(reply()).toBe(isFlushed ? '11' : '1');
+    expect(reply()).toMatch(isFlushed ? IN_DOUBT : /^1$/);
+    expect(scene.ask(second, serial(`GET ${KEY}`))).toBe('10');
   });
 
-  it('a follower that gets no hint decides an acknowledged write to two databases', () => {
+  it('a follower that gets no hint keeps an acknowledged write to two databases', () => {
     const scene = new ThreeNodes(1, { maxHintsBytes: 0 });
     const { world, first, second, third } = scene;
     const select = `SELECT ${SECOND_DB}`;
@@ -101,6 +109,31 @@ describe.each([
     first.crash();
     third.start();
     world.runFor(2 * NOTICED_MS);
-    expect(scene.ask(second, select, serial(`GET ${KEY}`))).toBe(isFlushed ? 'OK nil' : 'OK kept');
+    expect(scene.ask(second, select, serial(`GET ${KEY}`))).toBe('OK kept');
   });
+});
+
+it('a node confirms a flush mark only once it is stored, however often the mark arrives', () => {
+  const scene = new ThreeNodes(1);
+  const { node } = scene.first.instance!;
+  const marks = JSON.stringify([node.hlc.highest + 1]);
+  const tell = (): string | null | undefined => {
+    let answer: string | null | undefined;
+    node.query(node.topology.peers[0], Query.Flush, marks, (given) => {
+      answer = given;
+    });
+    scene.world.runFor(STORED_MS);
+    return answer;
+  };
+  const stores = [scene.second, scene.third].map(({ instance }) => instance!.store);
+  for (const { engine } of stores) {
+    const batch = engine.batch.bind(engine);
+    engine.batch = () =>
+      Object.assign(batch(), {
+        write: (_: boolean, done: (error: Error) => void) => done(new Error('No space left')),
+      });
+  }
+  expect([tell(), tell()]).toEqual(['0', '0']);
+  for (const { engine } of stores) Reflect.deleteProperty(engine, 'batch');
+  expect(tell()).toBe('1');
 });
