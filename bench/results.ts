@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { WRITERS } from '../compat-tests/programs/failover/writers.js';
 import { installed } from '../compat-tests/programs/list.js';
+import { etcdName, NO_ETCD } from './cas/etcd.js';
 import { missing } from './faults/namespaces.js';
 import { commandsOf, emptied, origin, RESULTS, say } from './report.js';
 
@@ -12,6 +13,7 @@ const command = new Command('npm run bench -- results')
 
 for (const variable of ['NEWEST_REDIS', 'KVROCKS'])
   if (process.env[variable] === undefined) command.error(`Set ${variable}, as bench/README.md describes.`);
+if (etcdName() === undefined) command.error(NO_ETCD);
 const lack = await missing();
 if (lack !== null) command.error(lack);
 if (installed(WRITERS).length < WRITERS.length) command.error('The failovers need all of their programs.');

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type CasFigures, measureCas } from './load.js';
 import { bytesAt, bytesField, fieldOf, numberField } from './protobuf.js';
-import { casTable, medianOf } from './report.js';
+import { casTable } from './report.js';
 import type { Store, StoreClient } from './store.js';
 
 describe('protobuf', () => {
@@ -76,18 +76,12 @@ describe('the table', () => {
   const run = (successes: number): CasFigures => ({
     successes,
     attempts: successes,
-    p50: 1,
     p99: 2,
-    cpu: 50,
+    cpu: 6000 / successes,
   });
 
-  it('shows medians and the spread, and names each workload once', () => {
-    const runs = [run(100), run(300), run(1234)];
-    expect(medianOf(runs).successes).toBe(300);
-    const table = casTable(['etcd', 'RingKV'].map((system) => ({ work: 'swaps', system, runs })));
-    expect(table.split('\n').slice(2)).toEqual([
-      '| swaps | etcd | 300 (100–1,234) | 300 | 1.00, 2.00 | 50 |',
-      '|  | RingKV | 300 (100–1,234) | 300 | 1.00, 2.00 | 50 |',
-    ]);
+  it('shows medians, and compares the systems round by round', () => {
+    const row = { work: 'swaps', ours: [100, 300, 1200].map(run), peers: [50, 600, 400].map(run) };
+    expect(casTable('etcd', [row]).split('\n')[2]).toBe('| swaps | 300 | 2.00 | 2 (2) | 20 (15) |');
   });
 });

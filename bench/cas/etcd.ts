@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { freePorts } from '../../compat-tests/harness/ports.js';
 import { TestProcess } from '../../compat-tests/harness/process.js';
@@ -17,6 +18,14 @@ const Op = { range: 1, put: 2 } as const;
 const Put = { key: 1, value: 2 } as const;
 const Range = { key: 1, kvs: 2 } as const;
 const KEY_VALUE_VALUE = 5;
+
+export const NO_ETCD = 'etcd is not on the PATH: install etcd from conda-forge, or etcd-server from Debian.';
+
+/** Returns a name such as `etcd 3.4`, or undefined if etcd is not installed. */
+export function etcdName(): string | undefined {
+  const version = spawnSync('etcd', ['--version'], { encoding: 'utf8' }).stdout?.match(/\d+\.\d+/);
+  return version ? `etcd ${version[0]}` : undefined;
+}
 
 /**
  * An etcd cluster on this machine with its defaults: every write is in the synced log of a majority before it

@@ -15,7 +15,6 @@ export interface CasFigures {
   /** Writes tried, per second. */
   readonly attempts: number;
   /** Of an attempt, ms. */
-  readonly p50: number;
   readonly p99: number;
   /** CPU time of the system's processes, µs per success. */
   readonly cpu: number;
@@ -201,7 +200,6 @@ class Meter {
     return {
       successes: successes / seconds,
       attempts: latencies.length / seconds,
-      p50: at(0.5),
       p99: at(0.99),
       cpu: (cpu * 1e6) / successes,
     };

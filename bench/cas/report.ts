@@ -1,45 +1,23 @@
 import { median } from '../measure.js';
-import { head, row, whole } from '../report.js';
+import { table, whole } from '../report.js';
 import type { CasFigures } from './load.js';
 
-/** What was measured of one system at one work. */
+/** The rounds of both systems under one load, in the same order. */
 export interface CasRow {
   readonly work: string;
-  readonly system: string;
-  readonly runs: readonly CasFigures[];
+  readonly ours: readonly CasFigures[];
+  readonly peers: readonly CasFigures[];
 }
 
-const HEAD = ['work', 'system', 'successes/s (range)', 'attempts/s', 'p50, p99 ms', 'CPU µs/success'];
-
-/** The table as Markdown. Each work is named in its first row only. */
-export function casTable(rows: readonly CasRow[]): string {
-  return [
-    head(HEAD),
-    ...rows.map((one, i) => rowLine(one.work === rows[i - 1]?.work ? { ...one, work: '' } : one)),
-  ].join('\n');
+export function casTable(peer: string, rows: readonly CasRow[]): string {
+  const heads = ['load', 'writes/s', `times ${peer}`, 'p99, ms (etcd)', 'processor µs (etcd)'];
+  return table(heads, rows.map(cellsOf));
 }
 
-/** The medians of several runs. */
-export function medianOf(runs: readonly CasFigures[]): CasFigures {
-  const of = (field: keyof CasFigures): number => median(runs.map((one) => one[field]));
-  return {
-    successes: of('successes'),
-    attempts: of('attempts'),
-    p50: of('p50'),
-    p99: of('p99'),
-    cpu: of('cpu'),
-  };
-}
-
-function rowLine({ work, system, runs }: CasRow): string {
-  const own = medianOf(runs);
-  const rates = runs.map(({ successes }) => successes);
-  return row([
-    work,
-    system,
-    `${whole(own.successes)} (${whole(Math.min(...rates))}–${whole(Math.max(...rates))})`,
-    whole(own.attempts),
-    `${own.p50.toFixed(2)}, ${own.p99.toFixed(2)}`,
-    whole(own.cpu),
-  ]);
+function cellsOf({ work, ours, peers }: CasRow): string[] {
+  const medians = (field: keyof CasFigures): string[] =>
+    [ours, peers].map((runs) => whole(median(runs.map((run) => run[field]))));
+  const both = (field: keyof CasFigures): string => `${medians(field)[0]} (${medians(field)[1]})`;
+  const ratio = median(ours.map(({ successes }, round) => successes / peers[round].successes));
+  return [work, medians('successes')[0], ratio.toFixed(2), both('p99'), both('cpu')];
 }

@@ -4,15 +4,10 @@ import type { Store, StoreClient, Swap } from './store.js';
 
 const HOST = '127.0.0.1';
 
-/** RingKV nodes with N = 3 and these settings. */
-export async function startRing(
-  count: number,
-  name: string,
-  settings: Record<string, string>,
-): Promise<Store> {
-  const cluster = await RingCluster.start(count, settings);
+export async function startRing(count: number): Promise<Store> {
+  const cluster = await RingCluster.start(count, { appendfsync: 'always' });
   return {
-    name,
+    name: 'RingKV',
     ports: cluster.nodes.map((node) => node.port),
     pids: cluster.nodes.map((node) => node.process.pid),
     client: (n) => RingClient.open(cluster.nodes[n % count].port),

@@ -13,7 +13,7 @@ import {
   pairedRatio,
   sizedByTime,
 } from '../measure.js';
-import { head, Report, whole } from '../report.js';
+import { head, row, savePart, say, table, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
 import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
 import { slowSyncs } from './slow-syncs.js';
@@ -34,7 +34,7 @@ const command = new Command('npm run bench -- work')
   .option('--only <pattern>', 'loads whose titles match', '')
   .option('--beside-one', 'compare with a single node of this build too')
   .option('--no-peers', 'measure RingKV alone')
-  .option('--save <section>', 'the section of RESULTS.md that the table replaces')
+  .option('--save <section>', 'the section of RESULTS.md that the rates replace')
   .parse();
 const options = command.opts<{
   nodes: number;
@@ -61,20 +61,17 @@ try {
   if (options.besideOne) systems.push(await ringkv(1));
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
   await Promise.all(systems.map(warmUp));
-  const report = new Report();
-  report.say(
-    head([
-      'load',
-      'requests/s',
-      ...systems.slice(1).map(({ name }) => `times ${name}`),
-      'µs',
-      "leader's µs",
-      ...COUNTS,
-    ]),
-  );
-  for (const load of WORK_LOADS)
-    if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
-  if (options.save !== undefined) report.save(options.save);
+  const ratios = systems.slice(1).map(({ name }) => `times ${name}`);
+  const heads = ['load', 'requests/s', ...ratios, 'processor µs'];
+  say(head([...heads, "leader's µs", ...COUNTS]));
+  const saved: string[][] = [];
+  for (const load of WORK_LOADS.filter(({ title }) => new RegExp(options.only).test(title))) {
+    const cells = [load.title, ...(await compare(load))];
+    say(row(cells));
+    // The counts guide work on the code, and tell a user nothing.
+    saved.push(cells.slice(0, heads.length));
+  }
+  if (options.save !== undefined) savePart(options.save, table(heads, saved));
 } finally {
   for (const system of Object.values(systems)) await system.stop();
   folder.remove();
