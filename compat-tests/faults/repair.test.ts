@@ -30,6 +30,11 @@ async function set(
   connection.close();
 }
 
+async function proposalsOf(nodes: readonly RingNode[]): Promise<number> {
+  const infos = await Promise.all(nodes.map((node) => node.command('INFO', 'everything')));
+  return infos.reduce((sum, info) => sum + Number(/registers_proposals:(\d+)/.exec(info)![1]), 0);
+}
+
 /** A number from a KV.REPAIR reply, summed over the peers. */
 function figure(reply: string, name: string): number {
   return [...reply.matchAll(new RegExp(`\\r\\n${name}\\r\\n:(\\d+)\\r\\n`, 'g'))].reduce(
@@ -41,8 +46,9 @@ function figure(reply: string, name: string): number {
 describe('KV.REPAIR', () => {
   it.each(CLUSTERS)('refills one of %s that lost its disk', async (layout) => {
     cluster = await startAs(layout, SETTINGS);
-    const [first, , lost] = await leaderFirst(cluster.nodes);
+    const [first, second, lost] = await leaderFirst(cluster.nodes);
     await set(first, KEYS, (key) => `value of ${key}`);
+    const proposedBefore = await proposalsOf([first, second]);
     await lost.process.stop('SIGKILL');
     rmSync(lost.dir, { recursive: true });
     await lost.start();
@@ -52,12 +58,15 @@ describe('KV.REPAIR', () => {
     expect(reply).toContain('$5\r\nstate\r\n$4\r\ndone\r\n');
     // Each shard has two records of its own: the chain key, and the reply log of the first node.
     const records = KEYS.length + 2 * (await connection.figure('ring_shards', 'ring'));
-    expect(figure(reply, 'keys-received')).toBe(records);
+    // The read in `serves` can make a leader propose its chain key, which then arrives without a repair.
+    const hasProposed = (await proposalsOf([first, second])) > proposedBefore;
+    const received = figure(reply, 'keys-received');
+    expect(received).toBeOneOf(hasProposed ? [records - 1, records] : [records]);
     expect(await own(connection, KEYS)).toEqual(KEYS.map((key) => bulk(`value of ${key}`)));
     const again = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '60000');
     expect(figure(again, 'keys-differing')).toBe(0);
     const info = await connection.command('INFO', 'ringkv');
-    expect(info).toContain(`repair_keys_received:${records}\r\n`);
+    expect(info).toContain(`repair_keys_received:${received}\r\n`);
     connection.close();
   });
 
