@@ -61,22 +61,24 @@ export class ReadLease {
   }
 
   /**
-   * Whether this node's records and pending proposals have every write that was acknowledged before this
-   * call. Each call also keeps the lease alive.
+   * Whether this node's records and pending proposals have every write that was acknowledged before the
+   * clocks were read. Each call also keeps the lease alive.
    */
-  isHeld(): boolean {
+  isHeld(
+    elapsedMs: number = this.context.clock.elapsed(),
+    nowMs: number = this.context.clock.now(),
+  ): boolean {
     if (!this.leads) return false;
     const { granted } = this;
     const tenure = this.registers.groupLeader(this.group).steadyTenure;
-    const elapsedMs = this.context.clock.elapsed();
     this.isUsed = true;
     if (elapsedMs - this.renewedMs >= RENEW_MS) this.renewAll();
-    return granted?.tenure === tenure && this.ageOf(granted, elapsedMs) < USED_MS;
+    return granted?.tenure === tenure && this.ageOf(granted, elapsedMs, nowMs) < USED_MS;
   }
 
   /** The monotonic clock stands still in a suspended machine, and the wall clock can be set back. */
-  private ageOf(asked: Asked, elapsedMs: number): number {
-    return Math.max(elapsedMs - asked.elapsedMs, Math.abs(this.context.clock.now() - asked.nowMs));
+  private ageOf(asked: Asked, elapsedMs: number, nowMs: number): number {
+    return Math.max(elapsedMs - asked.elapsedMs, Math.abs(nowMs - asked.nowMs));
   }
 
   private get leads(): boolean {

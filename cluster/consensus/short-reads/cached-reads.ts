@@ -31,6 +31,7 @@ export class CachedReads {
   private isLocal = false;
   private level: Level = DEFAULT;
   private now = 0;
+  private elapsedMs = 0;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology'>,
@@ -40,11 +41,15 @@ export class CachedReads {
     private readonly traffic: Traffic,
   ) {}
 
-  /** Call this after reads have arrived, in the same task as `find`. A lease is checked once for them all. */
-  begin(level: Level, now: number): void {
+  /**
+   * Call this in the same task as `find`, with clocks that were read after the reads had arrived. A lease is
+   * checked once for them all.
+   */
+  begin(level: Level, now: number, elapsedMs: number): void {
     this.group = -1;
     this.level = level;
     this.now = now;
+    this.elapsedMs = elapsedMs;
   }
 
   /** Announces keys that `find` will be asked for next. */
@@ -122,7 +127,7 @@ export class CachedReads {
     const lease = this.leased.leaseAt(group, this.level);
     if (lease === undefined) return NOBODY;
     const leader = topology.firstLive[group];
-    if (leader === SELF) return lease.isHeld() ? SELF : NOBODY;
+    if (leader === SELF) return lease.isHeld(this.elapsedMs, this.now) ? SELF : NOBODY;
     return topology.clusterLevel >= ClusterLevel.ReadChecks && this.areAllWhole ? leader : NOBODY;
   }
 }

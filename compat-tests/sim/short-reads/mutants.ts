@@ -58,7 +58,9 @@ export const shortReadMutants: readonly Mutant[] = [
     }),
   ),
   mutant('levels', 'a read at ALL asks nobody', scenes.levelAll, () =>
-    around(CachedReads.prototype, 'begin', (_, original, ...all: unknown[]) => original(QUORUM, all[1])),
+    around(CachedReads.prototype, 'begin', (_, original, ...all: unknown[]) =>
+      original(QUORUM, ...all.slice(1)),
+    ),
   ),
   mutant(
     'redirects',

@@ -85,7 +85,7 @@ export class ShortWay implements CallOwner {
     const now = server.nowMs();
     const mayBeRedirected = redirects.concerns(client);
     const { cached } = this.host.reads;
-    cached.begin(levelOf(client), now);
+    cached.begin(levelOf(client), now, startedAt);
     for (let argv = first; ; ) {
       this.load(argv, row, client, now);
       if (!this.isAllowed(mayBeRedirected) || !this.findRecords()) return this.leave(reader, argv);
