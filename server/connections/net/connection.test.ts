@@ -49,7 +49,10 @@ beforeEach(() => {
     get: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
   });
   Object.assign(server, { census: { touch: () => {} } });
-  const bursts = new ReplyBursts((run) => run());
+  const bursts = new ReplyBursts(
+    (run) => run(),
+    () => {},
+  );
   connection = new Connection(
     socket,
     session,

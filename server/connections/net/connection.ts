@@ -85,14 +85,27 @@ export class Connection {
     this.client.bytesIn += chunk.length;
     this.server.stats.netIn += chunk.length;
     this.server.stats.socketReads++;
-    this.session.decoder.push(chunk);
+    const { bursts, session } = this;
+    bursts.heard(this.client.id);
+    session.decoder.push(chunk);
+    const key = bursts.isAlone || this.watcher !== null ? undefined : session.keyOfLoneRead();
+    if (key !== undefined) return bursts.addRead(this, key);
+    bursts.runReads();
+    this.runInput(chunk.length);
+  }
+
+  runRead(): void {
+    if (!this.ended && !this.socket.destroyed) this.runInput(0);
+  }
+
+  private runInput(chunkBytes: number): void {
     this.session.pump();
     this.session.decoder.keep();
     this.answer();
     this.session.tidy();
     const { blocked, decoder } = this.session;
     // Pause until the end of the turn, so that other clients are served. Node.js would keep reading.
-    if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0 && !this.paused) {
+    if (chunkBytes >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0 && !this.paused) {
       this.pause();
       this.wake();
     }
@@ -162,7 +175,7 @@ export class Connection {
     const { session } = this;
     if (this.client.closeAfterReply) session.wake();
     else if (session.out.empty) return;
-    else if (this.mayWriteEarly) this.bursts.add(this, this.client.id);
+    else if (this.mayWriteEarly) this.bursts.add(this);
     else session.wake();
   }
 

@@ -53,7 +53,10 @@ export class Listener {
    */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
-  private readonly bursts = new ReplyBursts((run) => this.host.executor.defer(run));
+  private readonly bursts = new ReplyBursts(
+    (run) => this.host.executor.defer(run),
+    (keys) => this.host.reads.cached.prefetch(keys),
+  );
   private accepted = 0;
   private readonly drainingClock: DrainingClock;
 

@@ -4,8 +4,14 @@ import { BURST, ReplyBursts } from './reply-bursts.js';
 function rig() {
   const deferred: (() => void)[] = [];
   const written: number[] = [];
-  const bursts = new ReplyBursts((run) => deferred.push(run));
-  const add = (id: number) => bursts.add({ writeReadyReplies: () => written.push(id) }, id);
+  const bursts = new ReplyBursts(
+    (run) => deferred.push(run),
+    () => {},
+  );
+  const add = (id: number) => {
+    bursts.heard(id);
+    bursts.add({ runRead() {}, writeReadyReplies: () => written.push(id) });
+  };
   return { written, add, endTurn: () => deferred.splice(0).map((run) => run()) };
 }
 

@@ -21,6 +21,8 @@ const MOST_ARGUMENT_BYTES = 16 * 1024;
 const MOST_WAITING = 512;
 /** This many commands of a pipeline are decoded together, so that their keys can be prefetched. */
 const MOST_AHEAD = 16;
+/** A longer input is not decoded to see whether it is a lone read. */
+const MOST_LONE_BYTES = 512;
 
 /** The part of a session that the short way uses. */
 export interface Reader {
@@ -98,6 +100,15 @@ export class ShortWay implements CallOwner {
       if (row === undefined) return this.leave(reader, next);
       argv = next as string[];
     }
+  }
+
+  /** Returns the first key if the reader's whole input is one short read. The read stays in the input. */
+  keyOfLoneRead({ decoder }: Reader): string | undefined {
+    const argv = decoder.buffered <= MOST_LONE_BYTES ? decoder.next() : null;
+    if (argv === null) return undefined;
+    const isLone = decoder.buffered === 0;
+    decoder.giveBack(argv);
+    return isLone && Array.isArray(argv) && this.rowOf(argv)?.hasKeys ? argv[1] : undefined;
   }
 
   private next(decoder: RequestDecoder): Decoded | null {
