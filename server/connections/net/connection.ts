@@ -86,6 +86,8 @@ export class Connection {
     this.server.stats.netIn += chunk.length;
     this.server.stats.socketReads++;
     const { bursts, session } = this;
+    // This chunk must not run along with a waiting read of this connection, ahead of the other reads.
+    if (session.decoder.buffered > 0) bursts.runReads();
     bursts.heard(this.client.id);
     session.decoder.push(chunk);
     const key = bursts.isAlone || this.watcher !== null ? undefined : session.keyOfLoneRead();

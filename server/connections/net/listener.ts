@@ -186,6 +186,7 @@ export class Listener {
     const { server } = this.host;
     const { timeout } = server.settings.values;
     if (timeout === 0) return;
+    this.bursts.runReads();
     const limit = server.nowMs() - timeout * 1000;
     for (const [session, connection] of this.connections) {
       const { client } = connection;
