@@ -210,16 +210,16 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
-  /** Returns the key's entry for a read that uses it at once, and so needs no pin. */
-  entryToRead(db: number, slot: number, key: string): RecordEntry {
+  /** Like `pin`, but faster for a key that clients read again and again. */
+  pinForRead(db: number, slot: number, key: string): RecordEntry {
     this.counters.lookups++;
     countWork();
     const entry = this.cache.getForRead(db, slot, key);
-    if (entry.pins === 0) this.cache.trim();
+    entry.pins++;
     return entry;
   }
 
-  /** Makes `entryToRead` faster for these keys, and changes nothing. */
+  /** Makes `pinForRead` faster for these keys, and changes nothing. */
   prefetch(keys: readonly string[]): void {
     this.cache.readIndex.prefetch(keys);
   }

@@ -63,7 +63,9 @@ export class CachedReads {
     if (group !== this.group) this.checker = this.checkerOf(group);
     this.group = group;
     if (this.checker === NOBODY) return undefined;
-    const entry = this.context.store.entryToRead(db, slot, key);
+    const { store } = this.context;
+    const entry = store.pinForRead(db, slot, key);
+    store.unpin(entry);
     if (!this.isAtHand(entry, this.now)) return undefined;
     return !this.isLocal && entry.record !== null && this.leased.needsWriteBack(entry.record!)
       ? undefined

@@ -147,21 +147,26 @@ export class ReadChecks implements NodePart {
     const isSameRing = body.u32() === topology.epoch;
     const now = clock.now();
     const refused: number[] = [];
+    const asked: { db: number; key: string; a: number; b: number; isLive: number }[] = [];
+    while (body.ok && body.left > 0)
+      asked.push({ db: body.u8(), key: body.latin1(), a: body.u32(), b: body.u32(), isLive: body.u8() });
+    if (!body.finished) return false;
+    store.prefetch(asked.map(({ key }) => key));
     let [group, vouches] = [-1, false];
-    for (let index = 0; body.ok && body.left > 0; index++) {
-      const [db, key, a, b, isLive] = [body.u8(), body.latin1(), body.u32(), body.u32(), body.u8()];
+    for (let index = 0; index < asked.length; index++) {
+      const { db, key, a, b, isLive } = asked[index];
       const slot = slotOf(key);
       if (topology.groupOf(slot) !== group)
         vouches = isSameRing && this.cached.vouchesFor(topology.groupOf(slot));
       group = topology.groupOf(slot);
-      const entry = vouches && body.ok ? store.pin(db, slot, key) : undefined;
+      const entry = vouches ? store.pinForRead(db, slot, key) : undefined;
       if (entry === undefined || !this.cached.isAtHand(entry, now) || !this.isSame(entry, a, b, isLive))
         refused.push(index);
       if (entry !== undefined) this.release(entry);
       this.counters.readsServed++;
     }
-    const out = body.finished ? transport.writer(peer, true) : undefined;
-    if (out === undefined) return body.finished;
+    const out = transport.writer(peer, true);
+    if (out === undefined) return true;
     out.begin();
     out.u8(Message.ReadChecked);
     out.u32(request);
