@@ -72,3 +72,14 @@ it('slow turns behind a pause do not hide it from the clients that are accepted 
   tickFor(450, 150);
   expect(unread.ofClient(now)).toBe(3450);
 });
+
+it('a pause in the middle of a tick ages the clients that are accepted after it', () => {
+  tickFor(500);
+  const tickBeganAt = now;
+  now += 3000 - TICK_MS;
+  unread.tick(tickBeganAt);
+  readSockets();
+  expect(unread.ofClient(now)).toBe(3000);
+  tickFor(150);
+  expect(unread.ofClient(now)).toBe(3150);
+});

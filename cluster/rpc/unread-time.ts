@@ -45,12 +45,15 @@ export class UnreadTime {
     // After a pause, timers may fire before the sockets are read. Deferring makes the update run after those
     // reads.
     this.clock.defer(() => {
-      if (this.acceptingTicks > 1 && stoppedMs - this.stoppedAtPoll < this.stopMs) this.acceptingTicks--;
-      else if (elapsed - this.polledAt >= MIN_PAUSE_MS) {
+      const stopMs = stoppedMs - this.stoppedAtPoll;
+      // A stop in the middle of this tick shows only in `stopMs`, because `elapsed` was read before it.
+      const pauseMs = Number.isFinite(this.polledAt) ? Math.max(elapsed - this.polledAt, stopMs) : 0;
+      if (this.acceptingTicks > 1 && stopMs < this.stopMs) this.acceptingTicks--;
+      else if (pauseMs >= MIN_PAUSE_MS) {
         this.acceptedAllAt = this.polledAt;
         this.stoppedAtAcceptedAll = this.stoppedAtPoll;
-        this.acceptingTicks = stoppedMs > this.stoppedAtPoll ? ACCEPTING_TICKS : 0;
-        this.stopMs = stoppedMs - this.stoppedAtPoll;
+        this.acceptingTicks = stopMs > 0 ? ACCEPTING_TICKS : 0;
+        this.stopMs = stopMs;
       } else {
         this.acceptingTicks = 0;
         this.acceptedAllAt = elapsed;
