@@ -93,8 +93,10 @@ export class Progress {
    * Detects whether the process was suspended or ran a long task since the last tick. Must be called first in
    * each tick of the node.
    */
-  tick(now: number): void {
+  tick(elapsed: number): void {
     const stoppedMs = this.vitals.stoppedMs() - this.stoppedAtTick;
+    // The stop may have come after the caller read the clock. The next tick would take it for a long task.
+    const now = stoppedMs > 0 ? this.clock.elapsed() : elapsed;
     this.stoppedAtTick += stoppedMs;
     if (stoppedMs >= this.requestTimeout()) this.resumedMs = now;
     if (now - this.tickedMs - stoppedMs >= LATE_TICK_MS) this.ownMs = now;
