@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../../services/observe/stats.js';
+import { Bursts } from './bursts.js';
 import { ClientBuffers } from './client-buffers.js';
 import { Connection } from './connection.js';
-import { ReplyBursts } from './reply-bursts.js';
 import { SessionBench } from './session.test-support.js';
 
 let bench: SessionBench;
@@ -49,7 +49,7 @@ beforeEach(() => {
     get: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
   });
   Object.assign(server, { census: { touch: () => {} } });
-  const bursts = new ReplyBursts(
+  const bursts = new Bursts(
     (run) => run(),
     () => {},
   );

@@ -3,9 +3,9 @@ import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
+import type { Bursts } from './bursts.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
 import { Outbox } from './outbox.js';
-import type { ReplyBursts } from './reply-bursts.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
 
@@ -70,7 +70,7 @@ export class Connection {
     private readonly buffers: ClientBuffers,
     /** Runs a function in the next turn of the event loop. */
     defer: (run: () => void) => void,
-    private readonly bursts: ReplyBursts,
+    private readonly bursts: Bursts,
   ) {
     this.client = session.client;
     this.outbox = new Outbox(socket, defer);

@@ -6,13 +6,13 @@ import { Transaction } from '../../execution/exec/index.js';
 import { RequestDecoder } from '../../protocol/resp/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { Admission } from './admission.js';
+import { Bursts } from './bursts.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { ClientBuffers } from './client-buffers.js';
 import { type ClientPorts, clientsThatFit, type Entrance } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining, type DrainingClock, mayStillReply, tellToMove } from './draining.js';
 import { hasToMove } from './outage.js';
-import { ReplyBursts } from './reply-bursts.js';
 import { Session, type SessionHost } from './session.js';
 import { ShortWay } from './short-way.js';
 
@@ -53,7 +53,7 @@ export class Listener {
    */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
-  private readonly bursts = new ReplyBursts(
+  private readonly bursts = new Bursts(
     (run) => this.host.executor.defer(run),
     (keys) => this.host.reads.cached.prefetch(keys),
   );

@@ -12,7 +12,7 @@ interface Replier {
  * wake its reader, which costs the kernel more than a cached read costs this node. Lone reads also run only
  * with their burst: they then share the waits for memory, as those of a pipeline do.
  */
-export class ReplyBursts {
+export class Bursts {
   private readers: Replier[] = [];
   private keys: string[] = [];
   private ready: Replier[] = [];

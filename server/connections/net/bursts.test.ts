@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { BURST, ReplyBursts } from './reply-bursts.js';
+import { BURST, Bursts } from './bursts.js';
 
 function rig() {
   const deferred: (() => void)[] = [];
   const written: number[] = [];
-  const bursts = new ReplyBursts(
+  const bursts = new Bursts(
     (run) => deferred.push(run),
     () => {},
   );
