@@ -151,7 +151,8 @@ export class TombstoneVote {
   private takeNote(body: FrameReader): boolean {
     const count = body.u32();
     if (count * 8 > body.left) return false;
-    const dots = Array.from({ length: count }, () => body.f64());
+    const dots: number[] = [];
+    while (dots.length < count) dots.push(body.f64());
     const forgotten = parseForgotten(body.latin1());
     if (forgotten === undefined) return false;
     this.context.store.forgotten.add(dots);

@@ -203,18 +203,17 @@ export class RecordStore implements CommitHost {
 
   /** Returns the key's entry, creating it if needed. The entry cannot be evicted until `unpin`. */
   pin(db: number, slot: number, key: string): RecordEntry {
-    this.counters.lookups++;
-    countWork();
-    const entry = this.cache.getOrMake(db, slot, key);
-    entry.pins++;
-    return entry;
+    return this.pinned(this.cache.getOrMake(db, slot, key));
   }
 
   /** Like `pin`, but faster for a key that clients read again and again. */
   pinForRead(db: number, slot: number, key: string): RecordEntry {
+    return this.pinned(this.cache.getForRead(db, slot, key));
+  }
+
+  private pinned(entry: RecordEntry): RecordEntry {
     this.counters.lookups++;
     countWork();
-    const entry = this.cache.getForRead(db, slot, key);
     entry.pins++;
     return entry;
   }

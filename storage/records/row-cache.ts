@@ -188,7 +188,7 @@ export class RowCache {
       if (words[word + HASH] === hash && (kind & 0xff) === db && kind !== GONE) {
         const start = at + HEADER_BYTES;
         const length = words[word + LENGTHS] >>> 16;
-        if (length === key.length && bytes.latin1Slice(start, start + length) === key) return place;
+        if (length === key.length && hasAt(bytes, start, key)) return place;
       }
       place = numbers[(at >> 3) + OLDER];
     }
@@ -213,6 +213,12 @@ export function isShort({ record, key, body }: Entry): boolean {
     record.writerCount <= MOST_WRITERS &&
     Math.max(record.payload.length, key.length) <= LONGEST
   );
+}
+
+/** Compares in place, because making a string of the bytes costs more than a usual key's loop. */
+function hasAt(bytes: Buffer, start: number, key: string): boolean {
+  for (let i = 0; i < key.length; i++) if (bytes[start + i] !== key.charCodeAt(i)) return false;
+  return true;
 }
 
 function newSegment(): Segment {
