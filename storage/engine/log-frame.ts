@@ -1,5 +1,4 @@
-import zlib from 'node:zlib';
-import { checksum, countWork, giveBuffer, Slices, takeBuffer } from '../values/index.js';
+import { checksum, countWork, crc32, giveBuffer, Slices, takeBuffer } from '../values/index.js';
 import type { WriteBatch } from './engine.js';
 
 /**
@@ -269,7 +268,7 @@ export function frameLength(header: Buffer): number | undefined {
 /** Parses one frame. Returns undefined if its checksum does not match. */
 export function parseFrame(bytes: Buffer): ReadFrame | undefined {
   const checked = bytes.subarray(CHECKED_FROM);
-  if (bytes.readUInt32LE(8) !== zlib.crc32(checked)) return undefined;
+  if (bytes.readUInt32LE(8) !== crc32(checked)) return undefined;
   return { seq: checked.readUIntLE(0, 6), rows: checked.subarray(6), length: bytes.length };
 }
 

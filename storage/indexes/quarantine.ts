@@ -1,5 +1,5 @@
-import zlib from 'node:zlib';
 import { type DataKey, dataKey, quarantineKey, quarantineRange, type RecordStore } from '../records/index.js';
+import { crc32 } from '../values/index.js';
 
 /** The most damaged records that are kept, because each one uses some memory. */
 const MAX_ROWS = 10_000;
@@ -104,6 +104,6 @@ export class Quarantine {
 }
 
 function heldOf(key: Buffer, value: Buffer): Held {
-  const crc = zlib.crc32(value.subarray(TIME_BYTES));
+  const crc = crc32(value.subarray(TIME_BYTES));
   return { key: Buffer.from(key), bytes: key.length + value.length, crc, sinceMs: value.readDoubleBE(0) };
 }

@@ -1,5 +1,4 @@
-import zlib from 'node:zlib';
-import { keepBuffer, LONG_BYTES, takeBuffer } from '../values/index.js';
+import { crc32, keepBuffer, LONG_BYTES, takeBuffer } from '../values/index.js';
 
 export const CRC_BYTES = 4;
 
@@ -22,7 +21,7 @@ export function newContent(bytes: number): Buffer {
 export function checked(body: Buffer): Buffer {
   const shared = body.length > LONG_BYTES ? rows.get(body) : undefined;
   const value = shared === undefined ? Buffer.allocUnsafe(CRC_BYTES + body.length) : keepBuffer(shared);
-  value.writeUInt32BE(zlib.crc32(body));
+  value.writeUInt32BE(crc32(body));
   if (shared === undefined) value.set(body, CRC_BYTES);
   return value;
 }
@@ -31,7 +30,7 @@ export function checked(body: Buffer): Buffer {
 export function verifiedContent(value: Buffer): Buffer | undefined {
   if (value.length < CRC_BYTES) return undefined;
   const body = value.subarray(CRC_BYTES);
-  return zlib.crc32(body) === value.readUInt32BE(0) ? body : undefined;
+  return crc32(body) === value.readUInt32BE(0) ? body : undefined;
 }
 
 /** Thrown when a row that the node cannot run without is damaged. */

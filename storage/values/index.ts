@@ -11,6 +11,8 @@ export {
   type Origin,
   type Pages,
 } from './body-head.js';
+export { checksum, crc32 } from './bytes/checksum.js';
+export { Slices } from './bytes/slices.js';
 export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {
@@ -209,7 +211,6 @@ export {
 export { RecordScratch } from './record-scratch.js';
 export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-record.js';
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
-export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';
 export {
   beforeLongBuffer,

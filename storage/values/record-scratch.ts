@@ -1,5 +1,5 @@
+import { Slices } from './bytes/slices.js';
 import { encodedBytes, encodeRecord, type KeyRecord } from './record.js';
-import { Slices } from './slices.js';
 import type { WriterTable } from './writers.js';
 
 /** Records up to this many bytes are encoded into a reused buffer of exactly their length. */

@@ -1,11 +1,11 @@
 import { isHeadLayout } from './body-head.js';
+import { checksum } from './bytes/checksum.js';
 import { isLayout } from './collections/collection.js';
 import { bytesOf, decodeChunks, LargeVersion } from './collections/collection-version.js';
 import { highestOf, hlcIn, placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
 import { hasOneWriter, SingleRecord } from './single-record.js';
-import { checksum } from './slices.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from './stamps.js';
 import {
   COUNTER,

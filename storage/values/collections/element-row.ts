@@ -1,6 +1,5 @@
-import zlib from 'node:zlib';
+import { checksum, crc32 } from '../bytes/checksum.js';
 import type { Version } from '../key-record.js';
-import { checksum } from '../slices.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, STRING } from '../version-type.js';
 import { countWork } from '../work.js';
@@ -98,7 +97,7 @@ export function unpackDifferences(
  * belongs.
  */
 export function checksumOf(bytes: Buffer, seed: number): number {
-  return zlib.crc32(bytes, seed);
+  return crc32(bytes, seed);
 }
 
 /** Decodes one element of a large collection. Returns undefined if it is damaged. */

@@ -1,4 +1,4 @@
-import zlib from 'node:zlib';
+import { crc32 } from '../bytes/checksum.js';
 import { giveBuffer, takeBuffer } from '../spare-buffers.js';
 import { WRITER_BYTES, type WriterTable } from '../writers.js';
 
@@ -71,7 +71,7 @@ export class PageWriter {
     this.need(this.named.length * WRITER_BYTES + 2);
     for (const writer of this.named) this.at += this.writers.bytes(writer).copy(this.bytes, this.at);
     const end = this.bytes.writeUInt16BE(this.named.length, this.at);
-    this.view.setUint32(0, zlib.crc32(this.bytes.subarray(CRC_BYTES, end), seed));
+    this.view.setUint32(0, crc32(this.bytes.subarray(CRC_BYTES, end), seed));
     return this.bytes.subarray(0, end);
   }
 
@@ -156,7 +156,7 @@ export class PageReader {
    */
   static of(row: Buffer | undefined, seed: number, writers: WriterTable): PageReader | undefined {
     if (row === undefined || row.length < CRC_BYTES + 2) return undefined;
-    if (row.readUInt32BE(0) !== zlib.crc32(row.subarray(CRC_BYTES), seed)) return undefined;
+    if (row.readUInt32BE(0) !== crc32(row.subarray(CRC_BYTES), seed)) return undefined;
     return PageReader.ofSound(row, writers);
   }
 

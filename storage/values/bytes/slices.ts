@@ -1,7 +1,7 @@
-import zlib from 'node:zlib';
-
 /** Copying up to this many bytes is cheaper than making a `Buffer` for them. */
 const SHORT_BYTES = 1024;
+/** A loop copies up to this many bytes, such as a usual key, faster than a native call. */
+const LOOPED_BYTES = 48;
 
 /**
  * Lends buffers of an exact length. Up to `SHORT_BYTES`, they share one piece of memory, so each buffer is
@@ -20,14 +20,9 @@ export class Slices {
 
   of(bytes: Buffer, start: number, end: number): Buffer {
     if (end - start > SHORT_BYTES) return bytes.subarray(start, end);
-    bytes.copy(this.room, 0, start, end);
+    const { room } = this;
+    if (end - start > LOOPED_BYTES) bytes.copy(room, 0, start, end);
+    else for (let at = start; at < end; at++) room[at - start] = bytes[at];
     return this.blank(end - start);
   }
-}
-
-const checked = new Slices();
-
-/** The CRC-32 of a part of a buffer. */
-export function checksum(bytes: Buffer, start: number, end: number, seed = 0): number {
-  return zlib.crc32(checked.of(bytes, start, end), seed);
 }
