@@ -78,9 +78,10 @@ export class PulseState {
    */
   noteRunning(): number {
     const { cells } = this;
-    const now = monotonicMs();
     const stopped = Atomics.load(cells, STOPPED);
     const ranAt = Atomics.load(cells, RAN_AT);
+    // Read the clock last, or a reading from before a stop could set `RAN_AT` back and count it twice.
+    const now = monotonicMs();
     // Both threads resume together. Count the stop before updating `RAN_AT`, or the other thread could miss
     // it.
     if (ranAt > 0n && now - ranAt >= STOP_MS)
