@@ -1,7 +1,8 @@
 import zlib from 'node:zlib';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { checksum, crc32 } from './checksum.js';
 
+const slow = vi.spyOn(zlib, 'crc32');
 const BYTES = Buffer.from(Array.from({ length: 70_000 }, (_, i) => (i * i) % 251));
 
 it.each([0, 1, 2 ** 31, 2 ** 32 - 1])(
@@ -15,3 +16,9 @@ it.each([0, 1, 2 ** 31, 2 ** 32 - 1])(
     }
   },
 );
+
+it('a long input does not fall back to zlib', () => {
+  slow.mockClear();
+  crc32(BYTES);
+  expect(slow).not.toHaveBeenCalled();
+});
