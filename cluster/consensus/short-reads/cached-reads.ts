@@ -32,6 +32,7 @@ export class CachedReads {
   private level: Level = DEFAULT;
   private now = 0;
   private elapsedMs = 0;
+  private areTogether = false;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology'>,
@@ -46,10 +47,22 @@ export class CachedReads {
    * checked once for them all.
    */
   begin(level: Level, now: number, elapsedMs: number): void {
-    this.group = -1;
+    if (!this.areTogether || level !== this.level) this.group = -1;
     this.level = level;
     this.now = now;
     this.elapsedMs = elapsedMs;
+  }
+
+  /**
+   * Runs several connections' reads of these keys. They have all arrived, and no message comes between them,
+   * so they share the check of a lease as the reads of one pipeline do.
+   */
+  together(keys: readonly string[], run: () => void): void {
+    this.prefetch(keys);
+    this.group = -1;
+    this.areTogether = true;
+    run();
+    this.areTogether = false;
   }
 
   /** Announces keys that `find` will be asked for next. */

@@ -6,7 +6,7 @@ function rig() {
   const written: number[] = [];
   const bursts = new Bursts(
     (run) => deferred.push(run),
-    () => {},
+    (_keys, run) => run(),
   );
   const add = (id: number) => {
     bursts.heard(id);

@@ -23,7 +23,7 @@ export class Bursts {
 
   constructor(
     private readonly defer: (run: () => void) => void,
-    private readonly prefetch: (keys: readonly string[]) => void,
+    private readonly together: (keys: readonly string[], run: () => void) => void,
   ) {}
 
   heard(clientId: number): void {
@@ -63,8 +63,9 @@ export class Bursts {
     const { readers, keys } = this;
     if (readers.length === 0) return;
     [this.readers, this.keys] = [[], []];
-    this.prefetch(keys);
-    for (const reader of readers) reader.runRead();
+    this.together(keys, () => {
+      for (const reader of readers) reader.runRead();
+    });
   }
 
   write(): void {

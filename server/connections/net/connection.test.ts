@@ -51,7 +51,7 @@ beforeEach(() => {
   Object.assign(server, { census: { touch: () => {} } });
   const bursts = new Bursts(
     (run) => run(),
-    () => {},
+    (_keys, run) => run(),
   );
   connection = new Connection(
     socket,

@@ -190,7 +190,7 @@ export class ShortWay implements CallOwner {
     const { keys } = this.call;
     const { cached, checks } = this.host.reads;
     this.records = new Array(keys.count);
-    if (keys.count > 1) cached.prefetch(this.call.command.argv);
+    if (keys.count > 1) cached.prefetch(this.call.command.argv.slice(1));
     let allBytes = 0;
     for (let i = 0; i < keys.count; i++) {
       const { db, slot, key } = keys.at(i);
