@@ -1,7 +1,5 @@
 /** Copying up to this many bytes is cheaper than making a `Buffer` for them. */
 const SHORT_BYTES = 1024;
-/** A loop copies up to this many bytes, such as a usual key, faster than a native call. */
-const LOOPED_BYTES = 48;
 
 /**
  * Lends buffers of an exact length. Up to `SHORT_BYTES`, they share one piece of memory, so each buffer is
@@ -20,9 +18,7 @@ export class Slices {
 
   of(bytes: Buffer, start: number, end: number): Buffer {
     if (end - start > SHORT_BYTES) return bytes.subarray(start, end);
-    const { room } = this;
-    if (end - start > LOOPED_BYTES) bytes.copy(room, 0, start, end);
-    else for (let at = start; at < end; at++) room[at - start] = bytes[at];
+    bytes.copy(this.room, 0, start, end);
     return this.blank(end - start);
   }
 }
