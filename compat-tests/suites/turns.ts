@@ -1,8 +1,8 @@
 /** Each long test runs in one of so many turns of CI, */
-export const TURNS = 24;
+export const TURNS = 48;
 
 /** and each slow file and each mutant in one of so many. It divides `TURNS`. */
-export const SHORT_CYCLE = 6;
+export const SHORT_CYCLE = 12;
 
 /** Undefined outside CI, where nothing waits for its turn. */
 export function currentTurn(text = process.env['CI_TURN']): number | undefined {
