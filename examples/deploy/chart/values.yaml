@@ -25,7 +25,7 @@ zones: false
 tolerations: []
 
 # The name of the Service for apps. The pods, and the Service that names them, are called after the release.
-# Empty: RELEASE-client, or ringkv for the release rk. An installed release keeps its name: see docs/upgrading.md.
+# Empty: RELEASE-client, or ringkv for the release rk. An installed release keeps its name: see docs/deploying.md.
 service: ''
 
 storage:

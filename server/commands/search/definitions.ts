@@ -60,7 +60,9 @@ export function creationObjection(server: ServerContext, argv: readonly string[]
   if (topology.ring.regrouping && topology.ring.phase === 'sealed')
     return 'TRYAGAIN the cluster is switching between sharded and unsharded mode';
   if (topology.unsharded) return null;
-  const advice = topology.alone ? 'start the node without sharding yes or consensus' : 'see ringkv unshard';
+  const advice = topology.alone
+    ? 'start the node without sharding dynamo or consensus'
+    : 'see ringkv unshard';
   return `ERR a sharded cluster cannot have search indexes: ${advice}`;
 }
 
