@@ -141,3 +141,22 @@ describe('the record cache', () => {
     expect(process.memoryUsage().heapUsed - before).toBeLessThan(1.5 * cache.bytes);
   });
 });
+
+it('frees removed entries while nothing has to be evicted', async () => {
+  setFlagsFromString('--expose-gc');
+  const cache = cacheOf(10_000);
+  make(cache, 'ab');
+  cache.pack(1);
+  const passThrough = () => {
+    const entries = Array.from({ length: 1000 }, (_, i) => cache.getOrMake(0, 0, `job ${i}`));
+    for (const entry of entries) cache.remove(entry);
+    return entries.map((entry) => new WeakRef(entry));
+  };
+  const removed = passThrough();
+  cache.tick();
+  cache.tick();
+  await new Promise(setImmediate);
+  runInNewContext('gc')();
+  expect(removed.filter((one) => one.deref() !== undefined).length).toBeLessThan(10);
+  expect(kept(cache)).toContain('b');
+});

@@ -230,6 +230,7 @@ export class RecordCache {
   private hand: Iterator<RecordEntry> = [].values();
   /** The database whose entries the clock hand is passing over. */
   private handDb = -1;
+  private hasHandMoved = false;
   /**
    * False if no entry says that its key has no record, other than those that the running sweep will visit.
    */
@@ -388,6 +389,9 @@ export class RecordCache {
 
   tick(): void {
     this.sweeps.next();
+    // An iterator that stands still keeps each table that its Map has replaced since, with all entries.
+    if (!this.hasHandMoved) this.hand.next();
+    this.hasHandMoved = false;
   }
 
   /**
@@ -431,6 +435,7 @@ export class RecordCache {
    * Advances the clock hand, wrapping around, and returns the entry under it. The cache must not be empty.
    */
   private next(): RecordEntry {
+    this.hasHandMoved = true;
     for (;;) {
       const { done, value } = this.hand.next();
       if (done !== true) return value;
