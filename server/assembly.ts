@@ -31,6 +31,7 @@ import {
   type OpenDatabase,
   Rest,
   Sampler,
+  setHeapGrowth,
   shrinkHeap,
   systemClock,
   systemRandom,
@@ -39,7 +40,7 @@ import {
 } from './process/index.js';
 import { infoSections } from './services/info/index.js';
 import type { ConflictPolicies, PolicyWatch } from './services/policies/index.js';
-import { memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
+import { heapGrowthWithin, memoryLimitOf, rowCacheBytes, type Settings } from './settings/config/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './settings/tls/index.js';
 import type { HttpPort } from './tools/http/index.js';
 
@@ -376,6 +377,7 @@ export class ServerAssembly {
             'could not return unused memory to the system while idle; the node works normally',
           ),
         ),
+      setGrowth: (percent) => setHeapGrowth(heapGrowthWithin(memoryLimitOf(settings.values)) ?? percent),
       later: (run) => void setImmediate(run),
     });
     let hasTidied = false;

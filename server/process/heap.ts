@@ -8,12 +8,17 @@ import { runInNewContext } from 'node:vm';
  */
 const YOUNG_BYTES = 32 << 20;
 
+/** Sets by how much the old generation grows between collections. With 0, V8 chooses up to 300 %. */
+export function setHeapGrowth(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+}
+
 /**
  * Keeps V8's heap small: the old generation grows by `growthPercent` between collections, and the young one
  * up to `YOUNG_BYTES`.
  */
 export function keepHeapSmall(growthPercent: number): void {
-  setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
+  setHeapGrowth(growthPercent);
   // V8 fixes the young generation's limit at startup, but reads the growth factor each time it grows that
   // space.
   let mayGrow = true;

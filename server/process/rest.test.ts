@@ -10,12 +10,13 @@ const KEYS = 12_000;
 function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
   const bench = new ReplicaStoreBench();
   Object.assign(bench, { cacheBytes: 1 << 30, rowCacheBytes });
-  const node = { bench, heapBytes: 0, collections: 0, turns: [] as (() => void)[] };
+  const node = { bench, heapBytes: 0, collections: 0, growths: [] as number[], turns: [] as (() => void)[] };
   const rest = new Rest({
     store: bench.store,
     rowBytes: () => rowCacheBytes,
     heapBytes: () => node.heapBytes,
     collect: () => void node.collections++,
+    setGrowth: (percent) => void node.growths.push(percent),
     later: (run) => void node.turns.push(run),
   });
   for (let i = 0; i < KEYS; i++)
@@ -42,6 +43,17 @@ it('a node that nobody uses moves its records into the row cache, and collects i
   const reads = bench.reads.length;
   expect(bench.read('key 777')?.trim()).toBe('777');
   expect(bench.reads).toHaveLength(reads);
+});
+
+it('a shrunk heap grows in large steps, until it is large again', () => {
+  const { node, use, wait } = restingNode();
+  wait(100);
+  const growthsAt = (megabytes: number) => {
+    node.heapBytes = megabytes << 20;
+    wait(3, use);
+    return [...node.growths];
+  };
+  expect([30, 150, 170, 400].map(growthsAt)).toEqual([[300], [300], [300, 0], [300, 0]]);
 });
 
 it('a node in use keeps them, also when a client comes in the middle', () => {

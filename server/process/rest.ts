@@ -19,12 +19,20 @@ const MOST_CACHED_BYTES = 32 << 20;
 /** The number of cache entries processed in one turn of the event loop, which takes about 10 ms. */
 const PACKED_AT_ONCE = 5000;
 
+/**
+ * V8 would collect a shrunk heap after each few megabytes that it grows, just when work comes back. So the
+ * heap grows at V8's highest rate until it has gained `GROWN_BYTES`.
+ */
+const REGROWTH_PERCENT = 300;
+
 interface RestHost {
   readonly store: Pick<RecordStore, 'cache' | 'cachedBytes' | 'counters' | 'rows'>;
   /** Returns the size up to which the row cache may be filled. 0 means that no records are moved into it. */
   rowBytes(): number;
   heapBytes(): number;
   collect(): void;
+  /** See `setHeapGrowth`. */
+  setGrowth(percent: number): void;
   later(run: () => void): void;
 }
 
@@ -37,6 +45,7 @@ export class Rest {
   private lookups = 0;
   private quietSeconds = 0;
   private leastBytes: number;
+  private isShrunk = false;
 
   constructor(private readonly host: RestHost) {
     this.leastBytes = host.heapBytes();
@@ -47,8 +56,14 @@ export class Rest {
     this.quietSeconds = this.isUsed ? 0 : this.quietSeconds + 1;
     this.lookups = store.counters.lookups;
     this.leastBytes = Math.min(this.leastBytes, heapBytes());
-    if (this.quietSeconds === QUIET_SECONDS && heapBytes() > this.leastBytes + GROWN_BYTES)
-      this.pack(store.cache.size);
+    if (heapBytes() <= this.leastBytes + GROWN_BYTES) return;
+    if (this.isShrunk) this.setShrunk(false);
+    if (this.quietSeconds === QUIET_SECONDS) this.pack(store.cache.size);
+  }
+
+  private setShrunk(isShrunk: boolean): void {
+    this.isShrunk = isShrunk;
+    this.host.setGrowth(isShrunk ? REGROWTH_PERCENT : 0);
   }
 
   private get isUsed(): boolean {
@@ -62,7 +77,10 @@ export class Rest {
       store.cache.pack(Math.min(left, PACKED_AT_ONCE));
       return later(() => this.pack(left - PACKED_AT_ONCE));
     }
-    if (store.cachedBytes <= MOST_CACHED_BYTES) collect();
+    if (store.cachedBytes <= MOST_CACHED_BYTES) {
+      this.setShrunk(true);
+      collect();
+    }
     this.leastBytes = heapBytes();
   }
 }
