@@ -23,6 +23,7 @@ let tick: () => void;
 let isClockRight: boolean;
 /** Hashes that were handed over. */
 let fieldsSwept: string[];
+let isSpared: boolean;
 let sweeper: Sweeper;
 
 beforeEach(() => {
@@ -36,6 +37,7 @@ beforeEach(() => {
   now = NOW;
   isClockRight = true;
   fieldsSwept = [];
+  isSpared = false;
   sweeper = new Sweeper(
     bench.store,
     clock as unknown as Clock,
@@ -44,7 +46,7 @@ beforeEach(() => {
       fieldsSwept.push(entry.key);
       return fieldsSwept.length > 1;
     },
-    () => false,
+    () => isSpared,
   );
   bench.expires = (expireAt) => sweeper.expects(expireAt);
   // As on a node alone.
@@ -137,15 +139,39 @@ it('loads only a few at a time of many long values that expire together', () => 
   expect(bench.mostBytes).toBeLessThan(2_000_000);
 });
 
-it('reads an empty index twice a minute, and its deleted part once', () => {
+it('reads an empty index twice a minute, and its deleted part once in ten minutes', () => {
   const looks: number[] = [];
   const { iterate } = bench.store;
   bench.store.iterate = (range) => {
     looks.push(parseExpiryKey(Buffer.concat([range.from, dataKey(0, 0, 0, '')])).expireAt);
     return iterate.call(bench.store, range);
   };
-  for (let i = 0; i < 241; i++, now += 250) sweep();
-  expect(looks).toEqual([0, NOW + 29_000, 0]);
+  for (let i = 0; i < 2401; i++, now += 250) sweep();
+  expect(looks).toEqual([0, ...Array.from({ length: 19 }, (_, i) => NOW + 29_000 + i * 30_000), 0]);
+});
+
+it('comes back to a spared key after a minute', () => {
+  bench.put('k', 'v', 1, NOW - 5000);
+  bench.settle();
+  isSpared = true;
+  sweep();
+  isSpared = false;
+  for (let i = 0; i < 239; i++) sweep();
+  expect(sweeper.counters.expired).toBe(0);
+  sweep();
+  expect(sweeper.counters.expired).toBe(1);
+});
+
+it('looks for rows that it has passed as soon as any commit has failed', () => {
+  sweep();
+  bench.expires = () => {};
+  bench.put('k', 'v', 1, NOW - 5000);
+  bench.settle();
+  sweep();
+  expect(sweeper.counters.expired).toBe(0);
+  vi.spyOn(bench.store, 'failedSeq', 'get').mockReturnValue(1);
+  sweep();
+  expect(sweeper.counters.expired).toBe(1);
 });
 
 it('sweeps each key on time, whether it was written before or after a look ahead', () => {

@@ -54,11 +54,13 @@ const PROBE_EVERY_MS = 1000;
  * records are cached.
  */
 const ROWS_PER_SLICE = 512;
+/** Once in this many sweeps, about once a minute, the rows that were left to a write are visited again. */
+const SWEEPS_PER_RETRY = 240;
 /**
- * Once in this many sweeps, about once a minute, the expiry index is read from its very start in case a row
- * was missed.
+ * Every ten minutes the expiry index is read from its very start, in case a row was missed. That passes all
+ * deleted rows that RocksDB still has.
  */
-const SWEEPS_PER_WHOLE_INDEX = 240;
+const SWEEPS_PER_WHOLE_INDEX = 10 * SWEEPS_PER_RETRY;
 /**
  * Maximum number of rows that one sweep for flushed records reads. `BYTES_PER_SWEEP` limits their size. The
  * next sweep continues from there.
@@ -108,8 +110,11 @@ export class Sweeper {
   private nothingBefore = 0;
   /** The time of the expiry index at which the latest sweep started. */
   private sweepingFrom = 0;
+  /** The time of the first row that was left to a write since the last retry. That write may fail. */
+  private retryFrom = Number.POSITIVE_INFINITY;
   private foundExpired = false;
   private sweeps = 0;
+  private failedSeq = 0;
   private flushing = false;
   private stopped = false;
   private probeNextAt = 0;
@@ -233,7 +238,14 @@ export class Sweeper {
   }
 
   private sweepExpired(): void {
+    if (this.sweeps % SWEEPS_PER_RETRY === 0) {
+      this.expects(this.retryFrom);
+      this.retryFrom = Number.POSITIVE_INFINITY;
+    }
     if (this.sweeps++ % SWEEPS_PER_WHOLE_INDEX === 0) this.nothingBefore = 0;
+    // A failed commit leaves rows that a sweep has passed.
+    if (this.store.failedSeq !== this.failedSeq) this.nothingBefore = 0;
+    this.failedSeq = this.store.failedSeq;
     const delayedFrom = this.delays.from;
     const until = Math.min(this.clock.now() - EXPIRY_GRACE_MS, delayedFrom - 1);
     if (until < this.nothingBefore || delayedFrom - 1 === this.nothingBefore) return;
@@ -301,10 +313,11 @@ export class Sweeper {
     if (stateOf(entry).held) return this.expects(expireAt);
     if (record?.siblings.some((version) => firstFieldExpiry(version) === expireAt)) {
       // The index row is removed later, by the write that removes the expired fields.
-      if (!this.sweepFields(entry)) this.expects(expireAt);
+      if (this.sweepFields(entry)) this.retryLater(expireAt);
+      else this.expects(expireAt);
       return;
     }
-    if (this.spares(entry)) return;
+    if (this.spares(entry)) return this.retryLater(expireAt);
     const left = record == null ? undefined : withoutExpired(record, expireAt);
     if (left !== undefined) {
       this.beforeExpiry();
@@ -314,6 +327,10 @@ export class Sweeper {
     // Keep the index row of an unreadable record for a retry, unless the record is lost for good.
     if (record !== undefined || entry.lost) this.store.reindex(entry, row);
     else this.expects(expireAt);
+  }
+
+  private retryLater(expireAt: number): void {
+    this.retryFrom = Math.min(this.retryFrom, expireAt);
   }
 
   private sweepFlushed(): void {
