@@ -22,7 +22,11 @@ const LONGEST = 0xffff;
  * The hash table has at least one chain per this many bytes of the cache, which hold two or three short rows.
  */
 const BYTES_PER_CHAIN = 512;
-const LEAST_CHAINS = 1024;
+/**
+ * The hash table begins with the size for a full cache, up to this many chains (1 MB). Each doubling leaves
+ * old rows in the way of all later lookups.
+ */
+const MOST_FIRST_CHAINS = 1 << 17;
 
 // A row is a header of three doubles and four 32-bit words, then the key and the value. The stamps and the
 // context follow as doubles, if present.
@@ -58,7 +62,7 @@ export class RowCache {
   hits = 0;
   private segments: Segment[] = [];
   /** For each hash chain, the position of its newest row. */
-  private chains = new Float64Array(LEAST_CHAINS);
+  private chains = new Float64Array(1);
   /** The position at which the oldest segment begins. `next` is the position of the next row. */
   private oldest = SEGMENT_BYTES;
   private next = SEGMENT_BYTES;
@@ -75,7 +79,7 @@ export class RowCache {
     if (place === NOWHERE) return undefined;
     this.hits++;
     const { bytes, words, numbers } = this.segmentOf(place);
-    const at = place % SEGMENT_BYTES;
+    const at = offsetOf(place);
     const [word, number] = [at >> 2, at >> 3];
     const lengths = words[word + LENGTHS];
     const payload = at + HEADER_BYTES + (lengths >>> 16);
@@ -117,7 +121,7 @@ export class RowCache {
   }
 
   private invalidate(place: number): void {
-    this.segmentOf(place).words[((place % SEGMENT_BYTES) >> 2) + KIND] = GONE;
+    this.segmentOf(place).words[(offsetOf(place) >> 2) + KIND] = GONE;
   }
 
   private append({ db, key, hash }: Entry, record: SingleRecord): void {
@@ -130,7 +134,7 @@ export class RowCache {
     if (place === NOWHERE) return;
     this.next = place + size;
     const { bytes, words, numbers } = this.segmentOf(place);
-    const at = place % SEGMENT_BYTES;
+    const at = offsetOf(place);
     const [word, number] = [at >> 2, at >> 3];
     const chain = this.chainOf(hash);
     numbers[number + OLDER] = this.chains[chain];
@@ -163,7 +167,8 @@ export class RowCache {
     this.next = this.oldest + this.bytes;
     if (most === 0) return NOWHERE;
     this.segments.push(free ?? newSegment());
-    while (this.bytes > this.chains.length * BYTES_PER_CHAIN) this.addChains();
+    const firstBytes = Math.min(most * SEGMENT_BYTES, MOST_FIRST_CHAINS * BYTES_PER_CHAIN);
+    while (Math.max(this.bytes, firstBytes) > this.chains.length * BYTES_PER_CHAIN) this.addChains();
     return this.next;
   }
 
@@ -182,7 +187,7 @@ export class RowCache {
     let place = this.chains[this.chainOf(hash)];
     while (place >= this.oldest) {
       const { bytes, words, numbers } = this.segmentOf(place);
-      const at = place % SEGMENT_BYTES;
+      const at = offsetOf(place);
       const word = at >> 2;
       const kind = words[word + KIND];
       if (words[word + HASH] === hash && (kind & 0xff) === db && kind !== GONE) {
@@ -213,6 +218,11 @@ export function isShort({ record, key, body }: Entry): boolean {
     record.writerCount <= MOST_WRITERS &&
     Math.max(record.payload.length, key.length) <= LONGEST
   );
+}
+
+/** A place may exceed 32 bits, which makes `%` slow. A mask keeps the low bits of any integer. */
+function offsetOf(place: number): number {
+  return place & (SEGMENT_BYTES - 1);
 }
 
 /** Compares in place, because making a string of the bytes costs more than a usual key's loop. */
