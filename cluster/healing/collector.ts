@@ -40,19 +40,28 @@ interface Source extends RowRange {
   readonly rows: number;
 }
 
-/** A record to collect. This node coordinates its key, and has pinned its entry. */
-export interface Candidate {
-  readonly entry: RecordEntry;
-  readonly record: KeyRecord;
+/**
+ * A record to collect. This node coordinates its key, and has pinned its entry.
+ *
+ * It is a class because V8 would soon allocate such literals in the old generation, where each keeps its
+ * record alive until a full collection.
+ */
+export class Candidate {
+  /** The record's digests, once a message has needed them. They are signed, and so need no allocation. */
+  digestA: number | undefined;
+  digestB: number | undefined;
+  /** True as long as no member has refused this candidate. */
+  agreed = true;
   /**
    * The record's context in the form that `ForgottenDots` stores. It is set once all members have agreed, but
    * not for a record that is only pruned, or on a single node.
    */
-  dots?: readonly number[];
-  /** The record's digests, once a message has needed them. They are signed, and so need no allocation. */
-  digests?: readonly [number, number];
-  /** True as long as no member has refused this candidate. */
-  agreed: boolean;
+  dots: readonly number[] | undefined;
+
+  constructor(
+    readonly entry: RecordEntry,
+    readonly record: KeyRecord,
+  ) {}
 }
 
 /** How a round has failed for a candidate. */
@@ -305,12 +314,13 @@ export abstract class Collector<One extends Candidate> {
     const { writers } = this.context.store;
     for (const candidate of candidates) {
       const { entry, record } = candidate;
-      candidate.digests ??= [digestA(record, writers) | 0, digestB(record, writers) | 0];
+      candidate.digestA ??= digestA(record, writers) | 0;
+      candidate.digestB ??= digestB(record, writers) | 0;
       out.u8(entry.db);
       out.u16(entry.slot);
       out.latin1(entry.key);
-      out.u32(candidate.digests[0] >>> 0);
-      out.u32(candidate.digests[1] >>> 0);
+      out.u32(candidate.digestA >>> 0);
+      out.u32(candidate.digestB >>> 0);
     }
   }
 

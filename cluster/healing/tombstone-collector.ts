@@ -12,7 +12,7 @@ import {
 } from '../../storage/records/index.js';
 import { afterCollecting, isGone, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { type Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from './collector.js';
+import { Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from './collector.js';
 import { tombstoneSince, USUAL_GRACE_MS } from './grace.js';
 import {
   AHEAD_BYTES,
@@ -48,10 +48,15 @@ const NEXT_CLAIM_MS = 5000;
  * A tombstone to forget, or a record whose long context is to be pruned. This node coordinates its key, its
  * grace period is over, and its entry is pinned.
  */
-interface Indexed extends Candidate {
-  /** The key of the candidate's row in the tombstone index. */
-  readonly row: Buffer;
-  readonly since: number;
+class Indexed extends Candidate {
+  /** `row` is the key of the candidate's row in the tombstone index. */
+  constructor(
+    entry: RecordEntry,
+    readonly row: Buffer,
+    readonly since: number,
+  ) {
+    super(entry, entry.record!);
+  }
 }
 
 /**
@@ -139,7 +144,7 @@ export class TombstoneCollector extends Collector<Indexed> {
       else if (isInUse(entry.key) || !this.isDue(entry)) this.leave(since);
       else {
         entry.pins++;
-        candidates.set(entry, { entry, record: entry.record!, row: row.key, since, agreed: true });
+        candidates.set(entry, new Indexed(entry, row.key, since));
         bytes += entry.bytes;
       }
       return bytes < ROUND_BYTES;

@@ -44,13 +44,18 @@ export interface VoteOptions {
   readonly keysInUse: () => (key: string) => boolean;
 }
 
-/** A tombstone that a coordinator wants to forget, or a record whose context it wants to prune. */
-interface Asked {
-  readonly db: number;
-  readonly slot: number;
-  readonly key: string;
-  readonly a: number;
-  readonly b: number;
+/**
+ * A tombstone that a coordinator wants to forget, or a record whose context it wants to prune. It is a class
+ * for the same reason as `Candidate`.
+ */
+class Asked {
+  constructor(
+    readonly db: number,
+    readonly slot: number,
+    readonly key: string,
+    readonly a: number,
+    readonly b: number,
+  ) {}
 }
 
 /** A record that this node has found in a claimed range, by this row of its index. */
@@ -117,13 +122,7 @@ export class TombstoneVote {
   private readKeys(body: FrameReader, count: number, drop: boolean): (reply: Reply) => void {
     const asked: Asked[] = [];
     for (let i = 0; i < count; i++)
-      asked.push({
-        db: body.u8(),
-        slot: body.u16(),
-        key: body.latin1(),
-        a: body.u32() | 0,
-        b: body.u32() | 0,
-      });
+      asked.push(new Asked(body.u8(), body.u16(), body.latin1(), body.u32() | 0, body.u32() | 0));
     return (reply) => this.judgeKeys(asked, drop, reply);
   }
 

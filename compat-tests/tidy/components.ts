@@ -63,7 +63,7 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
   // So does RocksDB's thread.
-  [/^storage\/engine\/rocks-database\.ts$/, /^storage\/values\/free-memory\.ts$/],
+  [/^storage\/engine\/rocks-database\.ts$/, /^storage\/values\/(free-memory|bytes\/slices)\.ts$/],
   // Load the code for RocksDB and files only where the disk is opened.
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
 ];

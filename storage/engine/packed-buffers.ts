@@ -1,3 +1,5 @@
+import type { Slices } from '../values/index.js';
+
 /**
  * A list of buffers packed into one, so that it passes between threads as cheaply as a single buffer:
  *
@@ -94,25 +96,51 @@ export function packInto(room: Buffer, parts: readonly Part[], takesOver: boolea
   return packer.packed;
 }
 
+/** Reads packed buffers one after the other. */
+export class Unpacker {
+  private readonly all: Buffer;
+  private readonly apart: readonly Uint8Array[];
+  private at = 0;
+  private nextApart = 0;
+
+  constructor(packed: Packed) {
+    this.all = typeof packed === 'string' ? Buffer.from(packed, 'latin1') : bufferOf(packed.bytes);
+    this.apart = typeof packed === 'string' ? [] : packed.apart;
+  }
+
+  get isDone(): boolean {
+    return this.at >= this.all.length;
+  }
+
+  /** The size of all buffers, with their marks and padding. */
+  get bytes(): number {
+    return this.apart.reduce((sum, { length }) => sum + length, this.all.length);
+  }
+
+  /** `cutter` makes a buffer of a part of the packed memory. */
+  next(cutter: Cutter): Part {
+    const mark = this.all.readUInt32LE(this.at);
+    const start = this.at + MARK_BYTES;
+    this.at = start;
+    if (mark === ABSENT) return undefined;
+    if (mark === APART) return bufferOf(this.apart[this.nextApart++]);
+    this.at += padded(mark - 2);
+    return cutter.of(this.all, start, start + mark - 2);
+  }
+}
+
+type Cutter = Pick<Slices, 'of'>;
+
+const VIEWS: Cutter = { of: (bytes, start, end) => bytes.subarray(start, end) };
+const COPIES: Cutter = { of: (bytes, start, end) => copyOf(bytes.subarray(start, end)) };
+
 /**
  * Returns the packed buffers as views of the packed memory. With `copies` they are copied out of it, so that
  * they stay valid when that memory is reused.
  */
 export function unpack(packed: Packed, copies = false): Part[] {
-  const all = typeof packed === 'string' ? Buffer.from(packed, 'latin1') : bufferOf(packed.bytes);
-  const apart = typeof packed === 'string' ? [] : packed.apart;
   const parts: Part[] = [];
-  for (let at = 0, next = 0; at < all.length; ) {
-    const mark = all.readUInt32LE(at);
-    at += MARK_BYTES;
-    if (mark === ABSENT) parts.push(undefined);
-    else if (mark === APART) parts.push(bufferOf(apart[next++]));
-    else {
-      const view = all.subarray(at, at + mark - 2);
-      parts.push(copies ? copyOf(view) : view);
-      at += padded(view.length);
-    }
-  }
+  for (const rest = new Unpacker(packed); !rest.isDone; ) parts.push(rest.next(copies ? COPIES : VIEWS));
   return parts;
 }
 

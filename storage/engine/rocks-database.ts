@@ -1,5 +1,6 @@
+import { Slices } from '../values/bytes/slices.js';
 import { freeMemory } from '../values/free-memory.js';
-import { bufferOf, memoryOf, type Packed, unpack } from './packed-buffers.js';
+import { bufferOf, memoryOf, type Packed, Unpacker, unpack } from './packed-buffers.js';
 import { markLogEnds } from './recovery/torn-log.js';
 import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
@@ -49,6 +50,8 @@ const ROWS_AT_ONCE = 200;
 const KEPT_BATCH_BYTES = 4 << 20;
 
 let rocks: RocksBinding;
+/** The binding copies each row at once, so a short one needs no buffer of its own. */
+const [keySlices, valueSlices] = [new Slices(), new Slices()];
 
 /**
  * Runs the calls for one database inside RocksDB's thread. It guards the native binding, which crashes the
@@ -149,12 +152,12 @@ export class RocksDatabase {
   }
 
   private write({ rows, sync, isProbe }: CallOf<'write'>, tell: Tell): void {
-    const parts = unpack(rows);
-    const bytes = bytesOf(parts);
+    const parts = new Unpacker(rows);
+    const { bytes } = parts;
     const memory = memoryOf(rows);
     const batch = this.spareBatch ?? rocks.batch_init(this.db);
     this.spareBatch = null;
-    this.fill(batch, parts, 0, (isFilled) => {
+    this.fill(batch, parts, (isFilled) => {
       if (!isFilled) return tell({ error: CLOSED });
       // Free the packed rows before RocksDB makes another copy of the batch.
       freeMemory(memory);
@@ -167,21 +170,16 @@ export class RocksDatabase {
     });
   }
 
-  private fill(
-    batch: unknown,
-    parts: readonly (Buffer | undefined)[],
-    from: number,
-    done: (isFilled: boolean) => void,
-  ): void {
+  private fill(batch: unknown, parts: Unpacker, done: (isFilled: boolean) => void): void {
     if (this.down !== null) return done(false);
-    const to = Math.min(parts.length, from + 2 * ROWS_AT_ONCE);
-    for (let i = from; i < to; i += 2) {
-      const value = parts[i + 1];
-      if (value === undefined) rocks.batch_del(batch, parts[i]!);
-      else rocks.batch_put(batch, parts[i]!, value.length === 0 ? null : value);
+    for (let i = 0; i < ROWS_AT_ONCE && !parts.isDone; i++) {
+      const key = parts.next(keySlices)!;
+      const value = parts.next(valueSlices);
+      if (value === undefined) rocks.batch_del(batch, key);
+      else rocks.batch_put(batch, key, value.length === 0 ? null : value);
     }
-    if (to === parts.length) done(true);
-    else setImmediate(() => this.fill(batch, parts, to, done));
+    if (parts.isDone) done(true);
+    else setImmediate(() => this.fill(batch, parts, done));
   }
 
   /** The binding drops the result of a compaction, but RocksDB counts a failure as a background error. */

@@ -7,6 +7,8 @@ import type { DataKey } from './key-layout.js';
  */
 const FIRST_PLACES = 1 << 8;
 const MOST_PLACES = 1 << 19;
+/** Each growth moves all cells, and a new table begins every minute. So it grows in few steps. */
+const GROWTH = 4;
 /**
  * The interval (ms) at which a new table is started and the older of the two tables is discarded. A full
  * table causes an extra rotation, so dots may be forgotten sooner.
@@ -35,7 +37,10 @@ export class ForgottenDots {
    * followed by the writer's HLC.
    */
   namesOf(key: Key, { context }: KeyRecord): number[] {
-    return context.map((part, i) => (i % 2 === 0 ? this.nameOf(key, part) : part));
+    // Unlike `map`, a copy keeps its numbers unboxed.
+    const pairs = context.slice();
+    for (let i = 0; i < pairs.length; i += 2) pairs[i] = this.nameOf(key, pairs[i]);
+    return pairs;
   }
 
   add(pairs: readonly number[]): void {
@@ -128,7 +133,7 @@ class Table {
 
   private grow(): void {
     const old = this.cells;
-    this.cells = new Float64Array(2 * old.length);
+    this.cells = new Float64Array(Math.min(GROWTH * old.length, 2 * MOST_PLACES));
     this.count = 0;
     for (let at = 0; at < old.length; at += 2) if (old[at + 1] !== 0) this.raise(old[at], old[at + 1]);
   }

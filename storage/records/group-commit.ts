@@ -14,7 +14,7 @@ import {
   type WriterTable,
 } from '../values/index.js';
 import type { Bodies } from './bodies.js';
-import { isProlonged, neverExpires } from './commit/expiry-rules.js';
+import { hasOneExpiry, isProlonged, neverExpires } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
 import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
 import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
@@ -190,6 +190,8 @@ export class GroupCommit {
     const isInLog = entry.indexed || entry.dirtySeq <= this.committedSeq;
     entry.indexed = isInLog && isProlonged(before, record);
     if (entry.indexed || before === null || neverExpires(before)) return;
+    if (record === null && hasOneExpiry(before))
+      return this.putFirst(this.keys.writeExpiry(before.expireAt, entry), null);
     for (const version of before.siblings) this.dropExpiry(entry, version, record);
   }
 
@@ -203,7 +205,7 @@ export class GroupCommit {
   private dropExpiry(entry: RecordEntry, before: Version, record: KeyRecord | null): void {
     for (const expireAt of expiriesOf(before)) {
       if (record?.siblings.some((version) => expiriesOf(version).includes(expireAt))) continue;
-      this.putFirst(expiryKey(expireAt, this.keyOf(entry)), null);
+      this.putFirst(this.keys.writeExpiry(expireAt, entry), null);
     }
   }
 

@@ -103,6 +103,14 @@ export class DataKeyScratch {
     writeDataKey(out, 0, slot, db, hash, key);
     return out;
   }
+
+  /** Like `write`, for the key's row in the expiry index. */
+  writeExpiry(expireAt: number, { slot, db, hash, key }: DataKey): Buffer {
+    const out = this.slices.blank(9 + DATA_PREFIX_BYTES + key.length);
+    out[0] = EXPIRY;
+    writeDataKey(out, out.writeDoubleBE(expireAt, 1), slot, db, hash, key);
+    return out;
+  }
 }
 
 export interface DataKey {

@@ -12,7 +12,7 @@ import {
 import type { NodeContext } from '../../node-part.js';
 import { ClusterLevel } from '../../ring/index.js';
 import type { FrameWriter } from '../../rpc/index.js';
-import { type Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from '../collector.js';
+import { Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from '../collector.js';
 import type { Grace } from '../grace.js';
 import type { Sweeper } from '../sweeper.js';
 import { AHEAD_BYTES, isSettled, LOADS_AT_ONCE } from '../tombstone-vote.js';
@@ -127,7 +127,7 @@ export class ExpiryCollector extends Collector<Candidate> {
     const visit = (entry: RecordEntry, i: number): boolean => {
       if (!this.isDue(entry, due[i].expireAt, leastMs) || isInUse(entry.key)) return true;
       entry.pins++;
-      candidates.push({ entry, record: entry.record!, agreed: true });
+      candidates.push(new Candidate(entry, entry.record!));
       bytes += entry.bytes;
       return bytes < ROUND_BYTES;
     };

@@ -21,7 +21,7 @@ export function isProlonged(before: KeyRecord | null, after: KeyRecord | null): 
   return after.expireAt === before.expireAt || before.expireAt <= hlcToMs(after.hlc) + EARLY_ROW_MS;
 }
 
-function hasOneExpiry(record: KeyRecord | null): record is SingleRecord {
+export function hasOneExpiry(record: KeyRecord | null): record is SingleRecord {
   if (!(record instanceof SingleRecord)) return false;
   return record.expireAt !== 0 && record.type !== TOMBSTONE && firstFieldExpiry(record) === 0;
 }
