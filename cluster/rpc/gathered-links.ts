@@ -14,7 +14,9 @@ export interface GatheringLink {
 /** Keeps track of the links whose gathered messages a transport has yet to send. */
 export class GatheredLinks<Link extends GatheringLink> {
   private readonly due: Link[] = [];
-  private readonly patient = new Set<Link>();
+  /** The links that have become patient since `timer` was set, and how many still are. */
+  private patient: Link[] = [];
+  private stillPatient = 0;
   private timer: TimerHandle;
 
   constructor(
@@ -27,13 +29,16 @@ export class GatheredLinks<Link extends GatheringLink> {
   add(link: Link, isPatient = false): void {
     if (link.due === 'flush') return;
     if (isPatient) {
-      if (this.patient.size === 0) this.timer = this.clock.setTimer(PATIENT_MS, this.endPatience);
+      if (link.due === 'patient') return;
+      if (this.stillPatient++ === 0) this.timer = this.clock.setTimer(PATIENT_MS, this.endPatience);
       link.due = 'patient';
-      this.patient.add(link);
+      this.patient.push(link);
       return;
     }
-    if (link.due === 'patient' && this.patient.delete(link) && this.patient.size === 0)
+    if (link.due === 'patient' && --this.stillPatient === 0) {
       this.clock.clearTimer(this.timer);
+      this.patient = [];
+    }
     link.due = 'flush';
     if (this.due.push(link) === 1) this.onGathered();
   }
@@ -47,6 +52,6 @@ export class GatheredLinks<Link extends GatheringLink> {
   }
 
   private readonly endPatience = (): void => {
-    for (const link of this.patient) this.add(link);
+    for (const link of this.patient) if (link.due === 'patient') this.add(link);
   };
 }

@@ -517,12 +517,9 @@ const NO_CONTEXT: readonly number[] = [];
 /** Limits repeated checks of a large proposal to this many keys per millisecond on average. */
 const KEYS_PER_MS = 50;
 
-/**
- * Concatenates two lists. The first nearly always has at most one item, and those cases avoid the slow
- * `concat`.
- */
+/** Appends the one item of `alone`, which many keys share as their list. `concat` would be much slower. */
 function plus(list: readonly Pending[], alone: readonly Pending[]): readonly Pending[] {
-  return list.length === 0 ? alone : list.length === 1 ? [list[0], alone[0]] : list.concat(alone);
+  return list.length === 0 ? alone : list.toSpliced(list.length, 0, alone[0]);
 }
 
 function without(list: readonly Pending[], held: Pending): readonly Pending[] | null {

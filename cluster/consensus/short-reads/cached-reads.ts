@@ -61,8 +61,11 @@ export class CachedReads {
     this.prefetch(keys);
     this.group = -1;
     this.areTogether = true;
-    run();
-    this.areTogether = false;
+    try {
+      run();
+    } finally {
+      this.areTogether = false;
+    }
   }
 
   /** Announces keys that `find` will be asked for next. */

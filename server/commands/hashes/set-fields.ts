@@ -15,19 +15,20 @@ function setFields(call: Call, command: string): number | undefined {
   const hash = call.elements(argv[1], HASH);
   const fields = new Map<string, string>();
   for (let i = 2; i < argv.length; i += 2) fields.set(argv[i], argv[i + 1]);
+  const names = [...fields.keys()];
   let added = 0;
-  for (const name of ahead(hash, [...fields.keys()])) if (!hash.has(name)) added++;
+  for (const name of ahead(hash, names)) if (!hash.has(name)) added++;
   call.edit(
     argv[1],
     HASH,
-    Array.from(fields, ([name, to]) => ({ name, to })),
+    names.map((name) => ({ name, to: fields.get(name)! })),
   );
   return added;
 }
 
 /** Removes fields from the command's hash. Each name must exist, and appear only once. */
 export function removeFields(call: Call, names: Iterable<string>): void {
-  const edits = Array.from(names, (name) => ({ name, to: null }));
+  const edits = [...names].map((name) => ({ name, to: null }));
   if (edits.length > 0) call.edit(call.argv[1], HASH, edits);
 }
 

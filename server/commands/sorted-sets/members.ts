@@ -29,7 +29,7 @@ class FewMembers implements Members {
   private readonly all: readonly Scored[];
 
   constructor(set: Elements) {
-    this.all = Array.from(set, ([member, text]): Scored => [member, strtod(text)!]).sort(byScore);
+    this.all = [...set].map(([member, text]): Scored => [member, strtod(text)!]).sort(byScore);
   }
 
   get size(): number {

@@ -84,7 +84,7 @@ export function zadd(call: Call, argv: readonly string[], isIncrement: boolean):
     else changed++;
     scores.set(member, score);
   }
-  const edits = Array.from(scores, ([name, score]): Edit => ({ name, to: storedScore(score) }));
+  const edits = [...scores.keys()].map((name): Edit => ({ name, to: storedScore(scores.get(name)!) }));
   for (const name of again) if (!scores.has(name)) edits.push({ name });
   if (edits.length > 0) call.edit(argv[1], SORTED_SET, edits);
   reply.integer(options.has('ch') ? added + changed : added);

@@ -60,7 +60,7 @@ export class HotKeys {
   tick(elapsedMs: number): void {
     this.counts.tick(elapsedMs);
     for (const keys of this.hot) keys?.clear();
-    const hot = outstanding(this.counts.top(MAX_TOLD), this.counts.perSecond);
+    const hot = this.counts.top(MAX_TOLD, leastHotRate(this.counts.perSecond));
     this.hotCount = hot.length;
     for (const { db, key } of hot) {
       this.hot[db] ??= new Set();
@@ -111,7 +111,11 @@ function together(answers: readonly string[], members: number, count: number): H
 }
 
 function outstanding(rates: readonly ReadRate[], ofAll: number): ReadRate[] {
-  return rates.filter(({ perSecond }) => perSecond >= HOT_PER_SECOND && perSecond >= HOT_SHARE * ofAll);
+  return rates.filter(({ perSecond }) => perSecond >= leastHotRate(ofAll));
+}
+
+function leastHotRate(ofAll: number): number {
+  return Math.max(HOT_PER_SECOND, HOT_SHARE * ofAll);
 }
 
 /** Parses the JSON from `HotKeys.tell`. Returns null if it is malformed. */

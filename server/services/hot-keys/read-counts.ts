@@ -96,10 +96,12 @@ export class ReadCounts {
   }
 
   /** Returns up to `count` of the most read keys, highest rate first. */
-  top(count: number): ReadRate[] {
+  top(count: number, leastPerSecond = 0): ReadRate[] {
     const rates: ReadRate[] = [];
-    for (const { db, key, weight, error, sinceMs } of this.all)
-      if (weight > error) rates.push({ db, key, perSecond: this.rateOf(weight - error, sinceMs) });
+    for (const { db, key, weight, error, sinceMs } of this.all) {
+      const perSecond = this.rateOf(weight - error, sinceMs);
+      if (weight > error && perSecond >= leastPerSecond) rates.push({ db, key, perSecond });
+    }
     return rates.sort((a, b) => b.perSecond - a.perSecond).slice(0, count);
   }
 
