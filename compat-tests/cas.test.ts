@@ -174,8 +174,8 @@ function testsOn(count: number, sharding: 'auto' | 'consensus' | 'yes'): void {
 describe('on one node', () => testsOn(1, 'auto'));
 describe('on three nodes', () => testsOn(3, 'auto'));
 describe('on five sharded nodes', () => testsOn(5, 'consensus'));
-describe('on three Dynamo nodes', { tags: ['long'] }, () => testsOn(3, 'yes'));
-describe('on five Dynamo nodes', () => testsOn(5, 'yes'));
+describe('on three Dynamo nodes', () => testsOn(3, 'yes'));
+describe('on five Dynamo nodes', { tags: ['long'] }, () => testsOn(5, 'yes'));
 
 /**
  * Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what

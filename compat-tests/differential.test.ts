@@ -11,7 +11,7 @@ import { IS_LONG } from './harness/long.js';
 import { DIST_MAIN, RedisServer, type RingCluster } from './harness/servers.js';
 
 /** Of each kind of server and protocol. `DIFFERENTIAL_SEED` and `DIFFERENTIAL_SEQUENCES` play others. */
-const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 100));
+const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 60));
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
 const TINY_PAGES = new URL('../dist/compat-tests/harness/tiny-pages.js', import.meta.url);

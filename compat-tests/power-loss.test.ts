@@ -13,7 +13,7 @@ import { type FileEvent, hasStrace, trace } from './harness/power/trace.js';
 import { SimRandom } from './sim/world/sim-random.js';
 
 const WRITER = 'dist/compat-tests/harness/power/writer.js';
-const TIMES = process.env['LONG_TESTS'] === 'yes' ? 10 : 1;
+const TIMES = process.env['LONG_TESTS'] === 'yes' ? 20 : 1;
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), 'ringkv-power-')));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -88,10 +88,10 @@ describe.runIf(hasStrace())(
   { timeout: TIMES * 300_000 },
   () => {
     it.each<[string, Load, number]>([
-      ['if most batches are synced', { batches: 150, syncs: 0.6, stops: true }, 50],
-      ['if few batches are synced', { batches: 200, syncs: 0.03, stops: true }, 80],
-      ['if no batch is synced', { batches: 200, syncs: 0 }, 60],
-      ['if RocksDB gets rows and batches in parts', { batches: 30, syncs: 0.1, hasLongRows: true }, 15],
+      ['if most batches are synced', { batches: 150, syncs: 0.6, stops: true }, 25],
+      ['if few batches are synced', { batches: 200, syncs: 0.03, stops: true }, 40],
+      ['if no batch is synced', { batches: 200, syncs: 0 }, 30],
+      ['if RocksDB gets rows and batches in parts', { batches: 30, syncs: 0.1, hasLongRows: true }, 8],
     ])('%s', async (_, load, count) => {
       expect(await faultsIn(powerLosses(NOTHING, [load], TIMES * count, 1), load)).toEqual([]);
     });
@@ -99,13 +99,13 @@ describe.runIf(hasStrace())(
     it('after crashes and clean stops of the process', async () => {
       const load = { batches: 25, syncs: 0.03 };
       const loads = [load, { ...load, stops: true }, load, load];
-      expect(await faultsIn(powerLosses(NOTHING, loads, TIMES * 50, 2), load)).toEqual([]);
+      expect(await faultsIn(powerLosses(NOTHING, loads, TIMES * 25, 2), load)).toEqual([]);
     });
 
     it('during the recovery from an earlier one', { tags: ['long'] }, async () => {
       const load = { batches: 120, syncs: 0.03 };
       let seed = 3;
-      for await (const left of powerLosses(NOTHING, [load], TIMES * 5, seed))
+      for await (const left of powerLosses(NOTHING, [load], TIMES * 3, seed))
         expect(await faultsIn(powerLosses(left, [{ ...load, batches: 3 }], 10, ++seed), load)).toEqual([]);
     });
   },

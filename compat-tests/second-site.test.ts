@@ -12,6 +12,7 @@ import { RingCluster, type RingNode } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
 
 const SLOW = { timeout: 180_000 };
+const LONG = { ...SLOW, tags: ['long'] };
 
 let standby: RingCluster;
 let site: RingNode;
@@ -145,7 +146,7 @@ it(
 
 it(
   'a copy that has arrived is loaded whatever the source does, and half a copy is not promoted',
-  SLOW,
+  LONG,
   async () => {
     const [source] = stopped(await RingCluster.start(1)).nodes;
     const move = stopped(Move.of(source, site));
@@ -200,7 +201,7 @@ it('a switch is cancelled if a new copy begins after the comparison', SLOW, asyn
   );
 });
 
-it('a write that exceeds the memory of the site arrives in parts', SLOW, async () => {
+it('a write that exceeds the memory of the site arrives in parts', LONG, async () => {
   const [small] = stopped(await RingCluster.start(1, { 'memory-limit': '384mb' })).nodes;
   await send(site, 'ACL SETUSER copier on >secret +psync +replconf +kv.follow|describe');
   const importer = await stopped(new Move(`redis://copier:secret@127.0.0.1:${site.port}`, small)).follow();

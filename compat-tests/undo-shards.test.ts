@@ -58,7 +58,7 @@ it("six nodes undo a FLUSHALL in the second after a leader's death, from the sam
 
 for (const size of [4, 6])
   it(`one log has the seconds before, during and after a growth from 3 nodes to ${size}`, {
-    tags: size > 4 ? ['long'] : [],
+    tags: ['long'],
     timeout: 60_000 * size,
   }, async () => {
     const { cluster, nodes, dir } = await started(3);

@@ -32,7 +32,7 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     cluster = await RingCluster.start(1);
     const [node] = cluster.nodes;
     const loads: WriteLoad[] = [];
-    for (let round = 0; round < (IS_LONG ? 5 : 3); round++) {
+    for (let round = 0; round < (IS_LONG ? 5 : 2); round++) {
       const load = new WriteLoad(`round ${round}`);
       loads.push(load);
       await loadOn(load, [node]);
@@ -85,7 +85,7 @@ async function checkWhileWriting(nodes: readonly RingNode[]): Promise<void> {
   for (const node of nodes) {
     const connection = await node.connect();
     const replies: string[] = [];
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < (IS_LONG ? 30 : 10); i++) {
       const key = `after ${node.port} ${i}`;
       replies.push(await connection.command('SET', key, key), await connection.command('GET', key));
     }

@@ -17,6 +17,8 @@ import { Tickets } from '../workload/tickets.js';
 import { Workload } from '../workload/workload.js';
 
 const FULL_SIZE = IS_LONG ? 12 : 6;
+/** Only the long stages need an even number of nodes. */
+const GROWN_SIZE = IS_LONG ? FULL_SIZE : 5;
 /** The hash tag of the workload's BullMQ queue. Faults strike its leader. */
 const QUEUE_TAG = '{work}';
 const [OK, NIL] = ['+OK\r\n', '$-1\r\n'];
@@ -199,8 +201,8 @@ describe('three nodes that grow to four give no wrong reply and undo no write', 
   });
 });
 
-describe(`counters and queues stay exact on ${FULL_SIZE} nodes`, () => {
-  stage('while the further nodes join', () => growTo(FULL_SIZE));
+describe('counters and queues stay exact on more nodes', () => {
+  stage('while the further nodes join', () => growTo(GROWN_SIZE));
 
   stage('when a leader is killed', async () => {
     for (let kills = IS_LONG ? 3 : 1; kills > 0; kills--) {

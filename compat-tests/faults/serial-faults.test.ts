@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { failures } from '../../bench/serial/report.js';
 import { trial } from '../../bench/serial/trial.js';
+import { IS_LONG } from '../harness/long.js';
 
 /** `npm run bench -- serial` does the same for minutes. */
-const SECONDS = 15;
+const SECONDS = IS_LONG ? 15 : 10;
 
 describe('random kill -9, SIGSTOP and cut wires under clients of everything that is linearizable', () => {
   // Three nodes are unsharded, and five are in Dynamo mode.

@@ -5,6 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const START_PATIENCE_MS = 20_000;
 
+/** A snapshot (`suites/bundle.ts`) holds only for the Node.js and the options with which it was made. */
+function snapshotFlags(command: string, args: readonly string[], env: Record<string, string>): string[] {
+  const { NODE_OPTIONS, SERVER_SNAPSHOT, BUNDLED_MAIN } = { ...process.env, ...env };
+  const isOurs = args[0] === BUNDLED_MAIN || args[1] === 'server';
+  const fits = command === process.execPath && isOurs && !NODE_OPTIONS;
+  return fits && SERVER_SNAPSHOT ? [`--snapshot-blob=${SERVER_SNAPSHOT}`] : [];
+}
+
 /** A server process of a test's own. Its output is kept for when something goes wrong. */
 export class TestProcess {
   output = '';
@@ -13,7 +21,11 @@ export class TestProcess {
 
   constructor(command: string, args: readonly string[], env: Record<string, string> = {}, cwd?: string) {
     const stdio: StdioOptions = ['ignore', 'pipe', 'pipe'];
-    this.child = spawn(command, args, { cwd, env: { ...process.env, ...env }, stdio });
+    this.child = spawn(command, [...snapshotFlags(command, args, env), ...args], {
+      cwd,
+      env: { ...process.env, ...env },
+      stdio,
+    });
     const keep = (bytes: Buffer): void => {
       this.output += bytes.toString();
     };

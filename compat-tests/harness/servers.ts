@@ -22,11 +22,9 @@ export function temporaryFolder(): { path: string; remove(): void } {
 
 /** `ringkv server` with settings given as environment variables; not waited for. */
 export function spawnRingKV(settings: Record<string, string>, main = MAIN): TestProcess {
-  // A snapshot (`suites/bundle.ts`) holds only for the options with which it was made.
-  const snapshot = process.env['NODE_OPTIONS'] ? undefined : process.env['SERVER_SNAPSHOT'];
   return new TestProcess(
     process.execPath,
-    [...(snapshot ? [`--snapshot-blob=${snapshot}`] : []), main, 'server'],
+    [main, 'server'],
     asEnvironment({ 'log-level': 'info', ...settings }),
   );
 }

@@ -6,7 +6,7 @@ export const PROMISES: Readonly<Record<string, string>> = {
   'It has strings, hashes, lists, sets, sorted sets, streams': 'cases differential',
   'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs and eviction':
     'long-scripts pubsub databases tls acl eviction',
-  'JSON, search and Bloom filters': 'json search-cluster search-libraries aggregate bloom',
+  'JSON, search and Bloom filters': 'json search-cluster aggregate bloom',
   'collection may be larger than memory': 'faults/huge-collection',
   "loads Redis's files or follows a running Redis": 'from-redis saved-files follow',
   'are RDB files': 'backup',

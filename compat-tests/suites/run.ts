@@ -44,6 +44,12 @@ function chooseTurn(): void {
     if (changed.includes(path)) process.stdout.write(`Changed, but left for its turn: ${project} ${path}\n`);
 }
 
+/** The check uses one core, so in CI the tests begin beside it. */
+async function checkPasses(): Promise<boolean> {
+  const [code] = await once(spawn('npm', ['run', '--silent', 'check'], { stdio: 'inherit' }), 'close');
+  return code === 0;
+}
+
 async function passes(projects: readonly string[]): Promise<boolean> {
   const [code] = await once(spawn(process.execPath, vitest(projects), { stdio: 'inherit' }), 'close');
   return code === 0;
@@ -92,5 +98,7 @@ else if (suite === 'fill-cache') {
   installFromConda();
 } else {
   installRedis();
-  process.exitCode = (await (suite === 'quick' ? passes(QUICK) : restPasses())) ? 0 : 1;
+  const isChecked = command !== 'quick' || checkPasses();
+  const isTested = suite === 'quick' ? (await isChecked) && passes(QUICK) : restPasses();
+  process.exitCode = (await isTested) && (await isChecked) ? 0 : 1;
 }

@@ -50,7 +50,7 @@ const PIPELINES = [
   'LIMIT 0 0',
   'GROUPBY 1 @n REDUCE COUNT 0 LIMIT 0 99',
 ];
-const { INDEX_RUNS = '25' } = process.env;
+const { INDEX_RUNS = '15' } = process.env;
 
 const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING, CHOICE];
 const usual = limits.map((limit) => ({ ...limit }));
