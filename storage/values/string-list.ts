@@ -35,7 +35,9 @@ export function packInParts(strings: readonly string[]): TextParts | undefined {
   if (sum > LONG_BYTES && sum > strings.length * LONG) return [`${lengths}\n`].concat(strings);
   // Use `join`, because it produces one flat string in memory.
   if (strings.length === 2) return [lengths, '\n', strings[0], strings[1]].join('');
-  return strings.toSpliced(0, 0, lengths, '\n').join('');
+  const parts = [lengths, '\n'];
+  for (const text of strings) parts.push(text);
+  return parts.join('');
 }
 
 /**

@@ -26,7 +26,8 @@ function parse(argv: readonly string[], incr: boolean): Wanted | string {
   const options = new Set<Option>(incr ? ['incr'] : []);
   let at = 2;
   for (; at < argv.length; at++) {
-    const option = OPTIONS.find((one) => one === argv[at].toLowerCase());
+    const word = argv[at].toLowerCase();
+    const option = OPTIONS.find((one) => one === word);
     if (option === undefined) break;
     options.add(option);
   }

@@ -182,20 +182,22 @@ interface Decoded {
 }
 
 /**
- * A cache of the most recently encoded or decoded collections, newest first, because scripts alternate
- * between a few keys. The cached collections must not be modified.
+ * A cache of the most recently encoded or decoded collections, newest last, because scripts alternate between
+ * a few keys. The cached collections must not be modified.
  */
-const recent: Decoded[] = [];
+let recent: Decoded[] = [];
 
 function remember(one: Decoded): Collection {
   if (one.encoded.length > LONG_BYTES) return one.collection;
-  if (recent.length > 1 && recent[1].encoded.length > SCRATCH.length) recent.length = 1;
-  if (recent.unshift(one) > RECENT_COLLECTIONS) recent.pop();
+  if (recent.length > 1 && recent[recent.length - 2].encoded.length > SCRATCH.length)
+    recent = recent.slice(-1);
+  if (recent.push(one) >= 2 * RECENT_COLLECTIONS) recent = recent.slice(-RECENT_COLLECTIONS);
   return one.collection;
 }
 
 function recall(encoded: string, writers: WriterTable): Collection | undefined {
-  for (const one of recent) if (one.encoded === encoded && one.writers === writers) return one.collection;
+  for (let i = recent.length - 1; i >= 0; i--)
+    if (recent[i].encoded === encoded && recent[i].writers === writers) return recent[i].collection;
   return undefined;
 }
 

@@ -7,6 +7,10 @@ import { dirname, join } from 'node:path';
  */
 export const CALL_OF_THREAD = 20;
 export const RESULTS_OF_CALL = 16;
+/** In words: the offset of `base` in a `lua_State`, the size of a `TValue`, and its type's offset. */
+export const [BASE_OF_THREAD, VALUE_WORDS, TYPE_OF_VALUE] = [3, 4, 2];
+/** In words: the offsets of a `TString`'s length and of its bytes. */
+export const [LENGTH_OF_STRING, TEXT_OF_STRING] = [3, 4];
 
 /** The path of the binary that `build-binary.ts` writes. */
 export function binaryPath(): string {

@@ -155,7 +155,8 @@ function argumentsOf(state: LuaState, L: Pointer): string[] | string {
   const argv = new Array<string>(count);
   for (let i = 1; i <= count; i++) {
     const text =
-      api.lua_type(L, i) === LuaType.number ? numberText(api.lua_tonumber(L, i)) : state.text(L, i);
+      state.givenString(L, i) ??
+      (api.lua_type(L, i) === LuaType.number ? numberText(api.lua_tonumber(L, i)) : undefined);
     if (text === undefined) return 'ERR Lua redis lib command arguments must be strings or integers';
     argv[i - 1] = text;
   }

@@ -1,7 +1,16 @@
 import { countWork, LONG_BYTES } from '../../../../storage/values/index.js';
 import { CallStack, type StackApi } from './call-stack.js';
 import { asWasm, importsOf } from './imports.js';
-import { CALL_OF_THREAD, luaModule, RESULTS_OF_CALL } from './lua-module.js';
+import {
+  BASE_OF_THREAD,
+  CALL_OF_THREAD,
+  LENGTH_OF_STRING,
+  luaModule,
+  RESULTS_OF_CALL,
+  TEXT_OF_STRING,
+  TYPE_OF_VALUE,
+  VALUE_WORDS,
+} from './lua-module.js';
 
 /** An address in the WebAssembly instance's memory, of a Lua state (a thread) or of bytes. */
 export type Pointer = number;
@@ -160,6 +169,7 @@ export class LuaState {
   /** While the script is paused, the Lua thread in which it has paused. */
   thread: Pointer = 0;
   private heap: Buffer;
+  private words: Uint32Array;
   private readonly scratch: Pointer;
   /** The address at which C functions such as `lua_tolstring` store a string's length. */
   private readonly length: Pointer;
@@ -190,6 +200,7 @@ export class LuaState {
     const instance = new WebAssembly.Instance(module, imports);
     this.api = instance.exports as unknown as LuaApi;
     this.heap = Buffer.from(this.api.memory.buffer);
+    this.words = new Uint32Array(this.api.memory.buffer);
     this.api.emscripten_stack_init();
     this.api.__wasm_call_ctors();
     this.stack = new CallStack(this.api);
@@ -299,6 +310,18 @@ export class LuaState {
   text(L: Pointer, index: number): string | undefined {
     const bytes = this.api.lua_tolstring(L, index, this.length);
     return bytes === 0 ? undefined : this.slice(bytes);
+  }
+
+  /**
+   * Returns an argument of the running function if it is a string. `index` must not exceed `lua_gettop`. It
+   * reads Lua's memory, which saves two calls into WebAssembly for each word of a script's commands.
+   */
+  givenString(L: Pointer, index: number): string | undefined {
+    this.fresh();
+    const { words } = this;
+    const value = (words[(L >>> 2) + BASE_OF_THREAD] >>> 2) + (index - 1) * VALUE_WORDS;
+    if (words[value + TYPE_OF_VALUE] !== LuaType.string) return undefined;
+    return this.slice(words[value] + 4 * TEXT_OF_STRING, words[value] + 4 * LENGTH_OF_STRING);
   }
 
   /** Returns the address of the string at stack `index`. It is valid until the next call into Lua. */
@@ -455,9 +478,9 @@ export class LuaState {
     else for (let i = 0; i < text.length; i++) heap[at + i] = text.charCodeAt(i);
   }
 
-  private slice(at: Pointer): string {
+  private slice(at: Pointer, lengthAt = this.length): string {
     const heap = this.fresh();
-    const length = heap.readUInt32LE(this.length);
+    const length = this.words[lengthAt >>> 2];
     this.countCopy(length);
     if (length > SHORT_BYTES)
       return this.isLongText(at, length) ? this.longText : heap.latin1Slice(at, at + length);
@@ -484,7 +507,10 @@ export class LuaState {
    * Returns a valid view of Lua's memory. Growing the memory detaches the old buffer, whose length becomes 0.
    */
   private fresh(): Buffer {
-    if (this.heap.length === 0) this.heap = Buffer.from(this.api.memory.buffer);
+    if (this.heap.length === 0) {
+      this.heap = Buffer.from(this.api.memory.buffer);
+      this.words = new Uint32Array(this.api.memory.buffer);
+    }
     return this.heap;
   }
 }
