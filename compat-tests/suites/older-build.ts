@@ -28,7 +28,9 @@ function buildRelease(variable: string, commit: string): void {
   symlinkSync(resolve('node_modules'), join(path, 'node_modules'));
   // Only `dist` is kept, since a build runs with the libraries of the checkout that tests it.
   const dist = join(path, 'dist');
-  const kept = cached(commit + readFileSync('package-lock.json', 'utf8'), (folder) => {
+  // The project's own entry is left out, so that a new version number costs no build.
+  const libraries = { ...JSON.parse(readFileSync('package-lock.json', 'utf8')).packages, '': null };
+  const kept = cached(commit + JSON.stringify(libraries), (folder) => {
     execFileSync(process.execPath, ['build.js'], { cwd: path, stdio: 'inherit' });
     cpSync(dist, folder, { recursive: true });
   });
