@@ -9,6 +9,7 @@ import { isUnwritten } from '../cluster/replication/index.js';
 import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
+import { DISK_CALLBACKS } from '../storage/engine/index.js';
 import { beforeLongBuffer } from '../storage/values/index.js';
 import {
   BackPressure,
@@ -78,7 +79,7 @@ export interface Opened {
 
 /** Builds and connects the parts of one server: the cluster node, the frontend for clients, and the ports. */
 export class ServerAssembly {
-  private readonly turn = new Turn(systemClock, process.nextTick);
+  private readonly turn = new Turn(systemClock, DISK_CALLBACKS.behind);
   private readonly limitedLog: RateLimitedLog;
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
@@ -101,6 +102,8 @@ export class ServerAssembly {
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.garbage = new Garbage(memoryLimitOf(opened.settings.values));
     this.tableFiles = this.makeTableFiles();
+    // This must be the first callback of its stage.
+    this.turn.addStage('disk', () => this.sendProposalsFirst());
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
@@ -127,6 +130,14 @@ export class ServerAssembly {
     const { folder } = opened.database;
     this.frontend.server.origin.isUndecided = folder.load !== undefined;
     this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
+  }
+
+  /**
+   * A follower's vote takes longer than the leader's own, so it begins first. No frame waits for the leader's
+   * vote anyway: that counts only once it is synced.
+   */
+  private sendProposalsFirst(): void {
+    if (this.cluster.store.hasExpressRows) this.opened.bus.transport.flush();
   }
 
   /** Opens the ports for clients and starts talking to other nodes. Resolves with the client port. */

@@ -13,7 +13,7 @@ export interface GatheringLink {
 
 /** Keeps track of the links whose gathered messages a transport has yet to send. */
 export class GatheredLinks<Link extends GatheringLink> {
-  private readonly due: Link[] = [];
+  private due: Link[] = [];
   /** The links that have become patient since `timer` was set, and how many still are. */
   private patient: Link[] = [];
   private stillPatient = 0;
@@ -45,9 +45,12 @@ export class GatheredLinks<Link extends GatheringLink> {
 
   flush(send: (link: Link) => void): void {
     while (this.due.length > 0) {
-      const link = this.due.shift()!;
-      link.due = null;
-      send(link);
+      const { due } = this;
+      this.due = [];
+      for (const link of due) {
+        link.due = null;
+        send(link);
+      }
     }
   }
 

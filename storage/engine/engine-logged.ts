@@ -243,13 +243,12 @@ export class LoggedEngine implements StorageEngine {
 
   write(frame: LogFrame, sync: boolean, done: Done): void {
     if (!this.isOpen) return this.tell(done, new Error(CLOSED));
-    this.waiting.push({ frame, sync, done });
-    if (!this.writing) this.next();
+    if (this.writing) this.waiting.push({ frame, sync, done });
+    else this.next({ frame, sync, done });
   }
 
-  private next(): void {
+  private next(one = this.waiting.shift()): void {
     this.markReleased();
-    const one = this.waiting.shift();
     this.writing = one !== undefined;
     if (one === undefined) return this.checkIdle();
     const { frame, sync, done } = one;

@@ -18,3 +18,4 @@ export {
   type WriteBatch,
 } from './engine.js';
 export type { LoggedEngine } from './engine-logged.js';
+export { DISK_CALLBACKS } from './log-clock.js';

@@ -8,9 +8,47 @@ export interface LogClock {
   clearTimer(timer: unknown): void;
 }
 
+/**
+ * Callbacks that run when the current synchronous code has returned. A lone write would otherwise need three
+ * calls of `process.nextTick` on each node, and each takes V8 through its runtime.
+ */
+export class Deferred {
+  private waiting: (() => void)[] = [];
+  private willDrain = false;
+
+  readonly add = (run: () => void): void => {
+    this.waiting.push(run);
+    if (this.willDrain) return;
+    this.willDrain = true;
+    process.nextTick(this.drain);
+  };
+
+  /** Runs the callback behind those that wait, or at once if none does. */
+  readonly behind = (run: () => void): void => (this.waiting.length === 0 ? run() : this.add(run));
+
+  /** Runs a callback that comes straight from the event loop, and then what it has deferred. */
+  runAndDrain(run: () => void): void {
+    this.willDrain = true;
+    try {
+      run();
+    } finally {
+      this.drain();
+    }
+  }
+
+  private readonly drain = (): void => {
+    const { waiting } = this;
+    this.waiting = [];
+    this.willDrain = false;
+    for (const run of waiting) run();
+  };
+}
+
+export const DISK_CALLBACKS = new Deferred();
+
 export const SYSTEM_CLOCK: LogClock = {
   elapsed: () => performance.now(),
-  defer: (run) => process.nextTick(run),
+  defer: DISK_CALLBACKS.add,
   setTimer: (ms, run) => setTimeout(run, ms),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
 };

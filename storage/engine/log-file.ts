@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Done } from './engine.js';
+import { DISK_CALLBACKS } from './log-clock.js';
 import { syncFolderNow } from './sync-folder.js';
 
 const ZEROS = Buffer.alloc(256 * 1024);
@@ -81,7 +82,7 @@ export class DiskFile implements LogFile {
   }
 
   sync(done: Done): void {
-    fdatasync(this.fd, done);
+    fdatasync(this.fd, (error) => DISK_CALLBACKS.runAndDrain(() => done(error)));
   }
 
   cut(size: number): void {

@@ -523,5 +523,6 @@ function plus(list: readonly Pending[], alone: readonly Pending[]): readonly Pen
 }
 
 function without(list: readonly Pending[], held: Pending): readonly Pending[] | null {
-  return list.length === 1 ? null : list.toSpliced(list.indexOf(held), 1);
+  if (list.length === 1) return null;
+  return list[0] === held ? list.slice(1) : list.toSpliced(list.indexOf(held), 1);
 }
