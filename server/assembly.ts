@@ -102,8 +102,6 @@ export class ServerAssembly {
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.garbage = new Garbage(memoryLimitOf(opened.settings.values));
     this.tableFiles = this.makeTableFiles();
-    // This must be the first callback of its stage.
-    this.turn.addStage('disk', () => this.sendProposalsFirst());
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
@@ -130,14 +128,6 @@ export class ServerAssembly {
     const { folder } = opened.database;
     this.frontend.server.origin.isUndecided = folder.load !== undefined;
     this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
-  }
-
-  /**
-   * A follower's vote takes longer than the leader's own, so it begins first. No frame waits for the leader's
-   * vote anyway: that counts only once it is synced.
-   */
-  private sendProposalsFirst(): void {
-    if (this.cluster.store.hasExpressRows) this.opened.bus.transport.flush();
   }
 
   /** Opens the ports for clients and starts talking to other nodes. Resolves with the client port. */

@@ -330,6 +330,17 @@ export class Assembly {
     });
   }
 
+  /**
+   * A follower's vote takes longer than the leader's own, so new proposals leave before this node's append.
+   * If other messages wait, all keep their one frame at the end of the turn.
+   */
+  private startRounds(): void {
+    const { transport } = this.context;
+    const { hasGathered } = transport;
+    this.registers.flush();
+    if (!hasGathered && transport.hasGathered) transport.flush();
+  }
+
   private makeRegisters(): Registers {
     const { nodeId, startNumber, settings, saved, turn } = this.inputs;
     return new Registers({
@@ -339,7 +350,7 @@ export class Assembly {
       proposer: proposerName(nodeId, startNumber),
       requestTimeout: settings.requestTimeout,
       saved: saved.registers,
-      plan: turn.addOnDemand('commands', () => this.registers.flush()),
+      plan: turn.addOnDemand('commands', () => this.startRounds()),
       spread: (entry) => this.node.coordinator.shipments.spread(entry),
       confirm: (operation, entries) => this.node.coordinator.confirm(operation, entries),
       repairWith: (peer, slot, done) => {

@@ -25,6 +25,10 @@ export class GatheredLinks<Link extends GatheringLink> {
     private readonly onGathered: () => void,
   ) {}
 
+  get isAnyDue(): boolean {
+    return this.due.length > 0;
+  }
+
   /** Notes that the link gets a message. */
   add(link: Link, isPatient = false): void {
     if (link.due === 'flush') return;

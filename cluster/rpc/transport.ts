@@ -101,6 +101,8 @@ export interface Transport {
    * its messages follow that write. The node calls this at the end of a turn.
    */
   flush(): void;
+  /** Whether any message waits for `flush`. Patient ones do not. */
+  readonly hasGathered: boolean;
   isUp(peer: PeerId): boolean;
   /**
    * True if the peer is connected but its send queue is full, so that `writer` refuses messages without

@@ -177,6 +177,10 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return false;
   }
 
+  get hasGathered(): boolean {
+    return this.gathered.isAnyDue;
+  }
+
   flush(): void {
     this.gathered.flush(flushLink);
   }

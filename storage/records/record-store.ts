@@ -165,11 +165,6 @@ export class RecordStore implements CommitHost {
     return this.committedSeq + this.commits.express.batches;
   }
 
-  /** Whether rows of `putExpress` wait for their batch. */
-  get hasExpressRows(): boolean {
-    return this.commits.express.areWaiting;
-  }
-
   /** The sequence number of the commit that is gathering writes. */
   get currentSeq(): number {
     return this.commits.currentSeq;

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
+import { Message } from '../../../cluster/rpc/messages.js';
 import { ClientLink } from '../commands/client-link.js';
 import { NOTICED_MS, ThreeNodes } from './three-nodes.js';
 
@@ -36,4 +38,16 @@ it('the last write survives a leader that dies before it has announced it', () =
   scene.first.crash(true);
   expect(scene.ask(scene.third, 'GET count')).toBe(String(WRITES));
   expect(scene.ask(scene.second, 'INCR count')).toBe(String(WRITES + 1));
+});
+
+it('a lone proposal leaves before the leader writes its own vote', () => {
+  const { scene } = afterWritesInARow();
+  scene.world.runFor(1000);
+  const wasWriting: boolean[] = [];
+  scene.world.network.meddle = (frame) => {
+    if (frame[LENGTH_BYTES] === Message.Accept) wasWriting.push(scene.first.instance!.store.isWriting);
+    return frame;
+  };
+  scene.ask(scene.first, 'INCR count');
+  expect(wasWriting).toEqual([false, false]);
 });

@@ -84,6 +84,10 @@ export class SimTransport implements Transport, Endpoint {
     return writer.end();
   }
 
+  get hasGathered(): boolean {
+    return this.gathered.isAnyDue;
+  }
+
   flush(): void {
     // A long task earlier in this turn delays the frames.
     if (this.owner.isWorking) return this.owner.enter(() => this.flush());

@@ -82,7 +82,8 @@ const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
 const READING = new DataView(new ArrayBuffer(8));
 /** After encoding, a collection of up to this many bytes is cached in decoded form for the next command. */
 const REMEMBERED_BYTES = 1 << 20;
-const RECENT_COLLECTIONS = 16;
+/** The cache of decoded collections is cut back to this many when it has twice as many. */
+const RECENT_COLLECTIONS = 12;
 const COUNTED = 1;
 const EXPIRES = 2;
 
