@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { leaderFirst } from '../../compat-tests/harness/cluster-sight.js';
+import { leaderFirst, leaderOf } from '../../compat-tests/harness/cluster-sight.js';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { filledKey } from '../fill.js';
 import { benchmark, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
@@ -19,7 +19,7 @@ import {
   VALUE_BYTES,
 } from '../measure.js';
 import { Report, whole } from '../report.js';
-import { others, ringkv, type System } from '../systems.js';
+import { others, type RingSystem, ringkv, type System } from '../systems.js';
 
 const command = new Command('npm run bench -- reads')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
@@ -32,6 +32,7 @@ const options = command.opts<{ rounds: number; seconds: number; only: string }>(
 const KEY = 'key:__rand_int__';
 const HASHES = 10_000;
 const KEYS_AT_ONCE = 500;
+const MOST_TRIES = 3;
 const FIELDS = Array.from({ length: 10 }, (_, i) => [`field${i}`, `value of field ${i}`]).flat();
 const USER = ['app', 'on', '>secret', '~key:*', '~hash:*', '+@all', '-@dangerous', '+config|get'];
 
@@ -53,11 +54,10 @@ async function readEverywhere(system: System, count: number): Promise<void> {
 }
 
 async function startBuild(checkout: string): Promise<System> {
-  // The lead stays, so that the rows at the leader are not measured through a follower.
+  // The lead must not follow the clients that fill the cluster.
   const ring = await ringkv(3, { 'handover-min-writes': '0' }, checkout);
-  const nodes = await leaderFirst(ring.nodes);
   const name: string = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
-  return { ...ring, name, ports: nodes.map(({ port }) => port) };
+  return { ...ring, name };
 }
 
 /** Kvrocks has no users, and so checks no rights. */
@@ -79,13 +79,27 @@ async function prepared(system: System): Promise<System> {
   return { ...system, login: ['--user', 'app', '-a', 'secret'] };
 }
 
-async function play(load: Load, system: System, requests: number): Promise<Figures & { busiest: number }> {
+type Run = Figures & { busiest: number };
+
+async function play(load: Load, system: System, requests: number): Promise<Run> {
   const before = system.pids.map(mainThreadMicros);
   const figures = await load.run(system, requests);
   return {
     ...figures,
     busiest: Math.max(...system.pids.map((pid, i) => mainThreadMicros(pid) - before[i])) / requests,
   };
+}
+
+/** A node that stalls loses the lead. Its clients then go through a follower, so such a run is repeated. */
+async function playAtLeader(load: Load, system: System | RingSystem, requests: number): Promise<Run> {
+  if (!('nodes' in system)) return play(load, system, requests);
+  for (let tries = 0; tries < MOST_TRIES; tries++) {
+    const nodes = await leaderFirst(system.nodes);
+    const run = await play(load, { ...system, ports: nodes.map(({ port }) => port) }, requests);
+    if ((await leaderOf(nodes)) === nodes[0]) return run;
+    process.stderr.write(`The leader of ${system.name} changed during "${load.title}".\n`);
+  }
+  throw new Error(`${system.name} keeps no leader`);
 }
 
 const started: System[] = [];
@@ -104,7 +118,7 @@ try {
     // A peer is one server that waits for no sync, so its writes are not comparable.
     const able = load.title.includes('GET') ? systems : systems.slice(0, 1 + command.args.length);
     const round = sizedByTime(Math.ceil(load.requests / 20), options.seconds, (system: System, requests) =>
-      play(load, system, requests),
+      playAtLeader(load, system, requests),
     );
     // These two rounds compile the code, and find the size of a round.
     await inTurn(able, 2, round);
