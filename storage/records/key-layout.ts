@@ -67,6 +67,8 @@ export function storedDatabases(count: number): number[] {
 
 /** The length of the prefix that precedes the user's key in a data key. */
 export const DATA_PREFIX_BYTES = 8;
+/** In the expiry and tombstone indexes, the kind of row and a time precede the data key. */
+const TIME_PREFIX_BYTES = 9;
 
 /** Writes a data key at `offset` and returns the end offset. `hash` is the key's `fnv1a`. */
 export function writeDataKey(
@@ -106,7 +108,7 @@ export class DataKeyScratch {
 
   /** Like `write`, for the key's row in the expiry index. */
   writeExpiry(expireAt: number, { slot, db, hash, key }: DataKey): Buffer {
-    const out = this.slices.blank(9 + DATA_PREFIX_BYTES + key.length);
+    const out = this.slices.blank(TIME_PREFIX_BYTES + DATA_PREFIX_BYTES + key.length);
     out[0] = EXPIRY;
     writeDataKey(out, out.writeDoubleBE(expireAt, 1), slot, db, hash, key);
     return out;
@@ -149,7 +151,7 @@ export function expiryKey(expireAt: number, dataKeyBytes: Buffer): Buffer {
 }
 
 export function parseExpiryKey(bytes: Buffer): { expireAt: number; data: DataKey } {
-  return { expireAt: bytes.readDoubleBE(1), data: parseDataKey(bytes, 9) };
+  return { expireAt: bytes.readDoubleBE(1), data: parseDataKey(bytes, TIME_PREFIX_BYTES) };
 }
 
 /** Returns the range of expiry index rows with times from `from` to `now`, inclusive (Unix ms). */
@@ -167,7 +169,7 @@ export function tombstoneKey(since: number, dataKeyBytes: Buffer): Buffer {
 
 /** Extracts the data key from a row key of the tombstone index. */
 export function parseTombstoneKey(bytes: Buffer): DataKey {
-  return parseDataKey(bytes, 9);
+  return parseDataKey(bytes, TIME_PREFIX_BYTES);
 }
 
 /** Extracts the slot from a row key of the tombstone index. */
@@ -189,10 +191,10 @@ const NO_KEY = Buffer.alloc(0);
 
 /** Builds a row key that sorts by time. Times are positive, so the bytes of a double sort like the number. */
 function timedKey(prefix: number, time: number, dataKeyBytes: Buffer): Buffer {
-  const out = Buffer.allocUnsafe(9 + dataKeyBytes.length);
+  const out = Buffer.allocUnsafe(TIME_PREFIX_BYTES + dataKeyBytes.length);
   out[0] = prefix;
   out.writeDoubleBE(time, 1);
-  out.set(dataKeyBytes, 9);
+  out.set(dataKeyBytes, TIME_PREFIX_BYTES);
   return out;
 }
 
@@ -203,10 +205,10 @@ interface KeyRange {
 
 function timedRange(prefix: number, until: number): KeyRange {
   const from = Buffer.from([prefix]);
-  const to = Buffer.alloc(10);
+  const to = Buffer.alloc(TIME_PREFIX_BYTES + 1);
   to[0] = prefix;
   to.writeDoubleBE(until, 1);
-  to[9] = 0xff;
+  to[TIME_PREFIX_BYTES] = 0xff;
   return { from, to };
 }
 
