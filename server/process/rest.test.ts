@@ -10,10 +10,18 @@ const KEYS = 12_000;
 function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
   const bench = new ReplicaStoreBench();
   Object.assign(bench, { cacheBytes: 1 << 30, rowCacheBytes });
-  const node = { bench, heapBytes: 0, collections: 0, growths: [] as number[], turns: [] as (() => void)[] };
+  const node = {
+    bench,
+    isCopying: false,
+    heapBytes: 0,
+    collections: 0,
+    growths: [] as number[],
+    turns: [] as (() => void)[],
+  };
   const rest = new Rest({
     store: bench.store,
     rowBytes: () => rowCacheBytes,
+    isCopying: () => node.isCopying,
     heapBytes: () => node.heapBytes,
     collect: () => void node.collections++,
     setGrowth: (percent) => void node.growths.push(percent),
@@ -43,6 +51,16 @@ it('a node that nobody uses moves its records into the row cache, and collects i
   const reads = bench.reads.length;
   expect(bench.read('key 777')?.trim()).toBe('777');
   expect(bench.reads).toHaveLength(reads);
+});
+
+it('a node rests only after a copy between nodes has ended', () => {
+  const { node, bench, wait } = restingNode();
+  node.isCopying = true;
+  wait(100);
+  expect([bench.store.cachedRecords, node.collections]).toEqual([KEYS, 0]);
+  node.isCopying = false;
+  wait(25);
+  expect([bench.store.cachedRecords, node.collections]).toEqual([0, 1]);
 });
 
 it('a shrunk heap grows in large steps, until it is large again', () => {

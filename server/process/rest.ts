@@ -29,6 +29,8 @@ interface RestHost {
   readonly store: Pick<RecordStore, 'cache' | 'cachedBytes' | 'counters' | 'rows'>;
   /** Returns the size up to which the row cache may be filled. 0 means that no records are moved into it. */
   rowBytes(): number;
+  /** Whether data moves between nodes. Its sources look up no keys, but a rest would stall them. */
+  isCopying(): boolean;
   heapBytes(): number;
   collect(): void;
   /** See `setHeapGrowth`. */
@@ -67,7 +69,7 @@ export class Rest {
   }
 
   private get isUsed(): boolean {
-    return this.host.store.counters.lookups - this.lookups >= QUIET_LOOKUPS;
+    return this.host.store.counters.lookups - this.lookups >= QUIET_LOOKUPS || this.host.isCopying();
   }
 
   private pack(left: number): void {
