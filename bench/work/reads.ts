@@ -90,7 +90,7 @@ async function play(load: Load, system: System, requests: number): Promise<Run> 
   };
 }
 
-/** A node that stalls loses the lead. Its clients then go through a follower, so such a run is repeated. */
+/** If the lead moves, the clients go through a follower. Such a run is repeated. */
 async function playAtLeader(load: Load, system: System | RingSystem, requests: number): Promise<Run> {
   if (!('nodes' in system)) return play(load, system, requests);
   for (let tries = 0; tries < MOST_TRIES; tries++) {

@@ -174,7 +174,7 @@ export function parseTombstoneKey(bytes: Buffer): DataKey {
 
 /** Extracts the slot from a row key of the tombstone index. */
 export function indexedSlot(row: Buffer): number {
-  return row.readUInt16BE(10);
+  return row.readUInt16BE(TIME_PREFIX_BYTES + 1);
 }
 
 /** Extracts the time (Unix ms) from a row key of the tombstone index. */
