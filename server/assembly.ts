@@ -370,7 +370,7 @@ export class ServerAssembly {
     const rest = new Rest({
       store: cluster.store,
       rowBytes: () => (settings.isDefault('cache-size') ? rowCacheBytes(settings.values) : 0),
-      isCopying: () => node.ready && node.topology.isCopying,
+      copiedBytes: () => cluster.pace.copiedBytes,
       heapBytes: () => getHeapStatistics().total_heap_size,
       collect: () =>
         void shrinkHeap().catch((error) =>

@@ -146,3 +146,10 @@ describe('the pace of slots that move', () => {
     expect(bench.pace.bound).toBeUndefined();
   });
 });
+
+it('counts the bytes of repairs and of moving slots together', () => {
+  const { pace } = new Bench();
+  pace.take(300, 1);
+  pace.repairs.take(50);
+  expect(pace.copiedBytes).toBe(350);
+});

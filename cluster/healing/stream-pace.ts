@@ -88,6 +88,11 @@ export class StreamPace implements Throttle {
     this.bytes = new ByteThrottle(ofStreams, limit, isIdle);
   }
 
+  /** All bytes that repairs, refills and moving slots have sent or received. */
+  get copiedBytes(): number {
+    return this.repairs.takenBytes + this.bytes.takenBytes;
+  }
+
   get isAutomatic(): boolean {
     return this.options.settings.isDefault('stream-throttle');
   }

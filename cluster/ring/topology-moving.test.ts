@@ -210,14 +210,3 @@ it.each([
         side.majorityOf(0),
       );
 });
-
-it('counts as copying while the ring changes or a live member refills', () => {
-  const phases = topologiesOf(3, 4);
-  expect(phases.map((one) => one.isCopying)).toEqual([false, true, true, true, true, false]);
-  const [stable] = phases;
-  stable.setFilling(1, true);
-  for (const isAlive of [true, false]) {
-    stable.setAlive(1, isAlive);
-    expect(stable.isCopying).toBe(isAlive);
-  }
-});

@@ -514,11 +514,6 @@ export class Topology {
     this.filling[member] = filling ? 1 : 0;
   }
 
-  /** Whether the ring is changing, or a live member is filling a new disk. */
-  get isCopying(): boolean {
-    return this.ring.phase !== 'stable' || this.filling.some((is, member) => is & this.alive[member]);
-  }
-
   /** Whether any member is still filling a new disk, which is rare. */
   get anyFilling(): boolean {
     return this.filling.includes(1);

@@ -12,7 +12,7 @@ function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
   Object.assign(bench, { cacheBytes: 1 << 30, rowCacheBytes });
   const node = {
     bench,
-    isCopying: false,
+    copiedBytes: 0,
     heapBytes: 0,
     collections: 0,
     growths: [] as number[],
@@ -21,7 +21,7 @@ function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
   const rest = new Rest({
     store: bench.store,
     rowBytes: () => rowCacheBytes,
-    isCopying: () => node.isCopying,
+    copiedBytes: () => node.copiedBytes,
     heapBytes: () => node.heapBytes,
     collect: () => void node.collections++,
     setGrowth: (percent) => void node.growths.push(percent),
@@ -53,13 +53,11 @@ it('a node that nobody uses moves its records into the row cache, and collects i
   expect(bench.reads).toHaveLength(reads);
 });
 
-it('a node rests only after a copy between nodes has ended', () => {
+it('a copy between nodes keeps a node from resting, but a trickle of repairs does not', () => {
   const { node, bench, wait } = restingNode();
-  node.isCopying = true;
-  wait(100);
+  wait(100, () => (node.copiedBytes += 1 << 20));
   expect([bench.store.cachedRecords, node.collections]).toEqual([KEYS, 0]);
-  node.isCopying = false;
-  wait(25);
+  wait(25, () => (node.copiedBytes += 1000));
   expect([bench.store.cachedRecords, node.collections]).toEqual([0, 1]);
 });
 

@@ -6,6 +6,8 @@ import type { RecordStore } from '../../storage/records/index.js';
  */
 const QUIET_SECONDS = 20;
 const QUIET_LOOKUPS = 50;
+/** The source of a copy looks up no keys, so a second with this many copied bytes is not quiet either. */
+const QUIET_COPIED_BYTES = 256 << 10;
 /**
  * An idle node releases memory only if its heap has grown this much above its smallest size since the last
  * release.
@@ -29,8 +31,7 @@ interface RestHost {
   readonly store: Pick<RecordStore, 'cache' | 'cachedBytes' | 'counters' | 'rows'>;
   /** Returns the size up to which the row cache may be filled. 0 means that no records are moved into it. */
   rowBytes(): number;
-  /** Whether data moves between nodes. Its sources look up no keys, but a rest would stall them. */
-  isCopying(): boolean;
+  copiedBytes(): number;
   heapBytes(): number;
   collect(): void;
   /** See `setHeapGrowth`. */
@@ -45,6 +46,7 @@ interface RestHost {
  */
 export class Rest {
   private lookups = 0;
+  private copiedBytes = 0;
   private quietSeconds = 0;
   private leastBytes: number;
   private isShrunk = false;
@@ -57,6 +59,7 @@ export class Rest {
     const { store, heapBytes } = this.host;
     this.quietSeconds = this.isUsed ? 0 : this.quietSeconds + 1;
     this.lookups = store.counters.lookups;
+    this.copiedBytes = this.host.copiedBytes();
     this.leastBytes = Math.min(this.leastBytes, heapBytes());
     if (heapBytes() <= this.leastBytes + GROWN_BYTES) return;
     if (this.isShrunk) this.setShrunk(false);
@@ -69,7 +72,8 @@ export class Rest {
   }
 
   private get isUsed(): boolean {
-    return this.host.store.counters.lookups - this.lookups >= QUIET_LOOKUPS || this.host.isCopying();
+    const lookups = this.host.store.counters.lookups - this.lookups;
+    return lookups >= QUIET_LOOKUPS || this.host.copiedBytes() - this.copiedBytes >= QUIET_COPIED_BYTES;
   }
 
   private pack(left: number): void {

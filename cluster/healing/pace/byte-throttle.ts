@@ -17,6 +17,7 @@ export interface ThrottleSetting {
 
 /** Limits bytes to the rate that the operator has set, or else to what the clients' latency allows. */
 export class ByteThrottle implements Throttle {
+  takenBytes = 0;
   private readonly bucket = new TokenBucket(() => this.bytesPerSecond);
 
   constructor(
@@ -38,6 +39,7 @@ export class ByteThrottle implements Throttle {
   }
 
   take(bytes: number): void {
+    this.takenBytes += bytes;
     this.bucket.take(bytes);
     if (this.setting.isDefault()) this.limit.copied(bytes);
   }
