@@ -1,3 +1,4 @@
+import { assert } from '../../storage/invariants.js';
 import { lengthOfParts, type TextParts } from '../../storage/values/index.js';
 import { NOBODY, type Topology } from '../ring/index.js';
 import { CrashSuspicion, type Ping } from './crash-suspicion.js';
@@ -338,6 +339,7 @@ export class Forwarder {
     const after = laneEntry?.lane.lastStep ?? 0;
     if (laneEntry !== null) laneEntry.step = number;
     const { replyLog, floor } = window;
+    assert(number >= floor, 'a step is never sent after leaders may have forgotten its reply');
     const isLone = isOfSlot && laneEntry === null;
     // A lost read also counts as a retry if its connection has written: its original reply may be in the
     // reply log.

@@ -98,7 +98,7 @@ export interface Transport {
   send(peer: PeerId, message: Buffer): boolean;
   /**
    * Sends the queued messages, with one socket write per peer. If a peer's last write is still in progress,
-   * its messages follow that write. The node calls this at the end of a turn.
+   * its messages follow that write. The node calls this at the end of a turn, and for new rounds.
    */
   flush(): void;
   /** Whether any message waits for `flush`. Patient ones do not. */

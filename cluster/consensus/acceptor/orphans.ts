@@ -30,5 +30,7 @@ export function isOrphan(
   // A flushed version is missing from its successors even if it was chosen, so a shard's chain key decides.
   if (!isFlushedKeyRewritten || entries.some(isChainKey)) return false;
   // A slot has none. There the unflushed rest of a true orphan, such as its reply log, must not be chosen.
+  // This is a guess, and a known fault (README, "Flushes"): a chosen proposal whose outcome this node has
+  // missed looks the same, and is dropped too.
   return keys.some(({ db, record }) => store.admit(db, record) !== null);
 }

@@ -392,6 +392,8 @@ export class PendingProposals {
       // A dot gets into a record only through its chosen proposal, or a later version of the same writer.
       // That proves as much, because a key gets a new writer name after an orphan (`serial-names.ts`). One
       // key decides for all, and outweighs newer versions of the others, which then came after the proposal.
+      // A proposal may arrive after its key's tombstone was collected, so forgotten dots count too. Leaders
+      // need no such check: they inherit only open proposals, and the keys of those are not collected.
       if (seenOf(own, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
       isVoid &&= store.admit(db, record) === null;
     }

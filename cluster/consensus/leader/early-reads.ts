@@ -46,8 +46,10 @@ export class ReadBatch extends GroupBatch {
 /**
  * Checks that this node still leads, by sending a prepare request for a ballot that was already chosen. Each
  * replica that voted for it refuses from memory and names its current promise. If that promise is to this
- * leader, any rival that the replica has promised is below it, because promises only rise. A replica that
- * missed the round handles the request as any other prepare, and may write to its disk.
+ * leader, any rival that the replica has promised is below it, because promises only rise. A lower rival
+ * gets nothing chosen: a majority refuses its ballots, and this leader's chain key has made orphans of its
+ * older proposals. A replica that missed the round handles the request as any other prepare, and may write to
+ * its disk.
  */
 export class TenureCheck extends PreparePhase {
   protected override take(ask: Ask, peer: number, answer: AskAnswer): void {

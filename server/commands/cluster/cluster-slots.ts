@@ -84,7 +84,7 @@ function writeShardNode(writer: ReplyWriter, { id, host, port }: ClusterNode, al
   writer.integer(port);
   for (const text of ['ip', host, 'endpoint', host, 'role', 'master', 'replication-offset'])
     writer.bulk(text);
-  // RingKV has no replication stream, so the offset is always 0.
+  // Clients use the offset to compare a master's replicas, and none are listed.
   writer.integer(0);
   for (const text of ['health', alive ? 'online' : 'fail']) writer.bulk(text);
 }
