@@ -8,7 +8,7 @@ import { redis, ringkv, type System } from './systems.js';
 const HELP = `npm run bench -- jobs [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1,3] [--many 100000] [--seed 1] [--only times|kills]
 Workers that wait in BLMOVE get one job every few ms: how long it takes from the push to the worker.
 Then --many jobs go through queues on three nodes that are killed at random, half of them at SERIAL: which are lost, and which are given out twice.
-These nodes are sharded, and a kill ends one or all of them. Workers move each job to a list of their own,
+These nodes are in Dynamo mode, and a kill ends one or all of them. Workers move each job to a list of their own,
 and look there when a reply is missing.`;
 
 const WARM_UP = 300;

@@ -16,11 +16,11 @@ import { others, type RingSystem, redis, ringkv, type System } from './systems.j
 const HELP = `npm run bench -- main [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default,steps]
 Measures RingKV against redis-server on this machine, with 50 clients and 100,000 random keys. Redis has appendfsync everysec.
 Values have 100 bytes, figures are medians, and CPU counts all server processes. All clients use one node,
-which coordinates, except in the sharded "SET, forwarded". Scripts and MULTI count and set an expiry.
+which coordinates, except in Dynamo mode's "SET, forwarded". Scripts and MULTI count and set an expiry.
 --only default: redis-benchmark without options, which keeps all elements of a kind in one key. Its SADD and
 ZADD repeat one member, so SPOP and ZPOPMIN find nothing.
 --only steps: long queues, and their bytes between nodes; about three minutes.
-BullMQ has its defaults, and a hash tag if sharded. It adds jobs, 500 at a time; then one worker does them,
+BullMQ has its defaults, and a hash tag in Dynamo mode. It adds jobs, 500 at a time; then one worker does them,
 20 at a time. A round is one exchange between leader and replicas.
 Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH,
 KVROCKS=/path/to/kvrocks, and PEER=host:port, a server of any kind that speaks the Redis protocol and holds
@@ -55,7 +55,7 @@ async function steps(): Promise<void> {
 
 async function besideRedis(): Promise<void> {
   const systems = [await redis(), ...(await others()), await ringkv(1)];
-  const cluster = { ...(await ringkv(3, { sharding: 'yes' })), name: 'sharded' };
+  const cluster = { ...(await ringkv(3, { sharding: 'yes' })), name: 'Dynamo mode' };
   systems.push({ ...(await ringkv(3)), name: 'unsharded' }, cluster);
   const alone = systems.at(-RING_SYSTEMS)!;
   const names = systems.map(({ name }) => name);

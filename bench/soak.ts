@@ -10,7 +10,8 @@ import { ringkv } from './systems.js';
 const HELP = `npm run bench -- soak [--minutes 10] [--spinners 8] [--restart-leader] [--sharded]
 Runs the mixed workload of the tests on three nodes with default settings, beside processes that spin.
 The data is checked on every node after each lap. Any error or wrong reply ends the run with exit code 1.
---restart-leader: each lap stops the leader with SIGTERM, and starts it again. Its connections may end.`;
+--restart-leader: each lap stops the leader with SIGTERM, and starts it again. Its connections may end.
+--sharded: in Dynamo mode.`;
 
 const LAP_MS = 10_000;
 const DOWN_MS = 2000;

@@ -10,7 +10,7 @@ export interface LoadResult {
   readonly figures: readonly (Figures | undefined)[];
 }
 
-/** One node, and three that are unsharded and sharded. */
+/** One node, three unsharded ones, and three in Dynamo mode. */
 export const RING_SYSTEMS = 3;
 
 /**

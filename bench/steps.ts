@@ -32,7 +32,7 @@ export async function measureSteps(sizes: Sizes): Promise<string> {
   try {
     systems.push(await ringkv(1));
     systems.push({ ...(await ringkv(3)), name: 'unsharded' });
-    systems.push({ ...(await ringkv(3, { sharding: 'yes' })), name: 'sharded' });
+    systems.push({ ...(await ringkv(3, { sharding: 'yes' })), name: 'Dynamo mode' });
     const rounds = await orElse(Number.NaN, pipelinedRounds(systems[1]));
     const pipelined = `${whole(PIPELINED)} scripts pipelined on one connection, unsharded, take ${whole(rounds)} rounds.`;
     return [await queues(systems, sizes), pipelined].join('\n\n');
@@ -44,7 +44,8 @@ export async function measureSteps(sizes: Sizes): Promise<string> {
 async function queues(systems: readonly RingSystem[], { repeat, scale }: Sizes): Promise<string> {
   const [jobs, waiting] = [JOBS, WAITING].map((count) => Math.ceil(count * scale));
   let made = 0;
-  const nameOn = ({ name }: RingSystem): string => (name === 'sharded' ? `{mail${made++}}` : `mail${made++}`);
+  const nameOn = ({ name }: RingSystem): string =>
+    name === 'Dynamo mode' ? `{mail${made++}}` : `mail${made++}`;
   // The first round compiles the code.
   const runs = await inTurn(systems, repeat + 1, (system) => queueFigures(system, nameOn(system), jobs));
   const short = runs.map(([, ...all]) => ({

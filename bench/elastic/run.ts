@@ -14,7 +14,7 @@ the three are restarted one after the other, and one of them is killed for good 
 The share is of what three or six nodes give at rest, whichever is less: the same clients are there before and after. --rate: so many requests a second
 instead, for load without move. Checks every acknowledged write. --only smart: as move, by clients that send each key
 to its node. Imbalance is the largest distance of a node's keys from the mean. A broken promise gives exit code 1.
-The nodes are sharded. The clients are ioredis and node-redis, with about 50 % SET, 45 % GET and 5 % INCR.`;
+The nodes are in Dynamo mode. The clients are ioredis and node-redis, with about 50 % SET, 45 % GET and 5 % INCR.`;
 
 const FOUNDERS = 3;
 const MOST = 6;

@@ -29,7 +29,7 @@ const command = new Command('npm run bench -- growth')
   .description('Grows a cluster, and measures what each size can do as a multiple of three nodes.')
   .option('--sizes <n...>', 'numbers of nodes after the first three', ['4', '6', '12'])
   .addOption(
-    someOf('--systems <names...>', 'default settings, sharding yes, Redis Cluster', Object.keys(SYSTEMS)),
+    someOf('--systems <names...>', 'default settings, Dynamo mode, Redis Cluster', Object.keys(SYSTEMS)),
   )
   .addOption(
     someOf('--clients <kinds...>', 'routing by slot, or spread over all nodes', ['routing', 'plain']),

@@ -14,7 +14,7 @@ Times are in ms, with the command's own in brackets. On three nodes the command 
 
 npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--sharded] [--nodes 3]
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
-bench/heavy/walk-table.ts explains the notation.
+bench/heavy/walk-table.ts explains the notation. --sharded runs it in Dynamo mode.
 
 Nodes have their default settings. Any error or lost job makes the exit code 1.`;
 

@@ -9,7 +9,8 @@ import { Report, say, table, whole } from '../report.js';
 
 const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded]
 Follows a Redis that takes SET, INCR, LPUSH and HSET on 100,000 keys into three nodes, and switches. The lag is the time from a write to
-Redis until another node than the importer's shows it.`;
+Redis until another node than the importer's shows it.
+--sharded: in Dynamo mode.`;
 
 const KEYS = 100_000;
 const TICK_MS = 10;

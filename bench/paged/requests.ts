@@ -24,7 +24,7 @@ const END = '$7\r\nthe end\r\n';
 type Words = readonly (string | Buffer)[];
 
 const options = new Command('npm run bench -- requests')
-  .option('--nodes <n>', 'the number of nodes; more than three are sharded', Number, 3)
+  .option('--nodes <n>', 'the number of nodes; more than three are in Dynamo mode', Number, 3)
   .option('--clients <n>', 'the number of clients', Number, 20)
   .option('--only <list>', 'only these kinds')
   .option('--each', 'try each kind by itself, on new nodes')

@@ -26,7 +26,7 @@ const JOINS_FIRST_MS = 30_000;
 const NAMED_USES = 3;
 
 const SHARDS_FIRST =
-  'the cluster is switching to sharded mode to make room for this node, which then joins by itself';
+  'the cluster is switching to shards to make room for this node, which then joins by itself';
 const SPLITS_FIRST =
   'the cluster is splitting its shards to make room for this node, which then joins by itself';
 
@@ -129,7 +129,7 @@ export class AutoSharding {
     if (ring.phase === 'stable' && !this.isAsking && isTime) this.begin(name);
     return this.failure === null
       ? SHARDS_FIRST
-      : `the cluster must switch to sharded mode to make room for this node, and retries by itself; the last attempt ended with: ${this.failure}`;
+      : `the cluster must switch to shards to make room for this node, and retries by itself; the last attempt ended with: ${this.failure}`;
   }
 
   ringChanged({ ring, shards }: Topology, before?: Topology): void {
@@ -215,7 +215,7 @@ export class AutoSharding {
       if (failure !== null) return this.ringChanged(this.world.topology());
       log.info(
         { node: name },
-        'the cluster is switching to sharded mode to make room for a new node; once sharded, it refuses commands that need keys of several slots together',
+        'the cluster is switching to shards to make room for a new node; it then refuses commands that need keys of several slots together',
       );
       this.pause();
     };
