@@ -5,16 +5,16 @@
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
-  readUs: 33,
-  writeUs: 148,
+  readUs: 23,
+  writeUs: 185,
   /** The extra CPU time of a read per further KB of value, in µs, from the rows for 100 KB. */
   readUsPerKb: 2,
-  writeUsPerKb: 94,
+  writeUsPerKb: 111,
   /**
-   * The factor by which `readUs` and `writeUs` grow as a node's share of the keys goes to zero: more requests
-   * are forwarded, and fewer share a round. It is fitted to plain clients on six and twelve nodes.
+   * The factors by which `readUs` and `writeUs` grow as a node's share of the keys goes to zero: more
+   * requests are forwarded, and fewer share a round. They are fitted to plain clients on six and twelve nodes.
    */
-  awayTimes: 6,
+  awayTimes: { read: 6, write: 3 },
   /** The disk overhead of a record, in addition to its key and value. */
   recordBytes: 60,
   /** The network overhead of a message, in addition to its key and value. */
@@ -28,7 +28,7 @@ export const MEASURED = {
   /** The bytes a second that bound this rate for long values. It is an estimate. */
   fillBytesPerSecond: 40 * 1024 ** 2,
   /** The bytes a second that a node of an unsharded cluster receives as table files. */
-  tableBytesPerSecond: 160 * 1024 ** 2,
+  tableBytesPerSecond: 125 * 1024 ** 2,
   /** The largest number of nodes for which a placement has been computed. No such cluster has run. */
   nodes: 1000,
 } as const;

@@ -174,10 +174,10 @@ export function costUs(
 ): { read: number; write: number } {
   const { readUs, writeUs, readUsPerKb, writeUsPerKb, awayTimes } = MEASURED;
   const more = Math.max(0, work.valueBytes - 100) / 1024;
-  const times = 1 + (awayTimes - 1) * (1 - held(work, machines));
+  const times = (most: number): number => 1 + (most - 1) * (1 - held(work, machines));
   return {
-    read: readUs * times + more * readUsPerKb,
-    write: writeUs * times + more * writeUsPerKb,
+    read: readUs * times(awayTimes.read) + more * readUsPerKb,
+    write: writeUs * times(awayTimes.write) + more * writeUsPerKb,
   };
 }
 
