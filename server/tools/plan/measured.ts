@@ -12,7 +12,7 @@ export const MEASURED = {
   writeUsPerKb: 111,
   /**
    * The factors by which `readUs` and `writeUs` grow as a node's share of the keys goes to zero: more
-   * requests are forwarded, and fewer share a round. They are fitted to plain clients on six and twelve nodes.
+   * requests are forwarded, and fewer share a round. They fit plain clients on six and twelve nodes.
    */
   awayTimes: { read: 6, write: 3 },
   /** The disk overhead of a record, in addition to its key and value. */
