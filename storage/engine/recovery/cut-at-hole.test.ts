@@ -1,9 +1,18 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { isOpenElsewhere } from '../database-lock.js';
-import { isLoss } from '../dropped-log.js';
+import { droppedLog, isLoss } from '../dropped-log.js';
 import { all, write } from '../engine.test-support.js';
 import { DiskEngine, type DiskOptions } from '../engine-disk.js';
 import { RocksEngine } from '../engine-rocksdb.js';
@@ -85,6 +94,19 @@ it('keeps no batch behind a hole if the commit log ends before it', async () => 
   change(fileOf(/\.log$/), (log) => log.fill(0, starts[3] + 1000, starts[3] + 3000));
   change(fileOf(/^commits-a/), (log) => log.fill(0, log.length / 4));
   expect(await recovered()).toEqual({ batches: 3, loss: null });
+});
+
+it('cuts a torn last batch, and leaves no warning that a second power loss could garble', async () => {
+  const starts = await crash();
+  truncateSync(fileOf(/\.log$/), starts.at(-1)! + 1000);
+  expect(await recovered()).toEqual({ batches: BATCHES, loss: null });
+  expect(droppedLog(folder)).toBeNull();
+});
+
+it('reports a torn last batch that was synced', async () => {
+  const starts = await crash(SHORT_LOG);
+  truncateSync(fileOf(/\.log$/), starts[2] + 1000);
+  expect(await recovered()).toEqual({ batches: 2, loss: expect.any(String) });
 });
 
 it('reports a hole among synced batches, and keeps those behind it', async () => {

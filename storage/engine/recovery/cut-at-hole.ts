@@ -87,9 +87,10 @@ function logsFrom(folder: string, first: number): string[] {
 }
 
 function cutsOfLogs(logs: readonly string[], syncedSeq: SyncedSeq): Cut[] {
+  // A torn last record is cut too. RocksDB would stop there by itself, but warn in its unsynced info log.
+  // After another power loss, half of that warning would look like a report of damage (`droppedLog`).
   const hole = firstHole(logs);
-  // RocksDB itself stops at a record that the last log's end cuts short.
-  if (hole === null || (hole.kind === 'short' && hole.index === logs.length - 1)) return [];
+  if (hole === null) return [];
   const synced = syncedSeq();
   const applied = appliedAround(logs, hole);
   // A hole among synced batches is damage. A cut would add to the loss, since the commit log lacks them.
