@@ -6,20 +6,28 @@ import { loadRocksdb } from './rocksdb-binding.js';
 const LOCK = 'LOCK';
 /** Matches RocksDB's error when another process holds the database's lock. */
 const HELD = /While lock file/;
-/** The databases of `holdLock`. The garbage collector would close one that nothing refers to. */
-const held: unknown[] = [];
+/**
+ * The garbage collector frees a database that nothing refers to, even while RocksDB is opening it. That would
+ * release a lock, or let RocksDB write into freed memory.
+ */
+const held = new Set<unknown>();
+
+/** Opens a database for as long as this process lives. Resolves with the error if that fails. */
+async function openForGood(path: string, createIfMissing: boolean): Promise<Error | null> {
+  const { rocks } = loadRocksdb();
+  const db = rocks.db_init();
+  held.add(db);
+  const error = await new Promise<Error | null>((done) => rocks.db_open(db, path, { createIfMissing }, done));
+  if (error) held.delete(db);
+  return error;
+}
 
 /**
  * Takes a lock that the kernel releases when this process ends. Returns false if another process has it.
  * Node.js has no file locks, so this opens an empty database at `path`.
  */
 export async function holdLock(path: string): Promise<boolean> {
-  const { rocks } = loadRocksdb();
-  const db = rocks.db_init();
-  held.push(db);
-  const error = await new Promise<Error | null>((done) => {
-    rocks.db_open(db, path, { createIfMissing: true }, done);
-  });
+  const error = await openForGood(path, true);
   if (error && !HELD.test(error.message))
     throw new Error(`the lock ${path}, which holds no data, cannot be taken: ${error.message}`);
   return !error;
@@ -38,10 +46,7 @@ export async function isOpenElsewhere(databasePath: string): Promise<boolean> {
   await mkdir(probe);
   try {
     await symlink(lock, join(probe, LOCK));
-    const { rocks } = loadRocksdb();
-    const error = await new Promise<Error | null>((done) => {
-      rocks.db_open(rocks.db_init(), probe, { createIfMissing: false }, done);
-    });
+    const error = await openForGood(probe, false);
     return HELD.test(error?.message ?? '');
   } finally {
     await rm(probe, { recursive: true, force: true });
