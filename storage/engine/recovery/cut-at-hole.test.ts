@@ -136,6 +136,19 @@ it('cuts nothing while another process has the database open', async () => {
   expect(readFileSync(fileOf(/\.log$/)).equals(before)).toBe(true);
 });
 
+it('cuts nothing if another process completes the record, and ends before the probe', async () => {
+  const starts = await crash();
+  const log = fileOf(/\.log$/);
+  const whole = readFileSync(log);
+  truncateSync(log, starts.at(-1)! + 1000);
+  vi.mocked(isOpenElsewhere).mockImplementationOnce(async () => {
+    writeFileSync(log, whole);
+    return false;
+  });
+  await cutAtHole(folder, () => 0);
+  expect(statSync(log).size).toBe(whole.length);
+});
+
 it.each([[['commits-a', 'commits-b']], [['commits-a']]])(
   'reports the deleted files %j at each start, until the loss is repaired',
   async (names) => {

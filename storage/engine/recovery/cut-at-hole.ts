@@ -30,9 +30,12 @@ type SyncedSeq = () => number | undefined;
  * unsynced bytes.
  */
 export async function cutAtHole(folder: string, syncedSeq: SyncedSeq | null): Promise<void> {
+  const sizes = logSizes(folder);
   const cuts = findCuts(folder, syncedSeq);
   // The files of a running node only seem incomplete. RocksDB then refuses to open them.
   if (cuts.length === 0 || (await isOpenElsewhere(folder))) return;
+  // A node that has stopped since its logs were read may have completed the record, and synced more.
+  if ([...logSizes(folder)].some(([path, size]) => size !== sizes.get(path))) return;
   // The hole goes last, so that a start after another power loss finds it again.
   for (const [path, size] of cuts.reverse()) {
     const file = openSync(path, 'r+');
