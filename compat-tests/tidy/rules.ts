@@ -20,7 +20,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   // A closed port is the only way to free a buffer in Node.js 20.
   [/^storage\/values\/free-memory\.ts$/, /^node:worker_threads$/],
   // Code for values must not depend on the disk.
-  [/^storage\/values\/bytes\/checksum\.ts$/, /^(storage\/values\/|@node-rs\/crc32$|node:(zlib|module)$)/],
+  [/^storage\/values\/bytes\/native-crc\.ts$/, /^(@node-rs\/crc32|node:module)$/],
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],
   [
     /^storage\//,

@@ -12,6 +12,7 @@ export {
   type Pages,
 } from './body-head.js';
 export { checksum, crc32 } from './bytes/checksum.js';
+export { nativeCrc } from './bytes/native-crc.js';
 export { Slices } from './bytes/slices.js';
 export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';

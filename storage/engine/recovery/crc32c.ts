@@ -1,3 +1,5 @@
+import { nativeCrc } from '../../values/index.js';
+
 /** The Castagnoli polynomial, bit-reversed. Node.js has only the other CRC32. */
 const POLYNOMIAL = 0x82f63b78;
 /** RocksDB rotates a checksum and adds this number before it stores it. */
@@ -13,6 +15,10 @@ for (let i = 0; i < TABLE.length; i++) {
 
 /** Returns the CRC-32C of the bytes, which RocksDB uses in its logs and tables. */
 export function crc32c(bytes: Buffer): number {
+  return nativeCrc()?.crc32c(bytes) ?? crc32cByTable(bytes);
+}
+
+function crc32cByTable(bytes: Buffer): number {
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const { length } = bytes;
   let crc = -1;

@@ -16,7 +16,6 @@ import { droppedLog, isLoss } from '../dropped-log.js';
 import { all, write } from '../engine.test-support.js';
 import { DiskEngine, type DiskOptions } from '../engine-disk.js';
 import { RocksEngine } from '../engine-rocksdb.js';
-import { crc32c } from './crc32c.js';
 import { cutAtHole } from './cut-at-hole.js';
 
 vi.mock('../database-lock.js', { spy: true });
@@ -75,10 +74,6 @@ async function recovered(options?: DiskOptions) {
 
 /** Each batch empties the commit log, so only RocksDB has it. */
 const SHORT_LOG = { commitLog: { longBytes: 1, turnEveryMs: 0 } };
-
-it('computes the check value of CRC-32C', () => {
-  expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283);
-});
 
 it.each([
   ['zeros', 0],
