@@ -21,6 +21,7 @@ import { Priorities } from './priorities.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
 import { everybody, firstRing, isJoint, type RingState, replicasOf, staying } from './ring-state.js';
 import type { ShardTable } from './shard-table.js';
+import { isUnchangedShard } from './unchanged-shard.js';
 
 export type { Fallback, Member, ReplicaSet };
 
@@ -131,7 +132,7 @@ export class Topology {
    * verified again, because another node may have coordinated them meanwhile.
    */
   membershipVersion = 1;
-  /** For each list of the placement, how often `membershipVersion` rose for members that it does not have. */
+  /** For each list of the placement, how often `membershipVersion` rose for a change that left it alone. */
   private readonly unconcerned: number[];
   /**
    * The cluster level, which says which features all members support (`cluster-level.ts`). `Members` keeps it
@@ -207,6 +208,14 @@ export class Topology {
     this.isReplica = this.slotsOf(self);
     this.keeps = this.keptBy(self);
     this.refresh();
+    if (before !== undefined) this.keepVersions(before);
+  }
+
+  /** Without this, every leader would compare all its rows again in every phase of a ring change. */
+  private keepVersions(before: Topology): void {
+    for (const [index, sample] of this.samples.entries())
+      if (isUnchangedShard(sample, this, before))
+        this.unconcerned[index] = this.membershipVersion - before.versionOf(sample.slot);
   }
 
   /** The ring's epoch, which requests between nodes carry. */
@@ -436,7 +445,7 @@ export class Topology {
     this.refresh();
   }
 
-  /** Like `membershipVersion`, but members that do not hold the slot's shard leave it unchanged. */
+  /** Like `membershipVersion`, but it rises only for changes that concern the slot's shard. */
   versionOf(slot: number): number {
     return this.membershipVersion - this.unconcerned[this.placement.listOf[slot]];
   }

@@ -49,7 +49,7 @@ export class CatchUp {
     world.repairWith(peer, this.group, (failure) => {
       this.isComparing = false;
       if (failure !== null) return;
-      // Searches wait for the catch-up, which a ring change repeats in each phase and with several peers.
+      // Searches wait for the catch-up, which a ring change may repeat in each phase and with several peers.
       this.notBeforeMs = 0;
       // A peer that went down meanwhile may have answered from an empty disk.
       if (promised.has(peer)) this.compared.add(peer);

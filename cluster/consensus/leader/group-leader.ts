@@ -30,10 +30,15 @@ const FORGET_MS = 5000;
  */
 const READERS_ELECT_MS = 5000;
 /**
- * The same for a search, if this node has no rival or sees all nodes. Each phase of a ring change ends a
- * tenure.
+ * The same for a search, if this node has no rival or sees all nodes. A ring change may end several
+ * tenures in a row.
  */
 const UNRIVALLED_ELECT_MS = 1000;
+/**
+ * A leader that a ring change has replaced stands back for this long, in ms. Steps are still on their way to
+ * it, and it would depose its successor for each. Later ones come from senders that cannot use the successor.
+ */
+const STAND_BACK_MS = 400;
 
 /**
  * Leads the register of one shard. Operations run in order of arrival. Every new proposal writes the chain
@@ -73,6 +78,9 @@ export class GroupLeader extends Leader {
   private hasFetched = false;
   /** The last time (`Clock.elapsed`) at which `advance` found this node to be the shard's coordinator. */
   private ledMs = Number.NEGATIVE_INFINITY;
+  /** Whether the last `advance` found that. */
+  private wasCoordinator = false;
+  private standsBackUntilMs = Number.NEGATIVE_INFINITY;
   /** When readers last made this node run for the lead, and whether they wait for its first proposal. */
   private electedMs = Number.NEGATIVE_INFINITY;
   private isLinkWanted = false;
@@ -167,10 +175,17 @@ export class GroupLeader extends Leader {
 
   override advance(): void {
     const { world } = this;
-    if (world.topology().firstLive[this.group] === world.topology().self) this.ledMs = world.elapsedMs();
+    this.wasCoordinator = world.topology().firstLive[this.group] === world.topology().self;
+    const standsBack = !this.wasCoordinator && this.isJustReplaced;
+    if (this.wasCoordinator) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
     // leaders would keep undoing each other's long steps.
-    else giveBack(world, this.queue, (task) => isStep(task) && task.sinceMs < this.ledMs);
+    else giveBack(world, this.queue, (task) => isStep(task) && (standsBack || task.sinceMs < this.ledMs));
+    // The successor has begun, and its first proposal decides this node's last round.
+    if (standsBack && !this.hasOwnPromise && this.queue.length === 0) {
+      this.wanted = this.doubts.waiting > 0;
+      return;
+    }
     // Too few disks can store a vote, so no round will end. Reads that are sent again do without the register
     // (`diskless-read.ts`), but a retry must first look into the reply log.
     if (lacksWriters(world.topology(), this.group)) {
@@ -182,6 +197,18 @@ export class GroupLeader extends Leader {
       );
     }
     super.advance();
+  }
+
+  private get isJustReplaced(): boolean {
+    if (this.world.elapsedMs() >= this.standsBackUntilMs) return false;
+    const topology = this.world.topology();
+    // A node that is about to stop gets its own steps back if the others have no majority without it.
+    return topology.isReplica[this.group] === 1 && topology.firstLiveReplica(this.group) !== topology.self;
+  }
+
+  override replicasChanged(): void {
+    if (this.wasCoordinator) this.standsBackUntilMs = this.world.elapsedMs() + STAND_BACK_MS;
+    super.replicasChanged();
   }
 
   protected override park(): void {

@@ -1,4 +1,6 @@
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
+import { GroupLeader } from '../../../cluster/consensus/leader/group-leader.js';
+import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { AntiEntropy } from '../../../cluster/healing/anti-entropy/anti-entropy.js';
 import { SlowMembers } from '../../../cluster/membership/slow-members.js';
@@ -7,6 +9,7 @@ import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
 import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { shardsThatStay, stepsForReplacedLeaders } from './join-scenes.js';
 import {
   drawnFirstKeys,
   keylessAnswerLost,
@@ -87,6 +90,12 @@ export const shardMutants: readonly Mutant[] = [
           return this.membershipVersion;
         },
     ),
+  ),
+  inScene('shards: every epoch', 'each phase of a join makes every leader catch up', shardsThatStay, () =>
+    replace(Topology.prototype, 'keepVersions', () => () => {}),
+  ),
+  inScene('shards: usurper', 'a replaced leader deposes its successor', stepsForReplacedLeaders, () =>
+    replace(GroupLeader.prototype, 'replicasChanged', () => Leader.prototype.replicasChanged),
   ),
   inScene('shards: two leaders', 'both ends of a broken link go on leading', lastingBrokenLink, () =>
     replace(SlowMembers.prototype, 'checkFitness', () => () => {}),
