@@ -167,3 +167,16 @@ it('the next ring knows at once that too few disks take writes', () => {
   const next = new Topology(members, 0, 3, 8, false, before.ring, before);
   expect([before, next].map((topology) => lacksWriters(topology, 0))).toEqual([true, true]);
 });
+
+it('a member that has left the ring does not count as filling, whatever it says later', () => {
+  const before = topologyIn(ringOf('clearing', [0, 1, 2], [0, 1, 2, 3]), 0, 4);
+  for (const member of [2, 3]) before.setFilling(member, true);
+  const topology = topologyIn(ringOf('stable', [0, 1, 2], []), 0, 4, 3, before);
+  expect([[...before.filling], [...topology.filling]]).toEqual([
+    [0, 0, 1, 1],
+    [0, 0, 1, 0],
+  ]);
+  topology.setFilling(2, false);
+  topology.setFilling(3, true);
+  expect(topology.anyFilling).toBe(false);
+});

@@ -117,7 +117,7 @@ export class Topology {
   slowSince = 0;
   /**
    * By member number, 1 if the member may lack data, for example while it fills a new disk from its peers
-   * (see `filling.ts`).
+   * (see `filling.ts`). A peer outside the ring is never marked, because nothing would clear its mark.
    */
   readonly filling: Uint8Array;
   /**
@@ -194,7 +194,7 @@ export class Topology {
     if (before !== undefined) {
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
       this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
-      this.filling.set(before.filling);
+      for (const [member, is] of before.filling.entries()) this.setFilling(member, is === 1);
       [this.failingDisks, this.priorities] = [before.failingDisks, before.priorities];
       this.membershipVersion = before.membershipVersion + 1;
       [this.slowSince, this.unable, this.voteless] = [before.slowSince, before.unable, before.voteless];
@@ -520,7 +520,7 @@ export class Topology {
   }
 
   setFilling(member: number, filling: boolean): void {
-    this.filling[member] = filling ? 1 : 0;
+    this.filling[member] = filling && (member === this.self || this.inRing[member] === 1) ? 1 : 0;
   }
 
   /** Whether any member is still filling a new disk, which is rare. */
