@@ -49,3 +49,21 @@ it.each([
   deferred.pop()?.();
   expect(runs).toBe(1);
 });
+
+it.each([
+  ['ahead of long work', false, ['clients', 'work', 'clients']],
+  ['only with the invalidations that are due', true, ['work', 'invalidations', 'clients']],
+])('writes ready replies %s', (_, hasInvalidations, expected) => {
+  const deferred: (() => void)[] = [];
+  const turn = new Turn({ defer: (run: () => void) => void deferred.push(run) } as Clock);
+  const order: string[] = [];
+  turn.addStage('clients', () => void order.push('clients'));
+  const invalidate = turn.addOnDemand('disk', () => void order.push('invalidations'));
+  turn.addOnDemand('commands', () => {
+    turn.replyEarly();
+    order.push('work');
+  })();
+  if (hasInvalidations) invalidate();
+  deferred.pop()!();
+  expect(order).toEqual(expected);
+});

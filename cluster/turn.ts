@@ -29,7 +29,8 @@ function runDue(callbacks: readonly Callback[]): void {
 /**
  * Flushes the work batched in one turn of the event loop, in a fixed order: commands that can start, the disk
  * batch (whose records also go into the peers' frames), one frame per peer, and one write per client.
- * What the registers send while they start rounds may leave ahead of the disk batch (`Assembly.startRounds`).
+ * Ready replies, and what the registers send while they start rounds, may leave sooner
+ * (`Assembly.startRounds`).
  * A commit does not wait for more writes: delaying it for up to three turns saves no CPU.
  */
 export class Turn {
@@ -39,6 +40,7 @@ export class Turn {
     peers: [],
     clients: [],
   };
+  private readonly onDemand: Callback[] = [];
   private planned = false;
   /** The stage that began last. Those behind it are still to run in this turn. */
   private begun: number = ORDER.clients;
@@ -64,6 +66,7 @@ export class Turn {
   addOnDemand(stage: Stage, run: () => void, isLeft: () => boolean = () => false): () => void {
     const callback = { run, isLeft, isDue: false };
     this.stages[stage].push(callback);
+    this.onDemand.push(callback);
     return () => {
       callback.isDue = true;
       this.plan(stage);
@@ -76,6 +79,14 @@ export class Turn {
     if (this.planned || ORDER[stage] > this.begun) return;
     this.planned = true;
     this.clock.defer(this.run);
+  }
+
+  /**
+   * Writes the ready replies ahead of long work. They stay if a callback on demand is due, because its
+   * invalidations and messages may belong with them.
+   */
+  replyEarly(): void {
+    if (!this.onDemand.some(({ isDue }) => isDue)) runDue(this.stages.clients);
   }
 
   private readonly run = (): void => {

@@ -331,11 +331,13 @@ export class Assembly {
   }
 
   /**
-   * A follower's vote takes longer than the leader's own, so new proposals leave before this node's append.
+   * The replies of the last rounds leave first, so that their clients work while the next steps run. A
+   * follower's vote takes longer than the leader's own, so new proposals leave before this node's append.
    * If other messages wait, all keep their one frame at the end of the turn.
    */
   private startRounds(): void {
     const { transport } = this.context;
+    this.inputs.turn.replyEarly();
     const { hasGathered } = transport;
     this.registers.flush();
     if (!hasGathered && transport.hasGathered) transport.flush();

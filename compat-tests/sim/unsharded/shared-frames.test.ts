@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
+import { GroupBatch } from '../../../cluster/consensus/leader/group-batch.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { ClientLink } from '../commands/client-link.js';
+import { around } from '../mutants/mutant.js';
 import { NOTICED_MS, ThreeNodes } from './three-nodes.js';
 
 const WRITES = 200;
@@ -50,4 +52,29 @@ it('a lone proposal leaves before the leader writes its own vote', () => {
   };
   scene.ask(scene.first, 'INCR count');
   expect(wasWriting).toEqual([false, false]);
+});
+
+it("a round's reply leaves before the next steps run", () => {
+  const { scene } = afterWritesInARow();
+  const { server } = scene.first.instance!.server!.frontend;
+  scene.world.runFor(1000);
+  scene.world.network.delay = () => 10;
+  const links = [new ClientLink(scene.first), new ClientLink(scene.first)];
+  scene.world.runFor(100);
+  const writtenBefore = server.stats.netOut;
+  const written: number[] = [];
+  const undo = around<GroupBatch, []>(GroupBatch.prototype, 'run', (_, run) => {
+    written.push(server.stats.netOut - writtenBefore);
+    return run();
+  });
+  try {
+    for (const link of links) {
+      link.send([['SET', 'k', 'v']], () => {});
+      scene.world.runFor(5);
+    }
+    scene.world.runFor(100);
+  } finally {
+    undo();
+  }
+  expect(written).toEqual([0, '+OK\r\n'.length]);
 });
