@@ -5,6 +5,7 @@ import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
 import type { AfterCopy } from './assembly.js';
 import {
+  allocateYoung,
   crashOnBugs,
   EXIT_FAILED,
   EXIT_SETTINGS,
@@ -35,6 +36,7 @@ export async function runServer(
   const settings = loadSettings(flags);
   if (settings === undefined) return;
   const { values } = settings;
+  allocateYoung();
   const growth = heapGrowthWithin(memoryLimitOf(values));
   if (growth !== undefined) keepHeapSmall(growth);
   const log = makeLogger(values);

@@ -8,6 +8,14 @@ import { runInNewContext } from 'node:vm';
  */
 const YOUNG_BYTES = 32 << 20;
 
+/**
+ * Makes V8 begin every object in the young generation. After one long pipeline it would put the objects of
+ * all later requests into the old one, where they keep all that they refer to alive until a full collection.
+ */
+export function allocateYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}
+
 /** Sets by how much the old generation grows between collections. With 0, V8 chooses up to 300 %. */
 export function setHeapGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);

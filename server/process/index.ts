@@ -8,7 +8,7 @@ export { crashOnBugs } from './crash.js';
 export { wayOut } from './disk-health.js';
 export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
 export { dumpStamp, unloadedNote } from './files-to-load.js';
-export { Garbage, keepHeapSmall, setHeapGrowth, shrinkHeap } from './heap.js';
+export { allocateYoung, Garbage, keepHeapSmall, setHeapGrowth, shrinkHeap } from './heap.js';
 export { mallocNote } from './memory-cap.js';
 export { noteAddress } from './note-address.js';
 export { type Bus, openBus } from './open-bus.js';
