@@ -78,7 +78,7 @@ export class GroupLeader extends Leader {
   private hasFetched = false;
   /** The last time (`Clock.elapsed`) at which `advance` found this node to be the shard's coordinator. */
   private ledMs = Number.NEGATIVE_INFINITY;
-  /** Whether the last `advance` found that. */
+  /** Whether this node was the shard's coordinator at the last `advance`. */
   private wasCoordinator = false;
   private standsBackUntilMs = Number.NEGATIVE_INFINITY;
   /** When readers last made this node run for the lead, and whether they wait for its first proposal. */
