@@ -86,7 +86,9 @@ export interface ClusterSettings {
   /** The bandwidth limit for moving slots between nodes, in bytes per second. */
   readonly streamThrottle: () => number;
   /** Whether the operator has left the setting alone. A throttle then follows the clients' latency. */
-  readonly isDefault: (name: 'repair-throttle' | 'stream-throttle' | 'stream-share') => boolean;
+  readonly isDefault: (
+    name: 'hint-throttle' | 'repair-throttle' | 'stream-throttle' | 'stream-share',
+  ) => boolean;
   /**
    * A node takes over the coordination of more slots only if that saves forwarding at least this many writes
    * per second; 0 disables such handovers.

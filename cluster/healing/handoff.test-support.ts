@@ -13,6 +13,7 @@ import type { HintAnswer } from '../replication/hints.js';
 import { Message } from '../rpc/messages.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { Handoff } from './handoff.js';
+import { TokenBucket } from './token-bucket.js';
 
 /** A hint that was sent. */
 export interface SentHint {
@@ -53,8 +54,9 @@ export class HandoffBench {
     this.hints = new HintStore(this.store, () => 1 << 24);
     const clock = handClock(() => this.elapsed, 1_000_000);
     const context = testContext({ store: this.store, topology: () => this.topology, transport, clock, log });
+    const bucket = new TokenBucket(() => this.throttle);
     this.handoff = new Handoff(context, this.hints, {
-      throttle: () => this.throttle,
+      throttle: () => bucket,
       window: () => this.windowSeconds,
       forgot: (record) => void this.forgotten.push(record),
     });

@@ -5,12 +5,12 @@ import type { NodeContext } from '../node-part.js';
 import { HintAnswer, type Hints, RecordSender, recall } from '../replication/index.js';
 import { type FrameReader, Message, PeerCalls, PeerTime } from '../rpc/index.js';
 import { sameRecord, stateOf } from '../versions/index.js';
+import type { Throttle } from './anti-entropy/worker.js';
 import { HintDelivery } from './hint-delivery.js';
-import { TokenBucket } from './token-bucket.js';
 
 export interface HandoffOptions {
-  /** Limit on hint delivery to all members together, in bytes per second. */
-  readonly throttle: () => number;
+  /** Limit on hint delivery to all members together. */
+  readonly throttle: () => Throttle;
   /** For how many seconds replicas keep hints for a member that is down (`hint-window`). */
   readonly window: () => number;
   /** Called when this node removes a record of which it is no replica (see `OwnWriters`). */
@@ -92,7 +92,6 @@ export class Handoff implements Hints {
   private readonly requests: PeerCalls<Request>;
   /** Indexed by member: when it went down, on the monotonic clock; 0 if it is up. */
   private readonly downSince: number[] = [];
-  private readonly bucket: TokenBucket;
   private readonly sender: RecordSender;
   private readonly peerTime: PeerTime;
   private loading = false;
@@ -104,7 +103,6 @@ export class Handoff implements Hints {
     private readonly hints: HintStore,
     private readonly options: HandoffOptions,
   ) {
-    this.bucket = new TokenBucket(options.throttle);
     this.sender = new RecordSender(context.store.writers);
     this.peerTime = new PeerTime(context.transport);
     this.requests = new PeerCalls(context.requests, (request) => this.settle(request, false));
@@ -235,7 +233,7 @@ export class Handoff implements Hints {
     if (isAway && delivery.settled) return;
     for (
       let handled = 0;
-      handled < MAX_HINTS_PER_PUMP && delivery.hasRoom && this.bucket.open(now);
+      handled < MAX_HINTS_PER_PUMP && delivery.hasRoom && this.options.throttle().open(now);
       handled++
     ) {
       const hint = delivery.next(now);
@@ -319,7 +317,7 @@ export class Handoff implements Hints {
     transfer.bytes = bytes;
     delivery.sent(bytes);
     for (const peer of receivers) {
-      this.bucket.take(bytes);
+      this.options.throttle().take(bytes, 1);
       const request = { peer, deadline: this.peerTime.of(peer) + ANSWER_WITHIN_MS, transfer };
       const id = this.requests.add(request);
       this.counters.sent++;

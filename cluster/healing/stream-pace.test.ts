@@ -35,6 +35,7 @@ class Bench {
     settings: {
       streamThrottle: () => this.throttle,
       repairThrottle: () => this.throttle,
+      hintThrottle: () => this.throttle,
       streamShare: () => this.share,
       isDefault: (name) => name === 'stream-share' && !this.isShareSet,
     },

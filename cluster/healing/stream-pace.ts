@@ -41,7 +41,10 @@ const PORTION_SECONDS = 0.1;
 const LATEST = 0.25;
 
 export interface PaceOptions {
-  readonly settings: Pick<ClusterSettings, 'streamThrottle' | 'repairThrottle' | 'streamShare' | 'isDefault'>;
+  readonly settings: Pick<
+    ClusterSettings,
+    'streamThrottle' | 'repairThrottle' | 'hintThrottle' | 'streamShare' | 'isDefault'
+  >;
   readonly limit: Pick<LatencyLimit, 'bytesPerSecond' | 'copied'>;
   /** Total records read and written for clients so far, as coordinator and as replica. */
   readonly served: () => number;
@@ -63,6 +66,8 @@ export class StreamPace implements Throttle {
   private isResting = false;
   /** The throttle of repairs and refills. */
   readonly repairs: ByteThrottle;
+  /** The throttle of hints, which after a copy of tables bring all writes that were made meanwhile. */
+  readonly hints: ByteThrottle;
   readonly bytes: ByteThrottle;
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
   /** The current limit for moving slots, in records per second. */
@@ -76,21 +81,23 @@ export class StreamPace implements Throttle {
 
   constructor(private readonly options: PaceOptions) {
     const { settings, limit } = options;
-    const { streamThrottle, repairThrottle, isDefault } = settings;
+    const { streamThrottle, repairThrottle, hintThrottle, isDefault } = settings;
     const isIdle = (): boolean => this.isIdle;
     const ofRepairs = { bytesPerSecond: repairThrottle, isDefault: () => isDefault('repair-throttle') };
+    const ofHints = { bytesPerSecond: hintThrottle, isDefault: () => isDefault('hint-throttle') };
     const ofStreams = {
       bytesPerSecond: streamThrottle,
       isDefault: () => isDefault('stream-throttle'),
       hasShare: () => !isDefault('stream-share'),
     };
     this.repairs = new ByteThrottle(ofRepairs, limit, isIdle);
+    this.hints = new ByteThrottle(ofHints, limit, isIdle);
     this.bytes = new ByteThrottle(ofStreams, limit, isIdle);
   }
 
-  /** All bytes that repairs, refills and moving slots have sent or received. */
+  /** All bytes that repairs, refills, hints and moving slots have sent or received. */
   get copiedBytes(): number {
-    return this.repairs.takenBytes + this.bytes.takenBytes;
+    return this.repairs.takenBytes + this.hints.takenBytes + this.bytes.takenBytes;
   }
 
   get isAutomatic(): boolean {

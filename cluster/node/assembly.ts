@@ -235,10 +235,9 @@ export class Assembly {
   }
 
   private makeHandoff(): Handoff {
-    const { hintThrottle, hintWindow } = this.inputs.settings;
     return new Handoff(this.context, this.hints, {
-      throttle: hintThrottle,
-      window: hintWindow,
+      throttle: () => this.pace.hints,
+      window: this.inputs.settings.hintWindow,
       forgot: (record) => this.records.own.forgot(record),
     });
   }

@@ -5,7 +5,7 @@ import type { LatencyLimit } from './latency-limit.js';
 /** The bytes a second that a node without clients may copy, unless a throttle is set. */
 const IDLE_RATE = 1 << 30;
 
-/** `stream-throttle` or `repair-throttle`. */
+/** `stream-throttle`, `repair-throttle` or `hint-throttle`. */
 export interface ThrottleSetting {
   readonly bytesPerSecond: () => number;
   readonly isDefault: () => boolean;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { clearingBesideWrite, promptClearing, walksOverDroppedRows } from './early-clearing.js';
 import { copyBesideClients, copyBesideSlowerDisks, heldUpCachedReads, MB, PacedCopy } from './paced-copy.js';
 import {
@@ -67,6 +68,24 @@ describe('the throttle of a copy', () => {
       expect(scene.rateAfter(3)).toBeCloseTo(7, 0);
     },
   );
+
+  it('slows hints down too', () => {
+    const scene = new PacedCopy(1);
+    [scene.throttle, scene.spareRate] = ['hints', 3 * MB];
+    expect(scene.expectBetween(scene.rateAfter(20), 2, 5.5)).toEqual([]);
+  });
+
+  it('counts the hints that a returning node gets', () => {
+    const scene = new ThreeNodes(1, { hasDefaultThrottles: true });
+    scene.third.crash();
+    scene.world.runFor(NOTICED_MS);
+    for (let i = 0; i < 20; i++) scene.ask(scene.first, `SET k${i} ${'v'.repeat(1000)}`);
+    scene.third.start();
+    scene.world.runFor(2 * NOTICED_MS);
+    const { pace, handoff } = scene.first.instance!.assembly;
+    expect(handoff.counters.sentBytes).toBeGreaterThan(10_000);
+    expect(pace.hints.takenBytes).toBe(handoff.counters.sentBytes);
+  });
 
   it('keeps its default value while a member is too old to tell its latency', () => {
     expect(new PacedCopy(1, {}, ClusterLevel.Slowdowns - 1).rateAfter(3)).toBeCloseTo(10, 0);

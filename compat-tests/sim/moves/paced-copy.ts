@@ -15,6 +15,7 @@ export class PacedCopy extends ThreeNodes {
   spareRate = Number.POSITIVE_INFINITY;
   /** The disks' delay without a copy. */
   diskMs = DISK_MS;
+  throttle: 'repairs' | 'hints' = 'repairs';
   private recentRate = 0;
 
   constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
@@ -31,12 +32,11 @@ export class PacedCopy extends ThreeNodes {
   }
 
   private run(seconds: number, copies: boolean): number {
-    const { pace } = this.third.instance!.assembly;
+    const throttle = this.third.instance!.assembly.pace[this.throttle];
     let total = 0;
     for (let ms = 0; ms < 1000 * seconds; ms += TICK_MS) {
       let bytes = 0;
-      for (; copies && pace.repairs.open(this.world.queue.now); bytes += PIECE_BYTES)
-        pace.repairs.take(PIECE_BYTES);
+      for (; copies && throttle.open(this.world.queue.now); bytes += PIECE_BYTES) throttle.take(PIECE_BYTES);
       this.recentRate = (1000 * bytes) / TICK_MS;
       total += bytes;
       this.send(this.first, 'SET a 1', 'SET b 1');

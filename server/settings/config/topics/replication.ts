@@ -67,7 +67,7 @@ export const REPLICATION = {
   'hint-throttle': row(
     memory(1024, 64 * GB),
     '10mb',
-    'Bytes per second for sending missed writes to a node that is back.',
+    'Bytes per second for sending missed writes to a node that is back. Unless it is set, the limit follows the latency of clients, as for stream-throttle.',
     mutableBytes,
   ),
   'hint-window': row(
