@@ -51,16 +51,16 @@ it.each([
 });
 
 it.each([
-  ['ahead of long work', false, ['clients', 'work', 'clients']],
-  ['only with the invalidations that are due', true, ['work', 'invalidations', 'clients']],
-])('writes ready replies %s', (_, hasInvalidations, expected) => {
+  ['ahead of long work', false, ['peers', 'clients', 'work', 'peers', 'clients']],
+  ['only with the invalidations that are due', true, ['work', 'invalidations', 'peers', 'clients']],
+])('sends ready frames and replies %s', (_, hasInvalidations, expected) => {
   const deferred: (() => void)[] = [];
   const turn = new Turn({ defer: (run: () => void) => void deferred.push(run) } as Clock);
   const order: string[] = [];
-  turn.addStage('clients', () => void order.push('clients'));
+  for (const stage of ['peers', 'clients'] as const) turn.addStage(stage, () => void order.push(stage));
   const invalidate = turn.addOnDemand('disk', () => void order.push('invalidations'));
   turn.addOnDemand('commands', () => {
-    turn.replyEarly();
+    turn.sendEarly();
     order.push('work');
   })();
   if (hasInvalidations) invalidate();

@@ -29,8 +29,7 @@ function runDue(callbacks: readonly Callback[]): void {
 /**
  * Flushes the work batched in one turn of the event loop, in a fixed order: commands that can start, the disk
  * batch (whose records also go into the peers' frames), one frame per peer, and one write per client.
- * Ready replies, and what the registers send while they start rounds, may leave sooner
- * (`Assembly.startRounds`).
+ * Around the start of rounds, frames and replies may also leave sooner (`Assembly.startRounds`).
  * A commit does not wait for more writes: delaying it for up to three turns saves no CPU.
  */
 export class Turn {
@@ -82,11 +81,13 @@ export class Turn {
   }
 
   /**
-   * Writes the ready replies ahead of long work. They stay if a callback on demand is due, because its
-   * invalidations and messages may belong with them.
+   * Sends the ready frames and replies ahead of long work, in their usual order. They stay if a callback on
+   * demand is due, because a reply must not overtake the invalidations that such a callback makes.
    */
-  replyEarly(): void {
-    if (!this.onDemand.some(({ isDue }) => isDue)) runDue(this.stages.clients);
+  sendEarly(): void {
+    if (this.onDemand.some(({ isDue }) => isDue)) return;
+    runDue(this.stages.peers);
+    runDue(this.stages.clients);
   }
 
   private readonly run = (): void => {

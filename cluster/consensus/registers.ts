@@ -1,5 +1,5 @@
 import { type Certainty, loadAll, type RecordEntry } from '../../storage/records/index.js';
-import { CORRUPT, countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
+import { countWork, dropBuffer, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
   ifReadable,
@@ -11,7 +11,6 @@ import {
 } from '../replication/index.js';
 import { ClusterLevel, ONLY_GROUP, type Topology } from '../ring/index.js';
 import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
-import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
 import type { Outcome } from './acceptor/pending.js';
@@ -19,6 +18,7 @@ import { PendingProposals } from './acceptor/pending-proposals.js';
 import type { FetchFrom } from './acceptor/proposal-bases.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
+import { admitsStamps } from './admitted-stamps.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
 import type { Batch } from './leader/batch.js';
 import { GroupLeader } from './leader/group-leader.js';
@@ -38,7 +38,7 @@ import { Grants } from './read-lease/grants.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
-import { RegisterWire, type ToldRecord } from './register-wire.js';
+import { RegisterWire } from './register-wire.js';
 import { type EndWorld, endTask, isLoneRead, notApplied, Task } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -115,7 +115,9 @@ export class Registers implements SerialOperations {
       (slot, proposer, send) => (this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send()),
       () => options.topology().clusterLevel >= ClusterLevel.BareVotes,
     );
-    this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
+    this.voter = new Voter(options, this.wire, this.acceptor, (proposal) =>
+      admitsStamps(options, [proposal]),
+    );
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.abandoned = new AbandonedProposals(options, this.acceptor);
     this.unreadable = new UnreadableProposals(options, this.acceptor, (slot) => this.dropProposals(slot));
@@ -207,6 +209,11 @@ export class Registers implements SerialOperations {
     this.planned = [];
     for (const leader of leaders) leader.isPlanned = false;
     for (const leader of leaders) leader.advance();
+  }
+
+  /** Whether the next `flush` will probably run steps for a long time. */
+  get expectsLongBatch(): boolean {
+    return this.planned.some((leader) => leader instanceof GroupLeader && leader.expectsLongBatch);
   }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
@@ -352,28 +359,10 @@ export class Registers implements SerialOperations {
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.group, question.entries, question.rebuild);
     if (answer === undefined) return false;
-    if (this.admits(answer.proposals, answer.records)) question.answered(peer, request, answer);
+    if (admitsStamps(this.options, answer.proposals, answer.records))
+      question.answered(peer, request, answer);
     else question.answered(peer, request, { ...answer, vote: 'none', proposals: [], records: [] });
     return true;
-  }
-
-  /**
-   * Returns false if any record has a timestamp too far ahead of this node's clock. Such records must not be
-   * stored.
-   */
-  private admits(proposals: readonly Proposal[], records: readonly ToldRecord[]): boolean {
-    const { hlc, clock, log } = this.options;
-    const now = clock.now();
-    const isNear = (record: ToldRecord): boolean =>
-      record === CORRUPT || hlc.observe(highestHlc(record ?? null), now);
-    const isSane =
-      records.every(isNear) && proposals.every(({ keys }) => keys.every(({ record }) => isNear(record)));
-    if (!isSane)
-      log.warn(
-        {},
-        "refused a write from another node because its timestamp is more than max-clock-drift ahead of this node's clock, so the client's command may fail: check the clocks of all nodes",
-      );
-    return isSane;
   }
 
   private onAccepted(peer: number, body: FrameReader): boolean {

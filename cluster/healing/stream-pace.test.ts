@@ -148,9 +148,10 @@ describe('the pace of slots that move', () => {
   });
 });
 
-it('counts the bytes of repairs and of moving slots together', () => {
+it('counts the bytes of repairs, hints and moving slots together', () => {
   const { pace } = new Bench();
   pace.take(300, 1);
   pace.repairs.take(50);
-  expect(pace.copiedBytes).toBe(350);
+  pace.hints.take(7);
+  expect(pace.copiedBytes).toBe(357);
 });

@@ -330,13 +330,13 @@ export class Assembly {
   }
 
   /**
-   * The replies of the last rounds leave first, so that their clients work while the next steps run. A
-   * follower's vote takes longer than the leader's own, so new proposals leave before this node's append.
+   * A follower's vote takes longer than the leader's own, so new proposals leave before this node's append.
    * If other messages wait, all keep their one frame at the end of the turn.
    */
   private startRounds(): void {
     const { transport } = this.context;
-    this.inputs.turn.replyEarly();
+    // Clients and followers can work on the last round's outcome while a long batch runs.
+    if (this.registers.expectsLongBatch) this.inputs.turn.sendEarly();
     const { hasGathered } = transport;
     this.registers.flush();
     if (!hasGathered && transport.hasGathered) transport.flush();

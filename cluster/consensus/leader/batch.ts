@@ -105,7 +105,7 @@ export abstract class Batch {
   lacksRoom = false;
   protected bytes = 0;
   /** The time (`Clock.elapsed`) at which the batch began. */
-  protected readonly begunMs: number;
+  readonly begunMs: number;
   private moves: Moves | undefined;
   private running: { task: Task; wrote: boolean } | undefined;
 

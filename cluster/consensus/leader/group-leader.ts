@@ -39,6 +39,8 @@ const UNRIVALLED_ELECT_MS = 1000;
  * it, and it would depose its successor for each. Later ones come from senders that cannot use the successor.
  */
 const STAND_BACK_MS = 400;
+/** A batch of this many ms is worth extra writes to sockets, so that nobody waits for it needlessly. */
+const LONG_BATCH_MS = 1;
 
 /**
  * Leads the register of one shard. Operations run in order of arrival. Every new proposal writes the chain
@@ -80,6 +82,8 @@ export class GroupLeader extends Leader {
   private ledMs = Number.NEGATIVE_INFINITY;
   /** Whether this node was the shard's coordinator at the last `advance`. */
   private wasCoordinator = false;
+  /** How long an average task of the last batch ran. */
+  private taskMs = 0;
   private standsBackUntilMs = Number.NEGATIVE_INFINITY;
   /** When readers last made this node run for the lead, and whether they wait for its first proposal. */
   private electedMs = Number.NEGATIVE_INFINITY;
@@ -241,11 +245,16 @@ export class GroupLeader extends Leader {
     this.confirm(batch.waiting);
   }
 
+  get expectsLongBatch(): boolean {
+    return !this.busy && this.queue.waiting.length * this.taskMs >= LONG_BATCH_MS;
+  }
+
   private run(batch: GroupBatch, tasks: readonly Task[]): void {
     this.queue.leave(tasks.length);
     this.isRunning = true;
     batch.run();
     this.isRunning = false;
+    this.taskMs = (this.world.elapsedMs() - batch.begunMs) / Math.max(1, batch.waiting.length);
     this.lacksRoom = batch.lacksRoom;
     this.queue.putFirst(batch.again);
   }

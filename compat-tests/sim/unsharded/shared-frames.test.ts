@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
 import { GroupBatch } from '../../../cluster/consensus/leader/group-batch.js';
+import { RoundDelay } from '../../../cluster/consensus/leader/round-delay.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { ClientLink } from '../commands/client-link.js';
-import { around } from '../mutants/mutant.js';
+import { around, replace } from '../mutants/mutant.js';
 import { NOTICED_MS, ThreeNodes } from './three-nodes.js';
 
 const WRITES = 200;
@@ -54,27 +55,34 @@ it('a lone proposal leaves before the leader writes its own vote', () => {
   expect(wasWriting).toEqual([false, false]);
 });
 
-it("a round's reply leaves before the next steps run", () => {
-  const { scene } = afterWritesInARow();
-  const { server } = scene.first.instance!.server!.frontend;
-  scene.world.runFor(1000);
-  scene.world.network.delay = () => 10;
-  const links = [new ClientLink(scene.first), new ClientLink(scene.first)];
-  scene.world.runFor(100);
-  const writtenBefore = server.stats.netOut;
-  const written: number[] = [];
-  const undo = around<GroupBatch, []>(GroupBatch.prototype, 'run', (_, run) => {
-    written.push(server.stats.netOut - writtenBefore);
-    return run();
-  });
+it.each([
+  ['before a long batch runs', 2, '+OK\r\n'.length],
+  ['with the other writes of its turn if the next batch is short', 0.2, 0],
+])("a round's reply leaves %s", (_, batchMs, bytes) => {
+  const { world, first } = afterWritesInARow().scene;
+  const { stats } = first.instance!.server!.frontend.server;
+  const links = [new ClientLink(first), new ClientLink(first)];
+  world.runFor(1000);
+  world.network.delay = () => 10;
+  const bytesBefore = stats.netOut;
+  const sent: number[] = [];
+  const undos = [
+    replace(RoundDelay.prototype, 'delays', () => () => false),
+    around<GroupBatch, []>(GroupBatch.prototype, 'run', (batch, run) => {
+      sent.push(stats.netOut - bytesBefore);
+      run();
+      // Simulated steps take no time.
+      Object.assign(batch, { begunMs: batch.begunMs - batchMs });
+    }),
+  ];
   try {
     for (const link of links) {
       link.send([['SET', 'k', 'v']], () => {});
-      scene.world.runFor(5);
+      world.runFor(5);
     }
-    scene.world.runFor(100);
+    world.runFor(100);
   } finally {
-    undo();
+    for (const undo of undos) undo();
   }
-  expect(written).toEqual([0, '+OK\r\n'.length]);
+  expect(sent).toEqual([0, bytes]);
 });
