@@ -229,6 +229,8 @@ function earlier(a: number, b: number): number {
   return Math.min(a, b);
 }
 
+const NOTHING_RESOLVED: United['resolved'] = [];
+
 /** Returns the collection that a client sees under the key, or undefined if it sees none. */
 export function visibleCollection(
   record: KeyRecord | null,
@@ -240,7 +242,7 @@ export function visibleCollection(
     const newest = visible(record, now, writers);
     if (newest === undefined || !isCollection(newest.type)) return undefined;
     const collection = collectionOf(newest, writers);
-    return { newest, expireAt: newest.expireAt, collection, resolved: [] };
+    return { newest, expireAt: newest.expireAt, collection, resolved: NOTHING_RESOLVED };
   }
   const shown = mergeSiblings(record.siblings, now, writers);
   return shown !== undefined && 'resolved' in shown ? shown : undefined;

@@ -13,6 +13,7 @@ import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;
 type Option = (typeof OPTIONS)[number];
+const EXCLUSIVE: readonly Option[] = ['nx', 'gt', 'lt'];
 
 interface Wanted {
   readonly options: ReadonlySet<Option>;
@@ -35,7 +36,7 @@ function parse(argv: readonly string[], incr: boolean): Wanted | string {
   if (left.length === 0 || left.length % 2 === 1) return Errors.syntax;
   if (options.has('nx') && options.has('xx'))
     return 'ERR XX and NX options at the same time are not compatible';
-  if (['nx', 'gt', 'lt'].filter((option) => options.has(option as Option)).length > 1)
+  if (options.size > 1 && EXCLUSIVE.filter((option) => options.has(option)).length > 1)
     return 'ERR GT, LT, and/or NX options at the same time are not compatible';
   if (options.has('incr') && left.length > 2)
     return 'ERR INCR option supports a single increment-element pair';

@@ -38,6 +38,7 @@ import {
   NEVER_WRITTEN,
   patchedText,
   type RangeWrite,
+  SingleRecord,
   SORTED_SET,
   STREAM,
   STRING,
@@ -383,7 +384,9 @@ export abstract class KeyAccess {
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
     const adds = isBounded && edits.some(({ to }) => to !== null);
     if (this.isInner || edits.length > FEW_EDITS) {
-      const before = visibleCollection(this.record(index), now, this.writers)?.collection.elements;
+      const record = this.record(index);
+      const shown = record instanceof SingleRecord ? undefined : visibleCollection(record, now, this.writers);
+      const before = shown?.collection.elements;
       this.whole.workingSet.edit(this.db, key, before instanceof LargeElements ? before : undefined, edits);
     }
     this.changeAt(index, (record, dot) => {

@@ -381,13 +381,14 @@ export function loadedBytes(record: KeyRecord | null | undefined): number {
 /** The memory needed to load the saved leaf pages that these edits touch. */
 function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
   if (large.home === undefined) return 0;
-  const pages = new Set<number>();
+  const names: string[] = [];
+  for (const edit of edits) if ('name' in edit) names.push(edit.name);
+  const pages = names.length > 1 ? new Set<number>() : undefined;
   let bytes = 0;
-  const names = edits.filter((edit) => 'name' in edit).map(({ name }) => name);
   for (const name of names.length > 1 ? ahead({ large }, names) : names) {
     const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
-    if (home === undefined || pages.has(page)) continue;
-    pages.add(page);
+    if (home === undefined || pages?.has(page)) continue;
+    pages?.add(page);
     bytes += weight + size * ELEMENT_OVERHEAD;
   }
   return bytes;

@@ -8,6 +8,7 @@ const LONGEST = 127;
 const PLAIN_ID = /^(\d{1,15})-(\d{1,15})$/;
 const WORD = 2 ** 32;
 const scratch = Buffer.alloc(ID_BYTES);
+const view = new DataView(scratch.buffer, scratch.byteOffset, ID_BYTES);
 
 /** Encodes an id in its stored form of 16 bytes (see `stream-layout.ts`). */
 export function idOf(ms: number | bigint, sequence: number | bigint): string {
@@ -19,20 +20,20 @@ export function idOf(ms: number | bigint, sequence: number | bigint): string {
 function writeHalf(n: number | bigint, at: number): void {
   if (typeof n === 'bigint') scratch.writeBigUInt64BE(n, at);
   else {
-    scratch.writeUInt32BE(Math.floor(n / WORD), at);
-    scratch.writeUInt32BE(n % WORD, at + 4);
+    view.setUint32(at, Math.floor(n / WORD));
+    view.setUint32(at + 4, n % WORD);
   }
 }
 
 /** Decodes a stored id into milliseconds and sequence number. */
 export function halvesOf(id: string): readonly [ms: number | bigint, sequence: number | bigint] {
-  scratch.latin1Write(id, 0);
-  return [readHalf(0), readHalf(8)];
+  return [readHalf(id, 0), readHalf(id, 8)];
 }
 
-function readHalf(at: number): number | bigint {
-  const n = scratch.readUInt32BE(at) * WORD + scratch.readUInt32BE(at + 4);
-  return n <= Number.MAX_SAFE_INTEGER ? n : scratch.readBigUInt64BE(at);
+function readHalf(id: string, at: number): number | bigint {
+  let n = 0;
+  for (let i = at; i < at + 8; i++) n = n * 256 + id.charCodeAt(i);
+  return n <= Number.MAX_SAFE_INTEGER ? n : Buffer.from(id, 'latin1').readBigUInt64BE(at);
 }
 
 /** Formats a stored id as clients see it, such as `1526919030474-55`. */

@@ -148,12 +148,12 @@ export function writeCollection(
 ): number {
   const view = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer, out.byteOffset, out.length);
   out[start] = layout;
-  let at = out.writeDoubleBE(oldest, start + OLDEST_AT);
-  if (firstExpiry !== 0) at = out.writeDoubleBE(firstExpiry, at);
-  at = out.writeUInt16BE(context.length >> 1, at);
-  for (let i = 0; i < context.length; i += 2) {
+  view.setFloat64(start + OLDEST_AT, oldest);
+  if (firstExpiry !== 0) view.setFloat64(start + FIRST_EXPIRY_AT, firstExpiry);
+  let at = out.writeUInt16BE(context.length >> 1, start + FIRST_EXPIRY_AT + (firstExpiry === 0 ? 0 : 8));
+  for (let i = 0; i < context.length; i += 2, at += CONTEXT_ENTRY_BYTES) {
     out.set(writers.bytes(context[i]), at);
-    at = out.writeDoubleBE(context[i + 1], at + WRITER_BYTES);
+    view.setFloat64(at + WRITER_BYTES, context[i + 1]);
   }
   let place = 0;
   forEach(elements, (element, name) => {
