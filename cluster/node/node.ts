@@ -72,7 +72,7 @@ const NOT_REPLICA =
  */
 const TAKE_PATIENCE_MS = 100;
 
-/** The messages that idle nodes exchange. Any other ends a rest. */
+/** The messages that leave their receiver no work for a tick. Any other ends a rest. */
 const IDLE_MESSAGES: ReadonlySet<number> = new Set([
   Message.GossipSyn,
   Message.GossipAck,
@@ -81,6 +81,7 @@ const IDLE_MESSAGES: ReadonlySet<number> = new Set([
   Message.Progress,
   Message.ExpiryAsk,
   Message.ExpiryAnswer,
+  Message.LeaseAsk,
 ]);
 /**
  * A node with a shorter `request-timeout` never rests, because the call that ends a rest counts as up to a

@@ -33,6 +33,28 @@ it('a write ends the rest of every replica', () => {
   expect(all.map(({ run }) => run)).toEqual([10, 10, 10]);
 });
 
+it('followers rest while they grant their leader its lease', () => {
+  const scene = idleNodes();
+  const read = (times: number): void => {
+    for (let i = 0; i < times; i++) {
+      expect(scene.ask(scene.first, 'GET begun')).toBe('1');
+      scene.world.runFor(TICK_MS);
+    }
+  };
+  read(80);
+  const { counters } = scene.first.instance!.node.coordinator;
+  const before = counters.leasedReads;
+  read(20);
+  expect(counters.leasedReads - before).toBe(20);
+  expect(scene.world.nodes.map(({ instance }) => instance!.node.isResting)).toEqual(
+    scene.world.nodes.map((node) => node !== scene.first),
+  );
+  scene.first.freeze();
+  expect(scene.ask(scene.second, 'INCR begun')).toBe('2');
+  scene.first.thaw();
+  expect(scene.ask(scene.first, 'GET begun')).toBe('2');
+});
+
 it('a part with work keeps its node from resting', () => {
   const { world, first } = idleNodes();
   first.instance!.node.addPart({ needsTicks: () => true });
