@@ -6,11 +6,30 @@ export { SLOTS };
  * The CRC16 (XMODEM) table for key slots. Slots and `{hash tags}` work exactly as in Redis Cluster
  * (https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/, "Key distribution model").
  */
-const TABLE = new Uint16Array(256);
-for (let i = 0; i < 256; i++) {
-  let crc = i << 8;
-  for (let bit = 0; bit < 8; bit++) crc = crc & 0x8000 ? (crc << 1) ^ 0x1021 : crc << 1;
-  TABLE[i] = crc;
+const TABLE = crcsOfBytes(0);
+/** With these, four bytes take one step whose lookups do not wait for each other ("slicing by four"). */
+const [BEFORE_ONE, BEFORE_TWO, BEFORE_THREE] = [1, 2, 3].map(crcsOfBytes);
+
+/** Returns the CRC of each byte that is followed by this many zero bytes. */
+function crcsOfBytes(zeros: number): Uint16Array {
+  return Uint16Array.from({ length: 256 }, (_, byte) => {
+    let crc = byte << 8;
+    for (let bit = 0; bit < 8 * (1 + zeros); bit++) crc = crc & 0x8000 ? (crc << 1) ^ 0x1021 : crc << 1;
+    return crc;
+  });
+}
+
+function crc16(text: string, start: number, end: number): number {
+  let crc = 0;
+  let i = start;
+  for (; i + 4 <= end; i += 4)
+    crc =
+      BEFORE_THREE[((crc >> 8) ^ text.charCodeAt(i)) & 0xff] ^
+      BEFORE_TWO[(crc ^ text.charCodeAt(i + 1)) & 0xff] ^
+      BEFORE_ONE[text.charCodeAt(i + 2) & 0xff] ^
+      TABLE[text.charCodeAt(i + 3) & 0xff];
+  for (; i < end; i++) crc = ((crc << 8) ^ TABLE[((crc >> 8) ^ text.charCodeAt(i)) & 0xff]) & 0xffff;
+  return crc;
 }
 
 /** The patterns of `slot-prefixes`, each split at its `*` characters. */
@@ -66,10 +85,7 @@ function slotBy(key: string, usesPrefixes: boolean): number {
     }
   }
   if (usesPrefixes && end === key.length) end = prefixLength(key) || end;
-  let crc = 0;
-  for (let i = start; i < end; i++)
-    crc = ((crc << 8) ^ TABLE[((crc >> 8) ^ key.charCodeAt(i)) & 0xff]) & 0xffff;
-  return crc & (SLOTS - 1);
+  return crc16(key, start, end) & (SLOTS - 1);
 }
 
 /**

@@ -55,7 +55,7 @@ export class Listener {
   private toAnswer = new Set<Session>();
   private readonly bursts = new Bursts(
     (run) => this.host.executor.defer(run),
-    (keys, run) => this.host.reads.cached.together(keys, run),
+    (keys, run) => this.host.shortWay.together(keys, run),
   );
   private accepted = 0;
   private readonly drainingClock: DrainingClock;

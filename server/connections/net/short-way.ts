@@ -69,6 +69,8 @@ export class ShortWay implements CallOwner {
   private ahead: Decoded[] = [];
   /** When the last answered read ended. The next one of a pipeline starts then. */
   private endedAt = 0;
+  /** The Unix time of the burst that is running, in ms. */
+  private burstNow: number | undefined;
 
   constructor(private readonly host: ShortWayHost) {
     this.call = host.executor.newCall();
@@ -84,7 +86,7 @@ export class ShortWay implements CallOwner {
     if (row === undefined || !this.isPlain(client)) return first;
     const startedAt = server.preciseNow();
     if (!this.isOpen(startedAt)) return first;
-    const now = server.nowMs();
+    const now = this.burstNow ?? server.nowMs();
     const mayBeRedirected = redirects.concerns(client);
     const { cached } = this.host.reads;
     cached.begin(levelOf(client), now, startedAt);
@@ -99,6 +101,16 @@ export class ShortWay implements CallOwner {
       row = Array.isArray(next) ? this.rowOf(next) : undefined;
       if (row === undefined) return this.leave(reader, next);
       argv = next as string[];
+    }
+  }
+
+  /** Runs a burst of lone reads. All have arrived, so they share a reading of the clock, as in a pipeline. */
+  together(keys: readonly string[], run: () => void): void {
+    this.burstNow = this.host.executor.server.nowMs();
+    try {
+      this.host.reads.cached.together(keys, run);
+    } finally {
+      this.burstNow = undefined;
     }
   }
 

@@ -27,21 +27,13 @@ const WINDOW_MS = 5000;
  */
 const MIN_AGE_MS = 1000;
 
-class Counter {
-  /** The number of samples counted for the key, with older ones weighted less. It includes `error`. */
-  weight = 0;
-  /**
-   * The part of `weight` that was inherited from the counter that this one replaced, and may belong to other
-   * keys.
-   */
-  error = 0;
-
-  constructor(
-    readonly db: number,
-    readonly key: string,
-    /** When the counter was created, in ms of the clock passed to `tick`. */
-    readonly sinceMs: number,
-  ) {}
+interface Counter {
+  readonly db: number;
+  readonly key: string;
+  /** When the counter was created, in ms of the clock passed to `tick`. */
+  readonly sinceMs: number;
+  /** Its index in `all`, `weights` and `errors`. */
+  place: number;
 }
 
 /**
@@ -54,6 +46,13 @@ export class ReadCounts {
   private total = 0;
   private readonly counters: Map<string, Counter>[] = [];
   private readonly all: Counter[] = [];
+  /**
+   * The number of samples of each counter, with older ones weighted less. It includes the error. In the
+   * counters themselves, each of these numbers would be an object of its own, and cost a wait for memory.
+   */
+  private readonly weights = new Float64Array(COUNTERS);
+  /** The part of each weight that was inherited from a replaced counter, and may belong to other keys. */
+  private readonly errors = new Float64Array(COUNTERS);
   private hand = 0;
   /** The number of reads until the next sample. */
   private gap: number;
@@ -77,10 +76,9 @@ export class ReadCounts {
     this.nowMs = elapsedMs;
     this.total *= fading;
     for (let i = this.all.length - 1; i >= 0; i--) {
-      const counter = this.all[i];
-      counter.weight *= fading;
-      counter.error *= fading;
-      if (counter.weight < FORGOTTEN) this.forget(i);
+      this.weights[i] *= fading;
+      this.errors[i] *= fading;
+      if (this.weights[i] < FORGOTTEN) this.forget(i);
     }
   }
 
@@ -92,15 +90,15 @@ export class ReadCounts {
   /** Returns a low estimate of the key's reads per second, or 0 if the key has no counter. */
   of(db: number, key: string): number {
     const counter = this.counters[db]?.get(key);
-    return counter === undefined ? 0 : this.rateOf(counter.weight - counter.error, counter.sinceMs);
+    return counter === undefined ? 0 : this.rateOf(this.ownWeight(counter.place), counter.sinceMs);
   }
 
   /** Returns up to `count` of the most read keys, highest rate first. */
   top(count: number, leastPerSecond = 0): ReadRate[] {
     const rates: ReadRate[] = [];
-    for (const { db, key, weight, error, sinceMs } of this.all) {
-      const perSecond = this.rateOf(weight - error, sinceMs);
-      if (weight > error && perSecond >= leastPerSecond) rates.push({ db, key, perSecond });
+    for (const { db, key, sinceMs, place } of this.all) {
+      const perSecond = this.rateOf(this.ownWeight(place), sinceMs);
+      if (perSecond > 0 && perSecond >= leastPerSecond) rates.push({ db, key, perSecond });
     }
     return rates.sort((a, b) => b.perSecond - a.perSecond).slice(0, count);
   }
@@ -110,32 +108,39 @@ export class ReadCounts {
     this.counters[db] ??= new Map();
     let counter = this.counters[db].get(key);
     if (counter === undefined) {
-      counter = new Counter(db, key, this.nowMs);
-      if (this.all.length >= COUNTERS) this.takePlaceOfLeast(counter);
+      counter = { db, key, sinceMs: this.nowMs, place: this.freePlace() };
       this.counters[db].set(key, counter);
-      this.all.push(counter);
+      this.all[counter.place] = counter;
     }
-    counter.weight++;
+    this.weights[counter.place]++;
   }
 
-  private takePlaceOfLeast(newcomer: Counter): void {
-    const { all } = this;
+  /** If all places are taken, a low counter gives up its own, and the newcomer inherits its weight. */
+  private freePlace(): number {
+    const { all, weights, errors } = this;
+    if (all.length < COUNTERS) return all.length;
     let least = this.hand;
     for (let i = 0; i < LOOKED_AT; i++) {
       this.hand = (this.hand + 1) % COUNTERS;
-      if (all[this.hand].weight < all[least].weight) least = this.hand;
+      if (weights[this.hand] < weights[least]) least = this.hand;
     }
-    const { weight } = all[least];
-    newcomer.weight = weight;
-    newcomer.error = weight;
-    this.forget(least);
+    errors[least] = weights[least];
+    this.counters[all[least].db].delete(all[least].key);
+    return least;
   }
 
   private forget(place: number): void {
-    const { db, key } = this.all[place];
-    this.counters[db].delete(key);
-    const last = this.all.pop()!;
-    if (place < this.all.length) this.all[place] = last;
+    const { all, weights, errors } = this;
+    this.counters[all[place].db].delete(all[place].key);
+    const last = all.length - 1;
+    [all[place], weights[place], errors[place]] = [all[last], weights[last], errors[last]];
+    all[place].place = place;
+    all.pop();
+    weights[last] = errors[last] = 0;
+  }
+
+  private ownWeight(place: number): number {
+    return this.weights[place] - this.errors[place];
   }
 
   /** Returns the steady rate, in reads per second, that would have built up this weight since `sinceMs`. */
