@@ -53,10 +53,7 @@ export class Listener {
    */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
-  private readonly bursts = new Bursts(
-    (run) => this.host.executor.defer(run),
-    (keys, run) => this.host.shortWay.together(keys, run),
-  );
+  private readonly bursts: Bursts;
   private accepted = 0;
   private readonly drainingClock: DrainingClock;
 
@@ -69,6 +66,7 @@ export class Listener {
     const isHeldUp = (): boolean =>
       admission.lags || ledger.isBackedUp || host.holdUp(false) || host.paused(true) || host.holdsKeys();
     const shortWay = new ShortWay({ executor: host.executor, reads: host.reads, isHeldUp });
+    this.bursts = new Bursts(host.executor.defer, (keys, run) => shortWay.together(keys, run));
     this.host = { ...host, admission, shortWay, wake: (session) => this.wake(session) };
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
@@ -239,7 +237,7 @@ export class Listener {
     }
   }
 
-  /** The last stage of a turn: sends each client its pending replies in one write. */
+  /** The last stage of a turn, which may also run early. Sends each client its replies in one write. */
   private writeReplies(): void {
     if (this.toAnswer.size === 0) return;
     const sessions = this.toAnswer;

@@ -29,7 +29,7 @@ export interface SessionHost {
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly admission: Admission;
-  readonly shortWay: Pick<ShortWay, 'take' | 'keyOfLoneRead' | 'together'>;
+  readonly shortWay: Pick<ShortWay, 'take' | 'keyOfLoneRead'>;
   /**
    * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
    * while storage lags. The session is woken when that ends.
