@@ -5,7 +5,7 @@ import type { LeaderContext } from './leader/leader-world.js';
 import type { Proposal } from './proposal.js';
 import type { ToldRecord } from './register-wire.js';
 
-const TOO_FAR_AHEAD =
+const AHEAD_WARNING =
   "refused a write from another node because its timestamp is more than max-clock-drift ahead of this node's clock, so the client's command may fail: check the clocks of all nodes";
 
 /**
@@ -22,6 +22,6 @@ export function admitsStamps(
     record === CORRUPT || hlc.observe(highestHlc(record ?? null), now);
   const isSane =
     records.every(isNear) && proposals.every(({ keys }) => keys.every(({ record }) => isNear(record)));
-  if (!isSane) log.warn({}, TOO_FAR_AHEAD);
+  if (!isSane) log.warn({}, AHEAD_WARNING);
   return isSane;
 }

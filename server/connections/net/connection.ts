@@ -41,8 +41,8 @@ export interface ConnectionWatcher {
 }
 
 /**
- * One client's socket. It passes incoming bytes to the session, and writes the replies once per turn of the
- * event loop.
+ * One client's socket. It passes incoming bytes to the session, and writes the replies together: with a
+ * burst, or in the clients' stage of a turn.
  */
 export class Connection {
   private paused = false;
@@ -207,8 +207,8 @@ export class Connection {
   }
 
   /**
-   * Runs at the end of a turn. Writes the pending replies, and then closes the connection or resumes reading,
-   * if either is due.
+   * Runs at the end of a turn, and also ahead of long work (`Turn.sendEarly`). Writes the pending replies,
+   * and then closes the connection or resumes reading, if either is due.
    */
   endOfTurn(): void {
     const { session, client } = this;
