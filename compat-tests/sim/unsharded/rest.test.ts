@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { BEAT_MS } from '../../../cluster/environment.js';
 import { TICK_MS } from '../../../cluster/node-part.js';
 import type { SimNode } from '../world/sim-node.js';
 import { ThreeNodes } from './three-nodes.js';
@@ -17,6 +18,15 @@ function ticksOf({ instance }: SimNode): { run: number; skipped: number } {
   return ticks;
 }
 
+/** Freezes the first node, and runs until the second takes it for down. */
+function msUntilSuspected({ world, first, second }: ThreeNodes): number {
+  const { node } = second.instance!;
+  first.freeze();
+  let ms = 0;
+  for (; ms < 20_000 && node.topology.peers.every((peer) => node.isUp(peer)); ms += 10) world.runFor(10);
+  return ms;
+}
+
 it('an idle node leaves out three ticks in four, and takes none of them for a long task', () => {
   const { world, first } = idleNodes();
   const ticks = ticksOf(first);
@@ -33,18 +43,19 @@ it('a write ends the rest of every replica', () => {
   expect(all.map(({ run }) => run)).toEqual([10, 10, 10]);
 });
 
+function readAtLeader(scene: ThreeNodes, times: number): void {
+  for (let i = 0; i < times; i++) {
+    expect(scene.ask(scene.first, 'GET begun')).toBe('1');
+    scene.world.runFor(TICK_MS);
+  }
+}
+
 it('followers rest while they grant their leader its lease', () => {
   const scene = idleNodes();
-  const read = (times: number): void => {
-    for (let i = 0; i < times; i++) {
-      expect(scene.ask(scene.first, 'GET begun')).toBe('1');
-      scene.world.runFor(TICK_MS);
-    }
-  };
-  read(80);
+  readAtLeader(scene, 80);
   const { counters } = scene.first.instance!.node.coordinator;
   const before = counters.leasedReads;
-  read(20);
+  readAtLeader(scene, 20);
   expect(counters.leasedReads - before).toBe(20);
   expect(scene.world.nodes.map(({ instance }) => instance!.node.isResting)).toEqual(
     scene.world.nodes.map((node) => node !== scene.first),
@@ -53,6 +64,16 @@ it('followers rest while they grant their leader its lease', () => {
   expect(scene.ask(scene.second, 'INCR begun')).toBe('2');
   scene.first.thaw();
   expect(scene.ask(scene.first, 'GET begun')).toBe('2');
+});
+
+it('a follower that only grants leases suspects a silent leader without a request', () => {
+  const [resting, ticking] = [true, false].map((rests) => {
+    const scene = idleNodes(1, rests);
+    readAtLeader(scene, 100);
+    expect(scene.second.instance!.node.isResting).toBe(rests);
+    return msUntilSuspected(scene);
+  });
+  expect(resting).toBeLessThanOrEqual(ticking + BEAT_MS);
 });
 
 it('a part with work keeps its node from resting', () => {
@@ -70,10 +91,7 @@ it('resting nodes suspect a silent leader as soon as others do', () => {
     let ms = 0;
     for (const seed of seeds) {
       const scene = idleNodes(seed, rests);
-      const { node } = scene.second.instance!;
-      scene.first.freeze();
-      for (; ms < 20_000 && node.topology.peers.every((peer) => node.isUp(peer)); ms += 10)
-        scene.world.runFor(10);
+      ms += msUntilSuspected(scene);
       expect(scene.ask(scene.second, 'INCR count')).toBe('1');
     }
     return ms / seeds.length;
