@@ -43,12 +43,15 @@ export class Spreader {
   tick(elapsedMs: number): void {
     if (elapsedMs < this.tellNextMs) return;
     this.tellNextMs = elapsedMs + TELL_EVERY_MS;
-    this.tellAll();
+    for (const peer of this.node.topology.peers) if (this.node.isUp(peer)) this.tellIfBehind(peer);
   }
 
-  /** Sends the fact at once to the live peers that have not confirmed it, ahead of any later message. */
+  /**
+   * Sends the fact at once to the connected peers that have not confirmed it, ahead of any later message.
+   * That includes suspect and stopping peers, because this node still answers them.
+   */
   tellAll(): void {
-    for (const peer of this.node.topology.peers) if (this.node.isUp(peer)) this.tellIfBehind(peer);
+    for (const peer of this.node.topology.peers) this.tellIfBehind(peer);
   }
 
   tell(peer: PeerId, done: (isKept: boolean) => void): void {

@@ -404,7 +404,7 @@ export class ClusterKeyspace implements NodePart {
     }
   }
 
-  peerUp(peer: number): void {
+  sendFirst(peer: number): void {
     this.flushing.spreader.peerUp(peer);
   }
 

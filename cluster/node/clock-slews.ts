@@ -39,7 +39,7 @@ export class ClockSlews implements NodePart {
     if (slew !== undefined) this.adopt(slew);
   }
 
-  linkUp(peer: PeerId): void {
+  sendFirst(peer: PeerId): void {
     const { slew } = this.hlc.timeScale;
     const out = slew && this.context.transport.writer(peer, true);
     if (slew === undefined || out === undefined) return;
@@ -88,6 +88,6 @@ export class ClockSlews implements NodePart {
   }
 
   private tellAll(): void {
-    if (this.hasRing()) for (const peer of this.context.topology().peers) this.linkUp(peer);
+    if (this.hasRing()) for (const peer of this.context.topology().peers) this.sendFirst(peer);
   }
 }
