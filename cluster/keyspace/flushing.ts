@@ -132,17 +132,21 @@ export class Flushing {
   ): void {
     let mark = this.aboveAll();
     let earliest = mark;
+    let slowestWall = Number.POSITIVE_INFINITY;
     let left = peers.length;
     let failed = false;
     const begun = this.clock.elapsed();
     for (const peer of peers) {
       this.node.query(peer, Query.Clock, pause.name, (answer) => {
-        const reading = parse<[number]>(answer)?.[0];
+        // A node of 0.32.8 or older tells no wall clock.
+        const clocks = parse<[reading: number, wallMs?: number]>(answer);
+        const reading = clocks?.[0];
         if (reading === undefined) failed = true;
         else {
           pause.peers.add(peer);
           mark = Math.max(mark, reading);
           earliest = Math.min(earliest, reading);
+          slowestWall = Math.min(slowestWall, clocks?.[1] ?? slowestWall);
         }
         if (--left > 0) return;
         if (failed)
@@ -166,19 +170,21 @@ export class Flushing {
           timeScale.readingAt(timeScale.timeOf(mark) + leadMs),
           timeScale.readingAt(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
         );
-        done(Math.max(mark, Math.min(above, this.hlc.furthest(slowest))));
+        // A node judges the mark by its wall clock, which may lie far behind the readings that it has seen.
+        const furthest = this.hlc.furthest(Math.min(slowest, slowestWall));
+        done(Math.max(mark, Math.min(above, furthest)));
       });
     }
   }
 
   /**
-   * Returns this node's clock reading for a flushing node. Unless `name` is empty, it also pauses local
-   * writes until that flush's mark arrives or the pause times out.
+   * Returns this node's clock reading for a flushing node. Unless `name` is empty, it adds the wall clock,
+   * and pauses local writes until that flush's mark arrives or the pause times out.
    */
   tellClock(name: string): string {
     if (name === '') return JSON.stringify(this.aboveAll());
     this.pause.begin(name, PAUSE_MS, (done) => this.askFlusher(name, done));
-    return JSON.stringify([this.aboveAll()]);
+    return JSON.stringify([this.aboveAll(), Math.floor(this.clock.now())]);
   }
 
   /**

@@ -1,0 +1,87 @@
+// A leader without a flush mark takes a voter's flushed record for a missing one, and builds on an older
+// record of its own: see cluster/consensus/README.md.
+import { describe, expect, it } from 'vitest';
+import { COMMANDS_DB } from '../commands/sim-server.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+/** A key of slot 0, in whose order `ThreeNodes` names the nodes. */
+const KEY = '{06S}key';
+const SWAP = `SET ${KEY} taken IFEQ free`;
+/** Long enough for a message to be passed on, and much shorter than a tick. */
+const PASSED_ON_MS = 10;
+
+const markOf = ({ instance }: SimNode): number => instance!.store.flushedUpTo(COMMANDS_DB);
+
+describe('a swap has one winner', () => {
+  /** The second node has won the swap. The first does not hear the second, and still has the old value. */
+  function afterMissedSwap(): ThreeNodes {
+    const scene = new ThreeNodes(1, { sharding: 'yes', sloppy: 'default', maxHintsBytes: 0 });
+    const { world, first, second } = scene;
+    scene.ask(first, `KV.AT SERIAL SET ${KEY} free`);
+    world.network.cutBoth(first.address, second.address);
+    world.runFor(NOTICED_MS);
+    expect(scene.ask(second, SWAP)).toBe('OK');
+    world.runFor(900);
+    return scene;
+  }
+
+  function untilConnected({ world, first }: ThreeNodes): void {
+    world.runUntil(() => first.instance!.node.topology.liveReplicas(0) === 2);
+  }
+
+  function flushAndDie(scene: ThreeNodes): void {
+    scene.send(scene.second, 'FLUSHDB');
+    scene.world.runFor(PASSED_ON_MS);
+    expect(markOf(scene.third)).toBeGreaterThan(0);
+    scene.second.crash();
+  }
+
+  it('although the voter sends the next leader no requests, because that one is stopping', () => {
+    const scene = afterMissedSwap();
+    scene.first.instance!.node.retire(() => {});
+    scene.world.runFor(PASSED_ON_MS);
+    flushAndDie(scene);
+    expect(scene.ask(scene.first, SWAP)).toBe('nil');
+  });
+
+  it('although the mark for a stopping leader is lost with its connection', () => {
+    const scene = afterMissedSwap();
+    const { world, first, third } = scene;
+    first.instance!.node.retire(() => {});
+    world.network.reset(first.address, third.address);
+    world.runFor(PASSED_ON_MS);
+    flushAndDie(scene);
+    expect(markOf(first)).toBe(0);
+    untilConnected(scene);
+    expect(scene.ask(first, SWAP)).toBe('nil');
+  });
+});
+
+describe.each(['auto', 'yes'] as const)(
+  'with sharding %s and a clock nearly max-clock-drift behind',
+  (sharding) => {
+    function afterFlushes(): ThreeNodes {
+      const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+      scene.third.skewMs = -480;
+      scene.isolate(scene.second);
+      scene.world.runFor(NOTICED_MS);
+      for (let i = 0; i < 50; i++) {
+        expect(scene.ask(scene.first, `SET ${KEY} 1`)).toBe('OK');
+        expect(scene.ask(scene.first, 'FLUSHDB')).toBe('OK');
+        expect(markOf(scene.third)).toBe(markOf(scene.first));
+      }
+      return scene;
+    }
+
+    it('every flush is taken, and none voids a later write of a node that is cut off', () => {
+      const scene = afterFlushes();
+      const { world, second } = scene;
+      world.runFor(1000);
+      expect(scene.ask(second, 'KV.AT ONE SET late 1')).toBe('OK');
+      world.network.healAll();
+      world.runFor(6000);
+      expect(scene.ask(second, 'KV.AT ALL GET late', `KV.AT ALL GET ${KEY}`)).toBe('1 nil');
+    });
+  },
+);
