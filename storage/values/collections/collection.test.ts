@@ -61,3 +61,12 @@ it('an incremented integer keeps the timestamp of its base value', () => {
   expect(oldestElement(counted({ ...FROM_NOTHING, hlc: -8 }))).toBe(8);
   expect(oldestElement(counted(FROM_NOTHING))).toBe(90);
 });
+
+it('refuses to encode more writers than the layout can count', () => {
+  const table = new WriterTable();
+  const pairs = Array.from({ length: 65_536 }, (_, i) => [table.index(String(i).padStart(18)), 1]);
+  const encode = (count: number) =>
+    encodeCollection({ context: pairs.slice(0, count).flat(), elements: new Map() }, table);
+  expect(encode(65_535).slice(9, 11)).toBe('\xff\xff');
+  expect(() => encode(65_536)).toThrow(RangeError);
+});

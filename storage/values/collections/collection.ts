@@ -150,9 +150,8 @@ export function writeCollection(
   out[start] = layout;
   view.setFloat64(start + OLDEST_AT, oldest);
   if (firstExpiry !== 0) view.setFloat64(start + FIRST_EXPIRY_AT, firstExpiry);
-  let at = start + contextStart(layout);
-  view.setUint16(at, context.length >> 1);
-  at += 2;
+  // The buffer throws at a count that does not fit, where the view would wrap it.
+  let at = out.writeUInt16BE(context.length >> 1, start + contextStart(layout));
   for (let i = 0; i < context.length; i += 2, at += CONTEXT_ENTRY_BYTES) {
     out.set(writers.bytes(context[i]), at);
     view.setFloat64(at + WRITER_BYTES, context[i + 1]);
