@@ -65,7 +65,8 @@ export class Voter {
       // The report is made after the promise, so it has everything that this node accepts below the ballot.
       const entries = pinKeys(store, keys);
       const loaded = (): void => {
-        // Report only undecided proposals. Those known to be chosen are already in the records.
+        // Report the open proposals, including chosen ones whose records are not merged or stored yet. A
+        // chosen one that is no longer open is already in the records.
         const open = this.acceptor.held.of(slot).filter((held) => held.open && !isKnown(held.proposal));
         const proposals = open.map(({ proposal }) => proposal);
         // Copy the records before waiting for the log. Later writes are not waited for, and a proposal that

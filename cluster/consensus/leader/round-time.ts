@@ -139,6 +139,7 @@ export class RoundTime {
     this.renewedMs ??= [];
     const { world, renewedMs } = this;
     const now = world.elapsedMs();
+    // A ping in flight is marked with -1, a time before the round. So its vote stays old until the answer.
     const isOld = (peer: number): boolean => now - (renewedMs[peer] ?? this.startedMs) > ROUND_LIFE_MS;
     const old = [...this.voted.keys()].filter((peer) => peer !== world.topology().self && isOld(peer));
     for (const peer of old) {

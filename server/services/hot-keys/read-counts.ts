@@ -47,8 +47,8 @@ export class ReadCounts {
   private readonly counters: Map<string, Counter>[] = [];
   private readonly all: Counter[] = [];
   /**
-   * The number of samples of each counter, with older ones weighted less. It includes the error. In the
-   * counters themselves, each of these numbers would be an object of its own, and cost a wait for memory.
+   * The number of samples of each counter, with older ones weighted less. It includes the error. These are
+   * no fields of `Counter`, because V8 boxes a fractional field, and reading the box waits for memory.
    */
   private readonly weights = new Float64Array(COUNTERS);
   /** The part of each weight that was inherited from a replaced counter, and may belong to other keys. */
