@@ -1,3 +1,4 @@
+import { keepShape } from '../../storage/keep-shape.js';
 import { FREE_FLAG, RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 
@@ -87,6 +88,8 @@ export class ReplicaEntry extends RecordEntry {
     this.replicate = null;
   }
 }
+
+keepShape(new ReplicaEntry(0, 0, ''));
 
 /**
  * Casts an entry to `ReplicaEntry`. This is safe because a node's store creates only such entries

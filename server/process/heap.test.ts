@@ -22,10 +22,46 @@ const program = (isYoung: boolean): string => `
   }
   process.stdout.write(String((most - before) >> 20));`;
 
+/** V8 pretenures only in a young generation of full size, and its threads make the decision a race. */
+const FLAGS = [
+  '--min-semi-space-size=4',
+  '--max-semi-space-size=4',
+  '--single-threaded',
+  '--expose-gc',
+  '--input-type=module',
+  '-e',
+];
+
 const megabytesLeft = (isYoung: boolean): number =>
-  Number(execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', program(isYoung)]));
+  Number(execFileSync(process.execPath, [...FLAGS, program(isYoung)]));
 
 it('short requests stay out of the old heap after many have piled up', () => {
   expect(megabytesLeft(true)).toBeLessThan(5);
   expect(megabytesLeft(false)).toBeGreaterThan(20);
+});
+
+it('the machine code for records survives a shrunk heap that holds no record', () => {
+  const text = `
+    import { shrinkHeap } from '${HEAP}';
+    import { SingleRecord } from '${new URL('../../storage/values/index.js', HEAP).href}';
+    import '${new URL('../../storage/records/index.js', HEAP).href}';
+    class Other { writer; }
+    const readers = [(record) => record.writer, (other) => other.writer];
+    function compile(read, Class) {
+      %PrepareFunctionForOptimization(read);
+      read(new Class(1, 1e15, 1, 2e12, 'value'));
+      %OptimizeFunctionOnNextCall(read);
+      read(new Class(1, 1e15, 1, 2e12, 'value'));
+    }
+    compile(readers[0], SingleRecord);
+    compile(readers[1], Other);
+    const states = () => readers.map((read) => %GetOptimizationStatus(read));
+    const before = states();
+    await new Promise((resolve) => setTimeout(resolve));
+    const alive = setInterval(() => {}, 10);
+    await shrinkHeap();
+    clearInterval(alive);
+    process.stdout.write(states().map((state, i) => (state === before[i] ? 'kept' : 'lost')).join());`;
+  const flags = ['--allow-natives-syntax', '--input-type=module', '-e', text];
+  expect(String(execFileSync(process.execPath, flags))).toBe('kept,lost');
 });

@@ -1,4 +1,5 @@
 import { assert } from '../invariants.js';
+import { keepShape } from '../keep-shape.js';
 import { Backlog, LOGGED_ROW, parseLogged, putLogged } from './backlog.js';
 import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
@@ -440,7 +441,7 @@ function errorOf(run: () => void): Error | null {
 
 class LoggedBatch implements WriteBatch {
   constructor(
-    private readonly engine: LoggedEngine,
+    private readonly engine: Pick<LoggedEngine, 'write'>,
     private readonly frame: LogFrame,
   ) {}
 
@@ -460,3 +461,5 @@ class LoggedBatch implements WriteBatch {
     this.engine.write(this.frame, sync, done);
   }
 }
+
+keepShape(new LoggedBatch({ write: () => {} }, new LogFrame(new Slabs())));

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { keepShape } from '../keep-shape.js';
 import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
 import { makeFolderDurably } from './durable-names.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
@@ -452,3 +453,5 @@ class RocksBatch implements WriteBatch {
     this.send(this.rows.packed, sync, done);
   }
 }
+
+keepShape(new RocksBatch(new Packer(NO_KEY), () => {}));

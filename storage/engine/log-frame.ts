@@ -1,3 +1,4 @@
+import { keepShape } from '../keep-shape.js';
 import { checksum, countWork, crc32, giveBuffer, Slices, takeBuffer } from '../values/index.js';
 import type { WriteBatch } from './engine.js';
 
@@ -215,6 +216,8 @@ export class LogFrame {
     this.slabs.release(slab);
   }
 }
+
+keepShape(new LoggedRow(new LogFrame(new Slabs()), '', 0, 0, 0));
 
 function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): void {
   buffer.writeUInt32LE(end - begin, begin);

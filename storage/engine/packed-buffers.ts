@@ -1,3 +1,4 @@
+import { keepShape } from '../keep-shape.js';
 import type { Slices } from '../values/index.js';
 
 /**
@@ -128,6 +129,9 @@ export class Unpacker {
     return cutter.of(this.all, start, start + mark - 2);
   }
 }
+
+keepShape(new Packer(scratch));
+keepShape(new Unpacker(''));
 
 type Cutter = Pick<Slices, 'of'>;
 
