@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DiskEngine } from '../engine-disk.js';
 import { isSoundTable } from '../tables/verify-table.js';
 import { isDatabaseFile } from './database-file.js';
@@ -65,6 +65,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
+  vi.restoreAllMocks();
   await received.close();
   await source.close();
   rmSync(dir, { recursive: true });
@@ -126,6 +127,20 @@ it('a flipped bit is found in every kind of block of a table', async () => {
     await file.write(bytes, at, 1, at);
   }
   await file.close();
+});
+
+it('a long file is synced while it arrives, and an early sync that fails ends the attempt', async () => {
+  const handle = await open(dir);
+  const datasync = vi.spyOn(Object.getPrototypeOf(handle), 'datasync');
+  await handle.close();
+  datasync.mockResolvedValueOnce(undefined).mockRejectedValueOnce(new Error('EIO'));
+  const piece = Buffer.alloc(1 << 20);
+  await received.expect('source', [{ name: '1.sst', bytes: 8 * piece.length }]);
+  for (let i = 0; i < 8; i++) await received.write(0, i * piece.length, piece);
+  expect(datasync).toHaveBeenCalledTimes(2);
+  await expect(received.complete()).rejects.toThrow('EIO');
+  await transfer(await link());
+  expect(await roundsInCopy()).toEqual([1]);
 });
 
 it('a copy that cannot fit is refused at once', async () => {

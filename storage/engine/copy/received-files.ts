@@ -15,6 +15,8 @@ import type { DatabaseFile } from './database-file.js';
 /** This file has a line for each table that belongs to the copy. RocksDB ignores it. */
 const LIST = 'copied-tables';
 const UNFINISHED = '.part';
+/** Syncing a whole table at once would hold up every other sync on its disk, such as those of votes. */
+const SYNC_EVERY_BYTES = 2 << 20;
 /** The copy is opened beside the node's own database, so it gets the buffers of a small node. */
 const OPTIONS = rocksOptionsFor(512 << 20);
 
@@ -27,6 +29,9 @@ const OPTIONS = rocksOptionsFor(512 << 20);
 export class ReceivedFiles {
   private files: readonly DatabaseFile[] = [];
   private writing: FileHandle | undefined;
+  private unsyncedBytes = 0;
+  /** A sync of the file that is being written. A failed one stays here, since the kernel reports it once. */
+  private syncing: Promise<void> | undefined;
   /** The previous file is checked and synced while the next one arrives. */
   private finishing: Promise<void> = Promise.resolve();
 
@@ -58,18 +63,29 @@ export class ReceivedFiles {
     this.writing ??= await open(join(this.folder, name + UNFINISHED), 'w+');
     for (let from = 0; from < piece.length; )
       from += (await this.writing.write(piece, from, piece.length - from, at + from)).bytesWritten;
-    if (at + piece.length < bytes) return;
+    this.unsyncedBytes += piece.length;
+    if (at + piece.length < bytes) return this.syncSome(this.writing);
     await this.finishing;
     this.finishing = this.finish(name, this.writing);
     this.finishing.catch(() => {});
     this.writing = undefined;
   }
 
+  /** Later pieces do not wait for the sync, so a fast copy only syncs more at a time. */
+  private syncSome(file: FileHandle): void {
+    if (this.syncing !== undefined || this.unsyncedBytes < SYNC_EVERY_BYTES) return;
+    this.unsyncedBytes = 0;
+    this.syncing = file.datasync().then(() => {
+      this.syncing = undefined;
+    });
+    this.syncing.catch(() => {});
+  }
+
   private async finish(name: string, file: FileHandle): Promise<void> {
     const path = join(this.folder, name + UNFINISHED);
     const check = async (): Promise<boolean> =>
       isTable(name) ? isSoundTable(file) : readLog(path, () => {}) === null;
-    const [, isSound] = await Promise.all([file.sync(), check()]).finally(() => file.close());
+    const [, isSound] = await Promise.all([file.sync(), check(), this.syncing]).finally(() => file.close());
     if (!isSound) throw new Error(`Corruption: the file ${name} does not match its checksums`);
     await renameDurably(path, join(this.folder, name));
   }
@@ -110,7 +126,8 @@ export class ReceivedFiles {
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled([this.finishing, this.writing?.close()]);
+    await Promise.allSettled([this.finishing, this.syncing, this.writing?.close()]);
+    this.syncing = undefined;
     this.finishing = Promise.resolve();
     this.writing = undefined;
   }
