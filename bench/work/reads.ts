@@ -20,6 +20,7 @@ import {
 } from '../measure.js';
 import { Report, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System } from '../systems.js';
+import { readLightly } from './light-client.js';
 
 const command = new Command('npm run bench -- reads')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
@@ -40,6 +41,7 @@ const named = (wanted: string): Load => [...LOADS, ...SCRIPT_LOADS].find(({ titl
 
 const READ_LOADS: readonly Load[] = [
   ...['GET', 'GET `-P 16`'].map(named),
+  timed('GET from a light client', 100_000, readLightly),
   benchmark('HGET', { test: ['HGET', `hash:${KEY}`, 'field5'], keys: HASHES, requests: 100_000 }),
   benchmark('HGETALL of 10 fields', { test: ['HGETALL', `hash:${KEY}`], keys: HASHES, requests: 100_000 }),
   benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
