@@ -67,7 +67,7 @@ interface Segment {
  */
 export class RowCache {
   hits = 0;
-  /** The sum of what `prefetch` has read. If nothing kept it, the compiler would drop the reads. */
+  /** A digest of what `prefetch` has read. If nothing kept it, the compiler would drop the reads. */
   touched = 0;
   private segments: Segment[] = [];
   /** For each hash chain, the position of its newest row. */
