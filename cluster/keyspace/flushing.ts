@@ -132,7 +132,8 @@ export class Flushing {
   ): void {
     let mark = this.aboveAll();
     let earliest = mark;
-    let slowestWall = Number.POSITIVE_INFINITY;
+    // The slowest wall clock is kept as its distance from `elapsed`, so it runs on while others answer.
+    let wallOffset = this.clock.now() - this.clock.elapsed();
     let left = peers.length;
     let failed = false;
     const begun = this.clock.elapsed();
@@ -146,7 +147,9 @@ export class Flushing {
           pause.peers.add(peer);
           mark = Math.max(mark, reading);
           earliest = Math.min(earliest, reading);
-          slowestWall = Math.min(slowestWall, clocks?.[1] ?? slowestWall);
+          // An answer that has waited for this node must not make its clock seem slow.
+          const toldAt = Math.min(this.clock.elapsed(), begun + ON_ITS_WAY_MS);
+          if (clocks?.[1] !== undefined) wallOffset = Math.min(wallOffset, clocks[1] - toldAt);
         }
         if (--left > 0) return;
         if (failed)
@@ -171,6 +174,7 @@ export class Flushing {
           timeScale.readingAt(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
         );
         // A node judges the mark by its wall clock, which may lie far behind the readings that it has seen.
+        const slowestWall = Math.floor(wallOffset + this.clock.elapsed());
         const furthest = this.hlc.furthest(Math.min(slowest, slowestWall));
         done(Math.max(mark, Math.min(above, furthest)));
       });

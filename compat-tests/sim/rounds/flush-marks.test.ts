@@ -1,6 +1,7 @@
 // A leader without a flush mark takes a voter's flushed record for a missing one, and builds on an older
 // record of its own: see cluster/consensus/README.md.
 import { describe, expect, it } from 'vitest';
+import { hlcToMs } from '../../../storage/values/index.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -85,3 +86,29 @@ describe.each(['auto', 'yes'] as const)(
     });
   },
 );
+
+it.each(['first', 'third'] as const)(
+  'a mark keeps its lead if the %s node is busy during the flush',
+  (name) => {
+    const scene = new ThreeNodes(1, {});
+    const { world, first, second, third } = scene;
+    const { clock } = first.instance!.node['context'];
+    const begun = clock.now();
+    third.work(name === 'third' ? 700 : 20);
+    const flushed = scene.send(first, 'FLUSHDB');
+    world.runFor(PASSED_ON_MS);
+    expect(second.instance!.node.coordinator.pause.isOn).toBe(true);
+    if (name === 'first') first.work(700);
+    expect(flushed()).toBe('OK');
+    expect(hlcToMs(markOf(first)) - begun).toBeGreaterThan(700 + 200);
+  },
+);
+
+it('a node whose own clock is behind flushes beside a busy peer', () => {
+  const scene = new ThreeNodes(1, {});
+  scene.third.skewMs = -480;
+  scene.world.runFor(NOTICED_MS);
+  scene.ask(scene.first, `SET ${KEY} 1`);
+  scene.second.work(100);
+  expect(scene.ask(scene.third, 'FLUSHDB')).toBe('OK');
+});
