@@ -4,6 +4,7 @@ import { appendFileSync, copyFileSync, cpSync, readFileSync, renameSync, rmSync 
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
+import { SLOTS } from '../../storage/values/index.js';
 import { type CertificateFiles, certificates } from '../harness/certificates.js';
 import { keysIn } from '../harness/rdb-keys.js';
 import { settles, until } from '../harness/waiting.js';
@@ -194,7 +195,13 @@ withCluster(
       async () => {
         const said = await machines.carryOut(blocksOf('Growing'));
         expect(await machines.members()).toEqual(numbered(1, 2, 3, 4));
-        const { members } = await machines.until(FIRST, () => true);
+        // After the new weight the cluster splits its shards and deals them anew, in ring changes of their
+        // own. The fourth node then has two thirds of its rack's slots, to within a shard.
+        const { members } = await machines.until(
+          FIRST,
+          ({ phase, shards, members }) =>
+            phase === 'stable' && shards === 16 && Math.abs(members[3].slots / SLOTS - 2 / 3) < 1 / shards,
+        );
         expect(members.map(({ weight }) => weight)).toEqual(['1', '1', '1', '2']);
         expect(saidBy(said, 'ringkv weight')).toMatch(/has weight 2\n$/);
         expect(saidBy(said, 'stream-throttle')).toBe('OK\nOK\nOK\nOK\n');
