@@ -18,6 +18,8 @@ const PAUSE_MS = 1000;
  * data until the mark reaches them, and this margin covers those writes.
  */
 const ON_ITS_WAY_MS = 50;
+/** A peer is taken to have read its wall clock at most this many ms after it was asked. */
+const TOLD_WITHIN_MS = 50;
 /**
  * The flush mark is moved ahead by the time that reading the peers' clocks took, but by at most this many ms.
  * Waiting for a busy member must not use up `max-clock-drift`.
@@ -104,7 +106,7 @@ export class Flushing {
     };
     this.askClocks(peers, pause, (mark) => {
       if (typeof mark === 'number') return this.flushEverywhere(db, mark, peers, pause, end);
-      for (const peer of pause.peers) this.tellPaused(peer, pause.name, [], () => {});
+      this.cancel(pause);
       end(mark);
     });
   }
@@ -147,8 +149,8 @@ export class Flushing {
           pause.peers.add(peer);
           mark = Math.max(mark, reading);
           earliest = Math.min(earliest, reading);
-          // An answer that has waited for this node must not make its clock seem slow.
-          const toldAt = Math.min(this.clock.elapsed(), begun + ON_ITS_WAY_MS);
+          // If this node was busy, the answer has waited here. That must not make the peer's clock seem slow.
+          const toldAt = Math.min(this.clock.elapsed(), begun + TOLD_WITHIN_MS);
           if (clocks?.[1] !== undefined) wallOffset = Math.min(wallOffset, clocks[1] - toldAt);
         }
         if (--left > 0) return;
@@ -252,7 +254,10 @@ export class Flushing {
     pause: AskedPause | null,
     done: (f: Failure) => void,
   ): void {
-    if (!this.hlc.observe(mark, this.clock.now())) return done(NOTHING_FLUSHED);
+    if (!this.hlc.observe(mark, this.clock.now())) {
+      if (pause !== null) this.cancel(pause);
+      return done(NOTHING_FLUSHED);
+    }
     const stored = storedDatabases(this.databases);
     const marks: number[] = Array(stored.at(-1)! + 1).fill(0);
     for (const one of db === undefined ? stored : [db]) marks[one] = mark;
@@ -282,6 +287,11 @@ export class Flushing {
       if (pause?.peers.has(peer)) this.tellPaused(peer, pause.name, marks, told);
       else this.node.query(peer, Query.Flush, JSON.stringify(marks), told);
     }
+  }
+
+  /** Lets the peers write again, which would otherwise wait `PAUSE_MS` for a mark that never comes. */
+  private cancel({ name, peers }: AskedPause): void {
+    for (const peer of peers) this.tellPaused(peer, name, [], () => {});
   }
 
   private tellPaused(peer: number, name: string, marks: readonly number[], done: CallDone): void {

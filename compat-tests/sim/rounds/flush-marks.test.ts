@@ -12,6 +12,9 @@ const SWAP = `SET ${KEY} taken IFEQ free`;
 /** Long enough for a message to be passed on, and much shorter than a tick. */
 const PASSED_ON_MS = 10;
 
+/** How long the first node goes on with the old value before the flush. */
+const STALE_MS = 900;
+
 const markOf = ({ instance }: SimNode): number => instance!.store.flushedUpTo(COMMANDS_DB);
 
 describe('a swap has one winner', () => {
@@ -23,7 +26,7 @@ describe('a swap has one winner', () => {
     world.network.cutBoth(first.address, second.address);
     world.runFor(NOTICED_MS);
     expect(scene.ask(second, SWAP)).toBe('OK');
-    world.runFor(900);
+    world.runFor(STALE_MS);
     return scene;
   }
 
@@ -59,7 +62,7 @@ describe('a swap has one winner', () => {
   });
 });
 
-describe.each(['auto', 'yes'] as const)(
+describe.each(['auto', 'consensus', 'yes'] as const)(
   'with sharding %s and a clock nearly max-clock-drift behind',
   (sharding) => {
     function afterFlushes(): ThreeNodes {
@@ -112,3 +115,18 @@ it('a node whose own clock is behind flushes beside a busy peer', () => {
   scene.second.work(100);
   expect(scene.ask(scene.third, 'FLUSHDB')).toBe('OK');
 });
+
+it.each(['auto', 'consensus', 'yes'] as const)(
+  'with sharding %s, a node that refuses its own mark lets its peers write again at once',
+  (sharding) => {
+    const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+    const { world, first, second, third } = scene;
+    scene.ask(first, `KV.AT ALL SET ${KEY} 1`);
+    // Its hybrid clock still agrees with the others, and only its wall clock objects.
+    third.skewMs = -700;
+    expect(scene.ask(third, 'FLUSHDB')).toMatch(/max-clock-drift.*nothing was flushed$/);
+    world.runFor(PASSED_ON_MS);
+    for (const { instance } of [first, second]) expect(instance!.node.coordinator.pause.isOn).toBe(false);
+    expect(scene.ask(first, `GET ${KEY}`)).toBe('1');
+  },
+);
