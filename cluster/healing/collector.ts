@@ -40,12 +40,7 @@ interface Source extends RowRange {
   readonly rows: number;
 }
 
-/**
- * A record to collect. This node coordinates its key, and has pinned its entry.
- *
- * It is a class because V8 would soon allocate such literals in the old generation, where each keeps its
- * record alive until a full collection.
- */
+/** A record to collect. This node coordinates its key, and has pinned its entry. */
 export class Candidate {
   /** The record's digests, once a message has needed them. They are signed, and so need no allocation. */
   digestA: number | undefined;

@@ -44,10 +44,7 @@ export interface VoteOptions {
   readonly keysInUse: () => (key: string) => boolean;
 }
 
-/**
- * A tombstone that a coordinator wants to forget, or a record whose context it wants to prune. It is a class
- * for the same reason as `Candidate`.
- */
+/** A tombstone that a coordinator wants to forget, or a record whose context it wants to prune. */
 class Asked {
   constructor(
     readonly db: number,

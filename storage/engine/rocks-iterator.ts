@@ -74,7 +74,7 @@ export class RocksIterator implements EngineIterator {
   private add(rows: Packed): void {
     const parts = unpack(rows);
     for (let i = 0; i < parts.length; i += 2) {
-      const entry = new ReadEntry(parts[i]!, parts[i + 1] ?? EMPTY);
+      const entry = { key: parts[i]!, value: parts[i + 1] ?? EMPTY };
       this.ready.push(entry);
       this.readyBytes += sizeOf(entry);
     }
@@ -110,14 +110,6 @@ export class RocksIterator implements EngineIterator {
       for (const run of waiting) run();
     });
   }
-}
-
-/** V8 would soon allocate literals in the old generation, where they keep their buffers for much longer. */
-class ReadEntry implements Entry {
-  constructor(
-    readonly key: Buffer,
-    readonly value: Buffer,
-  ) {}
 }
 
 /**
