@@ -28,7 +28,7 @@ function upgraded(release: string, ...flags: string[]): Promise<string> {
 
 /** The same, with so many installed pods, which have these environment variables. */
 async function upgradedFrom(
-  { pods = 3, variables = {} }: { pods?: number; variables?: Record<string, string> },
+  { pods = 3, variables = {}, annotations }: { pods?: number; variables?: object; annotations?: object },
   release: string,
   ...flags: string[]
 ): Promise<string> {
@@ -43,7 +43,7 @@ async function upgradedFrom(
       })),
     },
     [`/apis/apps/v1/namespaces/shop/statefulsets/${release}`]: {
-      ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: release } },
+      ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: release, annotations } },
       spec: {
         replicas: pods,
         selector: { matchLabels: { app: 'ringkv' } },
@@ -123,6 +123,17 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     await expect(ofFive('nodes=5,left={rk-4}')).rejects.toThrow('take that pod out');
     expect(await ofFive('nodes=3,left={rk-3,rk-4}')).toContain('replicas: 3');
     expect(await ofFive('nodes=0')).toContain('replicas: 0');
+  });
+
+  it('starts a stopped cluster only with all its members', async () => {
+    const stopped = await upgradedFrom({ pods: 5 }, 'rk', '--set', 'nodes=0');
+    const [, name, value] = /annotations: \{ (\S+): "(\d+)"/.exec(stopped)!;
+    const afterStop = (values: string): Promise<string> =>
+      upgradedFrom({ pods: 0, annotations: { [name]: value } }, 'rk', '--set', values);
+    await expect(afterStop('nodes=3')).rejects.toThrow('set nodes=5');
+    expect(await afterStop('nodes=0')).toBe(stopped);
+    expect(await afterStop('nodes=5')).toContain('replicas: 5');
+    expect(await afterStop('nodes=3,left={rk-3,rk-4}')).toContain('replicas: 3');
   });
 
   it('takes the values of chart 1.2.0, as with --reuse-values', async () => {

@@ -25,9 +25,10 @@
 {{- end }}
 {{- if ne $replicas "3" }}{{ $_ := set $settings "REPLICAS" $replicas }}{{ end }}
 {{- end }}
-{{- /* A deleted pod stays a member, and counts as failed. Zero nodes only stop the whole cluster. */}}
+{{- /* A deleted pod stays a member, and counts as failed. Zero nodes only stop the cluster, which keeps its count. */}}
 {{- $nodes := int .Values.nodes }}
-{{- $pods := $set | dig "spec" "replicas" 0 | int }}
+{{- $stopped := $set | dig "metadata" "annotations" "ringkv/stopped-nodes" 0 }}
+{{- $pods := $set | dig "spec" "replicas" 0 | default $stopped | int }}
 {{- range until (int (max $nodes $pods)) }}
 {{- $pod := printf "%s-%d" $name . }}
 {{- $hasLeft := has $pod ($.Values.left | default list) }}
@@ -94,7 +95,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: {{ $name }} }
+metadata: { name: {{ $name }}{{ if not $nodes }}, annotations: { ringkv/stopped-nodes: "{{ $pods }}" }{{ end }} }
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.nodes }}
