@@ -7,11 +7,11 @@ import { Workload } from '../compat-tests/workload/workload.js';
 import { say } from './report.js';
 import { ringkv } from './systems.js';
 
-const HELP = `npm run bench -- soak [--minutes 10] [--spinners 8] [--restart-leader] [--sharded]
+const HELP = `npm run bench -- soak [--minutes 10] [--spinners 8] [--restart-leader] [--dynamo]
 Runs the mixed workload of the tests on three nodes with default settings, beside processes that spin.
 The data is checked on every node after each lap. Any error or wrong reply ends the run with exit code 1.
 --restart-leader: each lap stops the leader with SIGTERM, and starts it again. Its connections may end.
---sharded: in Dynamo mode.`;
+--dynamo (or --sharded): in Dynamo mode.`;
 
 const LAP_MS = 10_000;
 const DOWN_MS = 2000;
@@ -24,17 +24,19 @@ const { values: options } = parseArgs({
     minutes: { type: 'string', default: '10' },
     spinners: { type: 'string', default: '8' },
     'restart-leader': { type: 'boolean', default: false },
+    dynamo: { type: 'boolean', default: false },
     sharded: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
+const isDynamo = options.dynamo || options.sharded;
 
 if (options.help) say(HELP);
 else await soak(Number(options.minutes), Number(options.spinners));
 
 async function soak(minutes: number, spinnerCount: number): Promise<void> {
   if (!(minutes > 0 && spinnerCount >= 0)) throw new Error(HELP);
-  const { nodes, stop } = await ringkv(3, options.sharded ? { sharding: 'yes' } : {});
+  const { nodes, stop } = await ringkv(3, isDynamo ? { sharding: 'yes' } : {});
   const addresses = (): string[] =>
     nodes.filter((node) => node.process.running).map(({ port }) => `127.0.0.1:${port}`);
   const spinners = Array.from(
@@ -43,7 +45,7 @@ async function soak(minutes: number, spinnerCount: number): Promise<void> {
   );
   let workload: Workload | undefined;
   try {
-    workload = await Workload.start({ addresses }, { benchmark: true, unsharded: !options.sharded });
+    workload = await Workload.start({ addresses }, { benchmark: true, unsharded: !isDynamo });
     const began = performance.now();
     while (performance.now() - began < minutes * 60_000) {
       await lap(workload, nodes);

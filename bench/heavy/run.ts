@@ -12,9 +12,9 @@ const HELP = `npm run bench -- heavy [--scale 1]
 Measures another client's longest wait beside seven heavy commands, on Redis, one node and three nodes.
 Times are in ms, with the command's own in brackets. On three nodes the command goes to a follower.
 
-npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--sharded] [--nodes 3]
+npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--dynamo] [--nodes 3]
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
-bench/heavy/walk-table.ts explains the notation. --sharded runs it in Dynamo mode.
+bench/heavy/walk-table.ts explains the notation. --dynamo (or --sharded) runs it in Dynamo mode.
 
 Nodes have their default settings. Any error or lost job makes the exit code 1.`;
 
@@ -25,10 +25,12 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
     from: { type: 'string' },
     nodes: { type: 'string', default: '3' },
+    dynamo: { type: 'boolean', default: false },
     sharded: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
+const isDynamo = options.dynamo || options.sharded;
 const scale = Number(options.scale);
 if (!(scale > 0)) throw new Error('--scale must be a positive number');
 
@@ -76,7 +78,7 @@ async function walk(): Promise<number> {
   const lines = WALK.slice(first).filter((line) => wanted.includes(line));
   const target = await redis(process.env['NEWEST_REDIS']);
   const settings = {
-    sharding: options.sharded ? 'yes' : 'auto',
+    sharding: isDynamo ? 'yes' : 'auto',
     'migrate-targets': `127.0.0.1:${target.ports[0]}`,
   };
   let cluster: RingSystem | undefined;

@@ -7,10 +7,10 @@ import { RedisServer, RingCluster } from '../../compat-tests/harness/servers.js'
 import { cpuSeconds, VALUE_BYTES } from '../measure.js';
 import { Report, say, table, whole } from '../report.js';
 
-const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded]
+const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--dynamo]
 Follows a Redis that takes SET, INCR, LPUSH and HSET on 100,000 keys into three nodes, and switches. The lag is the time from a write to
 Redis until another node than the importer's shows it.
---sharded: in Dynamo mode.`;
+--dynamo (or --sharded): in Dynamo mode.`;
 
 const KEYS = 100_000;
 const TICK_MS = 10;
@@ -20,17 +20,19 @@ const { values: options } = parseArgs({
   options: {
     rate: { type: 'string', default: '5000' },
     seconds: { type: 'string', default: '20' },
+    dynamo: { type: 'boolean', default: false },
     sharded: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
+const isDynamo = options.dynamo || options.sharded;
 
 if (options.help) say(HELP);
 else await main(Number(options.rate), Number(options.seconds));
 
 async function main(rate: number, seconds: number): Promise<void> {
   const redis = await RedisServer.start('--repl-diskless-sync-delay', '0');
-  const cluster = await RingCluster.start(3, { sharding: options.sharded ? 'yes' : 'auto' });
+  const cluster = await RingCluster.start(3, { sharding: isDynamo ? 'yes' : 'auto' });
   const move = Move.of(redis, cluster.nodes[0]);
   try {
     const importer = await move.follow();

@@ -39,9 +39,9 @@ export function beginsUnsharded(founders: readonly Founder[], replicas: number):
   const against = founders.find(({ sharding }) => sharding === 'no');
   const sharded = founders.find(({ sharding }) => sharding !== 'auto' && sharding !== 'no');
   const withShards = founders.find(({ sharding }) => sharding === 'consensus');
-  const withQuorums = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
-  if (withShards !== undefined && withQuorums !== undefined)
-    return `sharding is consensus on ${withShards.busAddress}, but ${withQuorums.busAddress} wants Dynamo mode`;
+  const withDynamo = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
+  if (withShards !== undefined && withDynamo !== undefined)
+    return `sharding is consensus on ${withShards.busAddress}, but ${withDynamo.busAddress} wants Dynamo mode`;
   const older = founders.find(({ levels }) => levels !== undefined && levels.supported < ClusterLevel.Shards);
   if (withShards !== undefined && older !== undefined)
     return `sharding is consensus on ${withShards.busAddress}, but ${older.busAddress} runs a version before 0.26.0`;
