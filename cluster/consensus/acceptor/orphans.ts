@@ -8,7 +8,8 @@ import { knowsMoreSerial } from '../serial-names.js';
  * Whether the records, which hold no dot of the proposal, show that it can never be chosen. Acceptors and
  * leaders must agree on this, or a leader would inherit its own acceptor's proposal again and again.
  *
- * In a slot's register, a yes is only a guess if a key of the proposal was flushed and then written again.
+ * In a slot's register, true is only a guess if a key of the proposal was flushed and then written again.
+ * A wrong guess drops a chosen proposal, and with it this node's copy of the keys that were not flushed.
  */
 export function isOrphan(
   keys: readonly ProposalKey[],

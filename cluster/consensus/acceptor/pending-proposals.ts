@@ -381,7 +381,8 @@ export class PendingProposals {
   /**
    * Reads a proposal's outcome from this node's records. A *dot* is the writer name and timestamp of one
    * version. A *serial* version is one written through Paxos. Neither proof needs a majority, because each
-   * rests on a chosen version, and chosen is final.
+   * rests on a chosen version, and chosen is final. One case has no proof: after a flush, `isOrphan` may take
+   * a chosen proposal of a slot's register for an orphan.
    */
   private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): Outcome | 'unknown' {
     const { store } = this;

@@ -198,9 +198,10 @@ export class Voter {
   }
 
   /**
-   * Handles the leader's own vote, which together with this node's yes makes a majority. It counts only for a
-   * proposal that this node already holds, because a leader that loses its disk recovers its votes from what
-   * the others hold.
+   * Handles the leader's own vote, which together with this node's yes makes a majority. It counts only if
+   * this node already holds the proposal, so it must not wait in `runInOrder`. Meanwhile the leader could
+   * lose its disk, and recover its votes from replicas that do not hold the proposal yet. Ignoring the vote
+   * is safe: a notice or a later round decides the proposal.
    */
   private onLeaderVote(body: FrameReader): boolean {
     const epoch = body.u32();

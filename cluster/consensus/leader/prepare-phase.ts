@@ -190,8 +190,9 @@ export class PreparePhase implements Question {
   }
 
   protected take(ask: Ask, peer: number, answer: AskAnswer): void {
-    // A resend brings duplicates. The first promise stands: a later rival shows when the next round is
-    // refused.
+    // A resend brings duplicates. The first promise stands, even if the peer has promised a rival since. A
+    // write still needs a round, which that peer will refuse. A read may get no round, but it arrived before
+    // this request began, and so before the rival had the peer's promise.
     if (this.ask !== ask || ask.answers.has(peer)) return;
     ask.time.heard(peer);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
