@@ -11,7 +11,7 @@ import type { Clock } from '../environment.js';
 import { applyRecord } from '../replication/apply.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB } from '../versions/version.js';
-import { Sweeper } from './sweeper.js';
+import { FLUSHING_ROW, Sweeper } from './sweeper.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 let bench: StoreBench;
@@ -242,6 +242,9 @@ it('comes back to flushed records that could not be removed', () => {
   bench.writeFailure = null;
   bench.store.putRow(Buffer.from('mx'), null);
   bench.settle();
+  sweep();
+  // The row that names the flushed databases stays until a pass has found nothing.
+  expect([rows(), bench.engine.getManyNow([FLUSHING_ROW])[0]]).toEqual([1, expect.any(Buffer)]);
   sweep();
   expect(rows()).toBe(0);
 });

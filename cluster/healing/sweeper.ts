@@ -213,7 +213,8 @@ export class Sweeper {
     this.hasFlushedValues ||= keys > 0 || !isCounted;
     this.unswept += keys;
     for (const db of dbs) this.flushedDbs.add(db);
-    this.store.putRow(FLUSHING_ROW, jsonRow([...this.flushedDbs]));
+    // If the disk got the marks without this row, a restart would leave the flushed records there for good.
+    this.store.putUntilLogged(FLUSHING_ROW, jsonRow([...this.flushedDbs]));
     this.walkAgain();
   }
 

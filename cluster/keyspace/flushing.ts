@@ -241,7 +241,9 @@ export class Flushing {
   }
 
   private save(): void {
-    this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
+    // Later votes and records rest on the marks. If the disk kept those alone, this node would judge
+    // proposals without the marks after a restart, and could drop a chosen one.
+    this.store.putUntilLogged(FLUSH_ROW, jsonRow(this.marks.all));
     this.store.whenSettled((error) => {
       this.saveError = error;
     });

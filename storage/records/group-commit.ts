@@ -16,6 +16,7 @@ import {
 import type { Bodies } from './bodies.js';
 import { hasOneExpiry, isProlonged, neverExpires } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
+import { OwedRows } from './commit/owed-rows.js';
 import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
 import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
@@ -32,7 +33,7 @@ interface Commit {
   readonly rows: Row[];
   /** Deleted entries whose rows are removed without writing a tombstone. */
   readonly vanishing: RecordEntry[];
-  /** Callbacks that tell the bodies of large values whether the commit succeeded. */
+  /** Callbacks that tell the bodies of large values, and the owed rows, whether the commit succeeded. */
   readonly onEnd: Done[];
   /** Whether this commit syncs the log regardless of `syncMode`. */
   synced: boolean;
@@ -98,6 +99,7 @@ export class GroupCommit {
   private usesModules = false;
 
   readonly express: ExpressRows;
+  readonly owed = new OwedRows();
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;
@@ -298,6 +300,7 @@ export class GroupCommit {
     if (this.writing || express.isWriting) return;
     if (this.filling === null && !this.hurried) {
       if (!express.areWaiting) return;
+      // After a failure they go with a commit, so that they do not pass the owed rows.
       if (this.writeError === null) {
         this.host.listener.expressBegins();
         return express.write();
@@ -383,6 +386,8 @@ export class GroupCommit {
       onEnd: [],
       synced: this.gatheringSynced,
     };
+    // A row that is owed from here on takes the next commit, with the records of its turn.
+    this.owed.addTo(commit.batch, commit.onEnd);
     this.filling = commit;
     this.gathering = [];
     this.gatheringRows = [];

@@ -339,6 +339,15 @@ export class RecordStore implements CommitHost {
     return this.commits.putRow(key, value, true, isGiven);
   }
 
+  /**
+   * Writes a row on which later writes rest. If its commit fails, the row goes with each further one, so the
+   * log gets nothing later without it. A newer value must come with the same `key` object.
+   */
+  putUntilLogged(key: Buffer, value: Buffer): void {
+    this.commits.owed.add(key, value);
+    this.commit();
+  }
+
   /** Like `putSynced`, for a row that may reach the disk before the puts that were made `quietly`. */
   putExpress(key: Buffer, value: Buffer, done: Done): void {
     this.commits.express.add({ key, value, done });

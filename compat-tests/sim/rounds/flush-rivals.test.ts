@@ -10,6 +10,8 @@ const KEY = '{06S}key';
 const SWAP = `SET ${KEY} taken IFEQ free`;
 /** Long enough for a chosen proposal's data rows to be written, ms. */
 const STORED_MS = 200;
+/** Long enough for a message to be passed on, ms. */
+const PASSED_ON_MS = 10;
 const IN_DOUBT = /^NOQUORUM .*may have been applied/;
 
 const serial = (line: string): string => `KV.AT SERIAL ${line}`;
@@ -20,6 +22,17 @@ function until({ world }: ThreeNodes, isReached: () => boolean): void {
   const end = world.queue.now + NOTICED_MS;
   while (!isReached() && world.queue.now < end) world.runFor(0.1);
   expect(isReached()).toBe(true);
+}
+
+/** Fails the node's writes until the returned function is called. Unlike `disk.full`, it keeps none. */
+function refuseWrites({ instance }: SimNode): () => void {
+  const { engine } = instance!.store;
+  const batch = engine.batch.bind(engine);
+  engine.batch = () =>
+    Object.assign(batch(), {
+      write: (_: boolean, done: (error: Error) => void) => done(new Error('No space left')),
+    });
+  return () => void Reflect.deleteProperty(engine, 'batch');
 }
 
 /** The first and the second node do not hear each other, so both lead. */
@@ -125,15 +138,38 @@ it('a node confirms a flush mark only once it is stored, however often the mark 
     scene.world.runFor(STORED_MS);
     return answer;
   };
-  const stores = [scene.second, scene.third].map(({ instance }) => instance!.store);
-  for (const { engine } of stores) {
-    const batch = engine.batch.bind(engine);
-    engine.batch = () =>
-      Object.assign(batch(), {
-        write: (_: boolean, done: (error: Error) => void) => done(new Error('No space left')),
-      });
-  }
+  const mends = [scene.second, scene.third].map(refuseWrites);
   expect([tell(), tell()]).toEqual(['0', '0']);
-  for (const { engine } of stores) Reflect.deleteProperty(engine, 'batch');
+  for (const mend of mends) mend();
   expect(tell()).toBe('1');
 });
+
+it.each(['auto', 'consensus', 'yes'] as const)(
+  'with sharding %s, a disk that has refused a flush mark stores no later vote without it',
+  (sharding) => {
+    const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+    const { world, first, second, third } = scene;
+    const { store } = third.instance!;
+    const hasOldRow = (): boolean => third.disk.dataRows().some(({ key }) => key.includes('{06S}old'));
+    scene.ask(first, 'KV.AT ALL SET {06S}old 1');
+    world.runFor(NOTICED_MS);
+    const mend = refuseWrites(third);
+    scene.send(first, 'FLUSHDB');
+    until(scene, () => store.writeError !== null);
+    // Each peer passes the mark on once, and then not for a second.
+    world.runFor(PASSED_ON_MS);
+    const mark = store.flushedUpTo(COMMANDS_DB);
+    expect(mark).toBeGreaterThan(0);
+    mend();
+    world.network.cut(second.address, first.address);
+    expect(scene.ask(first, serial(`SET ${KEY} new`))).toBe('OK');
+    scene.isolate(third);
+    third.crash();
+    expect(hasOldRow()).toBe(true);
+    third.start();
+    until(scene, () => third.instance?.node.ready === true);
+    expect(third.instance!.store.flushedUpTo(COMMANDS_DB)).toBe(mark);
+    world.runFor(NOTICED_MS);
+    expect(hasOldRow()).toBe(false);
+  },
+);
