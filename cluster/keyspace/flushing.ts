@@ -40,6 +40,13 @@ interface AskedPause {
   readonly peers: Set<number>;
 }
 
+/** What a node has told of its clocks. */
+interface ToldClocks {
+  readonly reading: number;
+  /** Its wall clock, as the distance from this node's `elapsed`, so that it runs on while others answer. */
+  readonly wallOffset: number;
+}
+
 /**
  * Implements FLUSHALL and FLUSHDB. A flush sets a mark: a timestamp that voids all older versions. The mark
  * is resent until every node has it.
@@ -134,8 +141,7 @@ export class Flushing {
   ): void {
     let mark = this.aboveAll();
     let earliest = mark;
-    // The slowest wall clock is kept as its distance from `elapsed`, so it runs on while others answer.
-    let wallOffset = this.clock.now() - this.clock.elapsed();
+    const told: ToldClocks[] = [];
     let left = peers.length;
     let failed = false;
     const begun = this.clock.elapsed();
@@ -151,7 +157,7 @@ export class Flushing {
           earliest = Math.min(earliest, reading);
           // If this node was busy, the answer has waited here. That must not make the peer's clock seem slow.
           const toldAt = Math.min(this.clock.elapsed(), begun + TOLD_WITHIN_MS);
-          if (clocks?.[1] !== undefined) wallOffset = Math.min(wallOffset, clocks[1] - toldAt);
+          if (clocks?.[1] !== undefined) told.push({ reading, wallOffset: clocks[1] - toldAt });
         }
         if (--left > 0) return;
         if (failed)
@@ -166,7 +172,8 @@ export class Flushing {
         const slowest = timeScale.timeOf(earliest) + tookMs;
         // Refuse a mark too far ahead of the slowest clock. That node would accept it only later, and would
         // then lose the writes made in between.
-        if (this.hlc.isTooFarAhead(mark, slowest)) return done(NOTHING_FLUSHED);
+        if (this.hlc.isTooFarAhead(mark, slowest) || told.some((one) => this.wouldRefuse(one, mark)))
+          return done(NOTHING_FLUSHED);
         // Add `ON_ITS_WAY_MS` to the wall clock, not to the flush mark, or repeated flushes would push all
         // clocks ever further ahead. The mark gets only the query time added, in case a peer's clock is
         // ahead; that is less than a flush takes.
@@ -176,11 +183,17 @@ export class Flushing {
           timeScale.readingAt(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
         );
         // A node judges the mark by its wall clock, which may lie far behind the readings that it has seen.
-        const slowestWall = Math.floor(wallOffset + this.clock.elapsed());
-        const furthest = this.hlc.furthest(Math.min(slowest, slowestWall));
+        const walls = [this.clock.now(), ...told.map(({ wallOffset }) => wallOffset + this.clock.elapsed())];
+        const furthest = this.hlc.furthest(Math.floor(Math.min(slowest, ...walls)));
         done(Math.max(mark, Math.min(above, furthest)));
       });
     }
+  }
+
+  /** Judges a mark as the peer's `HybridClock.observe` will, with the latest time that its clock may show. */
+  private wouldRefuse({ reading, wallOffset }: ToldClocks, mark: number): boolean {
+    const wallMs = Math.ceil(wallOffset + this.clock.elapsed()) + TOLD_WITHIN_MS;
+    return mark > reading && this.hlc.isTooFarAhead(mark, wallMs);
   }
 
   /**

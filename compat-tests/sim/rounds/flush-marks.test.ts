@@ -130,3 +130,17 @@ it.each(['auto', 'consensus', 'yes'] as const)(
     expect(scene.ask(first, `GET ${KEY}`)).toBe('1');
   },
 );
+
+it.each(['auto', 'consensus', 'yes'] as const)(
+  'with sharding %s, nothing is flushed if a peer would refuse the mark',
+  (sharding) => {
+    const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+    const { world, first, third } = scene;
+    scene.ask(first, `KV.AT ALL SET ${KEY} 1`);
+    third.skewMs = -700;
+    expect(scene.ask(first, 'FLUSHDB')).toMatch(/max-clock-drift.*nothing was flushed$/);
+    world.runFor(NOTICED_MS);
+    expect(world.nodes.map(markOf)).toEqual([0, 0, 0]);
+    expect(scene.ask(first, `GET ${KEY}`)).toBe('1');
+  },
+);
