@@ -149,6 +149,18 @@ describe.each([
     },
   );
 
+  it('linearizable reads of several slots count as uses that shards would refuse', async () => {
+    const client = await cluster.nodes[0].connect();
+    const uses = (): Promise<number> => client.figure('ring_cross_slot_uses', 'everything');
+    await client.command('CONFIG', 'SET', 'short-reads', 'yes');
+    for (const line of ['SET a 1', 'SET b 2', 'MGET a b']) await client.command(...line.split(' '));
+    expect(await uses()).toBe(0);
+    for (const line of ['WATCH a', 'MGET a b', 'UNWATCH', 'KV.CONSISTENCY READ SERIAL', 'EXISTS a b'])
+      await client.command(...line.split(' '));
+    expect(await uses()).toBe(sharding === 'auto' ? 2 : 0);
+    client.close();
+  });
+
   if (count === 1) return;
 
   it('a follower does not build all long replies of a pipeline at once', async () => {

@@ -187,7 +187,8 @@ export class ShortWay implements CallOwner {
     call.init(argv, row, client, this, now);
     if (!row.hasKeys) return;
     call.command.takeOwnKeys();
-    call.readLevel = levelOf(client);
+    // A read of a watched key is at SERIAL already.
+    if (call.readLevel === DEFAULT) call.readLevel = levelOf(client);
   }
 
   /** A command that is refused or redirected gets its error on the usual way. */
@@ -237,6 +238,7 @@ export class ShortWay implements CallOwner {
     for (let i = 0; i < keys.count; i++) server.hotKeys.counts.read(client.db, keys.at(i).key);
     const isLone = isLast && keys.count === 1 && this.ahead.length === 0 && decoder.buffered === 0;
     if (keys.count > 0) this.host.reads.cached.count(kind, keys.slot, keys.count, isLone);
+    if (keys.count > 1) server.crossSlot.command(command, call);
     call.readAtOnce(records);
     const error = command.reply.errorLine;
     out.raw(command.reply.take());
