@@ -6,6 +6,8 @@ import { ShortWay } from '../../../server/connections/net/short-way.js';
 import type { CommandCall } from '../../../server/execution/exec/index.js';
 import { Redirects } from '../../../server/execution/node/redirects.js';
 import { ReadCounts } from '../../../server/services/hot-keys/read-counts.js';
+import { CommandRow } from '../../../server/services/table/table.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
 import { ReadIndex } from '../../../storage/records/lookup/read-index.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import { Takeovers } from '../read-lease/takeovers.js';
@@ -26,6 +28,7 @@ const mutant = (name: string, mistake: string, scene: Mutant['scenario'], make: 
 
 const anyClient = always(ShortWay.prototype, 'isPlain', true);
 const anyRecord = always(ReadChecks.prototype, 'isSame', true);
+const anyEntry = always(CachedReads.prototype, 'isAtHand', true);
 const noExpiry = always(CachedReads.prototype, 'restsOnExpiry', false);
 
 export const shortReadMutants: readonly Mutant[] = [
@@ -118,11 +121,22 @@ export const shortReadMutants: readonly Mutant[] = [
     scenes.frozenLeader,
     always(ReadChecks.prototype, 'tick'),
   ),
+  mutant('siblings', 'unmerged versions count as at hand', scenes.siblings, anyEntry),
+  mutant('long values', 'the sizes of the records are not added up', scenes.longValues, () =>
+    around(CachedReads.prototype, 'find', (_, original, ...all: unknown[]) => {
+      const entry = original(...all) as RecordEntry | undefined;
+      return entry && { record: entry.record, bytes: 0 };
+    }),
+  ),
+  mutant('paged value', 'pages count as at hand', scenes.longValues, anyEntry),
   mutant(
-    'siblings',
-    'unmerged versions count as at hand',
-    scenes.siblings,
-    always(CachedReads.prototype, 'isAtHand', true),
+    'long reply',
+    'a small value gives a reply of any length',
+    scenes.longValues,
+    always(CommandRow.prototype, 'mayReplyAtLength', false),
+  ),
+  mutant('lost votes', 'a follower asks although a replica has lost its disk', scenes.lostVotes, () =>
+    replaceGetter(CachedReads.prototype, 'areAllWhole', () => true),
   ),
   mutant('hot keys', 'reads are not sampled', scenes.hotKey, always(ReadCounts.prototype, 'read')),
   mutant(

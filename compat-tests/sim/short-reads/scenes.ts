@@ -225,3 +225,29 @@ export const longPipeline = sceneOf((scene) => {
   const built = node.coordinator.counters.shortReads - before;
   scene.expect('a part of the replies at once', `${built > 0 && built < 100}`, 'true');
 });
+
+/** Only the usual way counts a long reply's memory, loads pages, and sends the reply in parts. */
+export const longValues = sceneOf((scene) => {
+  const { first } = scene;
+  const fields = Array.from({ length: 2000 }, (_, i) => `f${i} ${'v'.repeat(50)}`);
+  scene.ask(first, `SET long ${'x'.repeat(20_000)}`, `HSET paged ${fields.join(' ')}`, 'HSET small f v');
+  scene.read(first, 200);
+  const reads = [
+    'GET long',
+    `MGET ${Array(20).fill('long').join(' ')}`,
+    'HGET paged f1',
+    'HRANDFIELD small -20000',
+  ];
+  scene.expect('the short reads', `${reads.map((read) => scene.short(first, read))}`, '1,0,0,0');
+});
+
+/** A majority of two proves nothing while a replica may have lost what it accepted. */
+export const lostVotes = sceneOf((scene) => {
+  const { second, third, world } = scene;
+  scene.expect('short reads before', `${scene.short(second, 'GET k')}`, '1');
+  third.crash();
+  third.loseDisk();
+  third.start();
+  world.runUntil(() => second.instance!.node.topology.voteless.size > 0);
+  scene.expect('short reads meanwhile', `${scene.short(second, 'GET k')}`, '0');
+});
