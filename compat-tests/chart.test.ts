@@ -136,6 +136,16 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     expect(await afterStop('nodes=3,left={rk-3,rk-4}')).toContain('replicas: 3');
   });
 
+  it('remembers its members after kubectl scale', async () => {
+    const [, name, value] = /annotations: \{ (\S+): "(\d+)"/.exec(await upgraded('rk', '--set', 'nodes=5'))!;
+    const scaled = upgradedFrom({ pods: 1, annotations: { [name]: value } }, 'rk', '--set', 'nodes=3');
+    await expect(scaled).rejects.toThrow('set nodes=5');
+  });
+
+  it.each(['nodes=', 'nodes=null', 'nodes=five', 'nodes=-1'])('takes %s for no stop', async (value) => {
+    await expect(upgraded('rk', '--set', value)).rejects.toThrow('nodes must be a whole number');
+  });
+
   it('takes the values of chart 1.2.0, as with --reuse-values', async () => {
     const missing = 'replicas=null,left=null,zones=null,tolerations=null,imagePullSecrets=null';
     expect(await upgraded('rk', '--set', missing)).toBe(await upgraded('rk'));

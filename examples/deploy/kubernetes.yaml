@@ -31,7 +31,7 @@ spec:
 # Source: ringkv/templates/cluster.yaml
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: rk }
+metadata: { name: rk, annotations: { ringkv/nodes: "3" } }
 spec:
   serviceName: rk
   replicas: 3

@@ -26,9 +26,11 @@
 {{- if ne $replicas "3" }}{{ $_ := set $settings "REPLICAS" $replicas }}{{ end }}
 {{- end }}
 {{- /* A deleted pod stays a member, and counts as failed. Zero nodes only stop the cluster, which keeps its count. */}}
-{{- $nodes := int .Values.nodes }}
-{{- $stopped := $set | dig "metadata" "annotations" "ringkv/stopped-nodes" 0 }}
-{{- $pods := $set | dig "spec" "replicas" 0 | default $stopped | int }}
+{{- $nodes := toString .Values.nodes | trim }}
+{{- if not (regexMatch "^(0|[1-9][0-9]*)$" $nodes) }}{{ fail "the value nodes must be a whole number" }}{{ end }}
+{{- $nodes = int $nodes }}
+{{- /* The annotation also outlasts `kubectl scale`, which takes no member out of the ring. */}}
+{{- $pods := max ($set | dig "spec" "replicas" 0) ($set | dig "metadata" "annotations" "ringkv/nodes" 0) | int }}
 {{- range until (int (max $nodes $pods)) }}
 {{- $pod := printf "%s-%d" $name . }}
 {{- $hasLeft := has $pod ($.Values.left | default list) }}
@@ -63,7 +65,7 @@
 {{- $probe := printf "port: %s%s" $httpPort (ternary ", scheme: HTTPS" "" (get $settings "HTTP_TLS" | lower | eq "yes")) }}
 {{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}
 {{- $seeds := list }}
-{{- range until (int (min 3 .Values.nodes)) }}
+{{- range until (int (min 3 $nodes)) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:16379" $name . $domain) }}
 {{- end }}
 {{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" .Values.sentinel.enabled }}
@@ -95,10 +97,10 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: {{ $name }}{{ if not $nodes }}, annotations: { ringkv/stopped-nodes: "{{ $pods }}" }{{ end }} }
+metadata: { name: {{ $name }}, annotations: { ringkv/nodes: "{{ $nodes | default $pods }}" } }
 spec:
   serviceName: {{ $name }}
-  replicas: {{ .Values.nodes }}
+  replicas: {{ $nodes }}
   # Start all pods at once, because none is ready until they have met.
   podManagementPolicy: Parallel
   # With Parallel, a rolling update may stop a pod while another is down. Evict the pods instead.
