@@ -22,7 +22,10 @@ it('four founders without a sharding line warn of Dynamo mode until they get sha
   const [node] = cluster.nodes;
   expect(await ringkv(node, 'status')).toMatch(new RegExp(`, sharded\n.*^WARNING: .*${WARNING}`, 'ms'));
   expect(await node.command('KV.RING')).not.toContain('dynamo');
+  const check = (): Promise<string> => ringkv(node, 'shard', '--check');
+  expect(await check()).toMatch(/already\n.*Dynamo mode.*shard --consensus.*\nexit 0$/);
   expect(await ringkv(node, 'shard', '--consensus')).toMatch(/exit 0$/);
+  expect(await check()).toBe('the cluster is sharded already\nexit 0');
   expect(await ringkv(node, 'status')).not.toContain('Dynamo');
   expect(cluster.nodes.map(warningsOf)).toEqual([1, 1, 1, 1]);
   expect(await ringkv(node, 'shard', '--dynamo')).toMatch(/`ringkv unshard` first\nexit 1$/);

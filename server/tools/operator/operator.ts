@@ -5,7 +5,7 @@ import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
-import { hasShards, isDynamo, type RingView } from './ring-view.js';
+import { hasShards, isDynamo, type RingView, ringView } from './ring-view.js';
 import { SHARDING_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
@@ -173,12 +173,22 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
     const link = await NodeLink.open(options);
     const check = shardCheck(await link.commandWith('ALL', 'KV.SHARD', 'CHECK'));
+    const isInDynamoMode = check.mode === 'sharded' && !options.json && (await seesDynamoMode(link));
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
     if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);
+    if (isInDynamoMode) say('it is in Dynamo mode and has no shards: see ringkv shard --consensus');
     if (check.refused.length + check.split.length > 0 || check.objection !== undefined)
       process.exit(EXIT_WOULD_REFUSE);
   });
+}
+
+/** A user who may check need not have the right to see the ring. */
+function seesDynamoMode(link: NodeLink): Promise<boolean> {
+  return link.commandWith('VOTES', 'KV.RING').then(
+    (reply) => isDynamo(ringView(reply)),
+    () => false,
+  );
 }
 
 /** Runs `ringkv backup`. */
