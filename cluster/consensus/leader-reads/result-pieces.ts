@@ -3,7 +3,10 @@
 
 /** A longer result travels in pieces of this size. */
 export const PIECE_BYTES = 2 << 20;
-/** The end of a read's name if its sender can fetch pieces. 0.24.0 cannot. */
+/**
+ * The end of a read's name if its sender can fetch pieces. 0.24.0 cannot. It has the cluster level of 0.25.0,
+ * so no node can refuse it as a peer.
+ */
 export const TAKES_PIECES = '+';
 
 /** Removes the next piece from the consecutive `parts` of a result. */
