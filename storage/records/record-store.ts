@@ -345,7 +345,8 @@ export class RecordStore implements CommitHost {
    */
   putUntilLogged(key: Buffer, value: Buffer): void {
     this.commits.owed.add(key, value);
-    this.commit();
+    // Owed rows go first in a batch, so this put keeps the order with an earlier deletion.
+    this.putRow(key, value);
   }
 
   /** Like `putSynced`, for a row that may reach the disk before the puts that were made `quietly`. */

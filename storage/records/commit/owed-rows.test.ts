@@ -48,3 +48,11 @@ it('a value that comes while the last one is being written is not lost', () => {
   bench.settle();
   expect(markIn(bench)).toBe('2');
 });
+
+it('a row wins over an earlier deletion in the same commit', () => {
+  const bench = new StoreBench();
+  bench.store.putRow(MARK, null);
+  bench.store.putUntilLogged(MARK, Buffer.from('1'));
+  bench.settle();
+  expect(markIn(bench)).toBe('1');
+});
