@@ -198,10 +198,11 @@ export class Voter {
   }
 
   /**
-   * Handles the leader's own vote, which together with this node's yes makes a majority. It counts only if
-   * this node already holds the proposal, so it must not wait in `runInOrder`. Meanwhile the leader could
-   * lose its disk, and recover its votes from replicas that do not hold the proposal yet. Ignoring the vote
-   * is safe: a notice or a later round decides the proposal.
+   * Handles the leader's own vote, which together with this node's yes makes a majority. The vote needs no
+   * age limit, because it counts only if this node already holds the proposal. A leader that loses its disk
+   * recovers the proposal from here. So the vote must not wait in `runInOrder`, where that recovery could
+   * pass it. It cannot arrive after the recovery either: the leader's new connection closes the old one.
+   * Ignoring the vote is safe: a notice or a later round decides the proposal.
    */
   private onLeaderVote(body: FrameReader): boolean {
     const epoch = body.u32();

@@ -45,9 +45,10 @@ export class ReadBatch extends GroupBatch {
 
 /**
  * Checks that this node still leads, by sending a prepare request for a ballot that was already chosen. Each
- * replica that voted for it refuses from memory and names its current promise. If that promise is to this
- * leader, any rival that the replica has promised is below it, because promises only rise. A lower rival
- * gets nothing chosen: a majority refuses its ballots, and this leader's chain key has made orphans of its
+ * replica that voted for it refuses from memory and names its current promise. A promise to this leader
+ * counts as a yes. A replica that has accepted a rival above the leader's current ballot cannot name one: it
+ * has promised that rival's next ballot, which is higher than any of this leader. A rival below the current
+ * ballot gets nothing chosen: a majority refuses it, and this leader's chain key has made orphans of its
  * older proposals. A replica that missed the round handles the request as any other prepare, and may write to
  * its disk.
  */

@@ -78,7 +78,8 @@ export function adoptable(
   const contexts = entries.map(({ record }) => record?.context ?? []);
   const unseen = keys.filter(({ writer, hlc }, i) => hlcIn(contexts[i], writer) < hlc);
   // One dot in the records proves that the whole proposal was chosen, whatever was written afterwards.
-  // Otherwise a serial version that it has not seen was chosen without it, and so in its place.
+  // Otherwise a serial version that it has not seen was chosen without it, and so in its place. After a flush
+  // that is only a guess in a slot's register, and may drop a chosen proposal.
   if (unseen.length === keys.length && isOrphan(keys, entries, store)) return [];
   // A proposal that is no orphan may have been chosen. If it was not, choosing it is still safe, since no
   // other write has come between.

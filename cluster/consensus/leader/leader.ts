@@ -523,7 +523,8 @@ export abstract class Leader {
 
   /**
    * Called when a proposal that this node holds turns out to be chosen, or to be an orphan, which can never
-   * be chosen. An orphan's tasks can therefore run again.
+   * be chosen. An orphan's tasks can therefore run again. After a flush, a slot's register may take a chosen
+   * proposal for an orphan (`isOrphan`). Its tasks are then queued again, although they took effect.
    */
   resolved(proposal: Proposal, chosen: boolean): void {
     // The round was decided before its votes came in, normally by a rival. Its tasks join the doubts.
