@@ -5,16 +5,16 @@
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
-  readUs: 23,
-  writeUs: 185,
+  readUs: 12,
+  writeUs: 145,
   /** The extra CPU time of a read per further KB of value, in µs, from the rows for 100 KB. */
   readUsPerKb: 2,
-  writeUsPerKb: 111,
+  writeUsPerKb: 76,
   /**
    * The factors by which `readUs` and `writeUs` grow as a node's share of the keys goes to zero: more
    * requests are forwarded, and fewer share a round. They fit plain clients on six and twelve nodes.
    */
-  awayTimes: { read: 6, write: 3 },
+  awayTimes: { read: 8, write: 3 },
   /** The disk overhead of a record, in addition to its key and value. */
   recordBytes: 60,
   /** The network overhead of a message, in addition to its key and value. */
