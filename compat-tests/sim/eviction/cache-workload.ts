@@ -71,8 +71,10 @@ export class CacheWorkload {
     const { world, plan } = this;
     const isOver = ({ eviction, instance }: SimNode): boolean =>
       eviction.maxmemory > 0 && instance!.assembly.eviction.liveBytes > eviction.maxmemory;
-    if (plan.policy !== 'noeviction' && !world.runUntil(() => !world.nodes.some(isOver), WITHIN_MS))
-      world.checker.violation(`${world.nodes.find(isOver)!.address} stays above its bound`);
+    if (plan.policy !== 'noeviction' && !world.runUntil(() => !world.nodes.some(isOver), WITHIN_MS)) {
+      const lazy = world.nodes.filter(isOver).find((node) => this.mayEvict(node));
+      if (lazy !== undefined) world.checker.violation(`${lazy.address} stays above its bound`);
+    }
     if (!world.runUntil(() => !world.nodes.some((node) => this.miscounts(node)), 100))
       world.checker.violation('a node has miscounted its live bytes');
     if (plan.policy.startsWith('allkeys')) return;
@@ -80,6 +82,12 @@ export class CacheWorkload {
       const isThere = world.replicasOf(key).some((node) => this.bytesOf(node, [key]) > 0);
       if (!isThere) world.checker.violation(`${key} is gone under ${plan.policy}, though it had no expiry`);
     }
+  }
+
+  /** A volatile policy must keep the keys without an expiry, even if they alone exceed the bound. */
+  private mayEvict(node: SimNode): boolean {
+    if (this.plan.policy.startsWith('allkeys')) return true;
+    return node.instance!.assembly.eviction.liveBytes > this.bytesOf(node, [...this.lasting]);
   }
 
   private someCommands(): Command[] {
