@@ -320,3 +320,8 @@ it.each([
   const options = { seed, nodes: 3, minutes: 0.15, search: true, mixed: false, lines: 0, twice: false };
   expect(runSeed(options).violations).toEqual([]);
 });
+
+it('swarm seed 22: a backup that is restored after a lost disk may lack the promises of its own id', () => {
+  const options = { seed: 22, minutes: 0.25, nodes: 3, mixed: true, lines: 0, twice: false };
+  expect(runSeed(options).violations).toEqual([]);
+});

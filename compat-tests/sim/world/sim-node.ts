@@ -375,7 +375,8 @@ export class SimNode {
   /** Restores the data folder from the backup. The process must be down. */
   restoreBackup(): void {
     const { disk, takenAt: _, ...facts } = this.backup!;
-    this.world.votes.forget(this.nodeId);
+    // The backup brings its own node id, which differs if the disk was lost in between.
+    this.world.votes.forget(facts.nodeId);
     this.world.rings.forget(this.address);
     this.disk.replace(disk);
     Object.assign(this, facts);
