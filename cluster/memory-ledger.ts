@@ -60,7 +60,7 @@ export class MemoryLedger {
   readonly large = new Account();
   /** Long replies that were built whole, until their connections have them. */
   readonly replies = new Account();
-  /** Bytes that wait for clients: unread replies, and commands whose rest does not come. */
+  /** Bytes that wait for clients: unread replies, commands whose rest does not come, and input read ahead. */
   readonly backlog = new Account();
   /** The memory for all accounts together. */
   capacity = Number.POSITIVE_INFINITY;

@@ -41,6 +41,8 @@ export interface BlockingCommand {
    * coordinators every second.
    */
   readonly isRestless?: boolean;
+  /** Asked before each request, because a connection that is not read can break unnoticed. */
+  isGone?(): boolean;
   visit(visit: Visit, done: VisitDone): void;
   /** Called when no element is available at once, and the client begins to wait. */
   blocked(): void;
@@ -143,7 +145,8 @@ export class BlockedClient {
         const next =
           stands.find(({ wants }) => wants === 'element') ?? stands.find(({ wants }) => wants !== null);
         if (next === undefined || (this.isBlocked && this.host.delays(this.resume))) break;
-        this.visit(next);
+        if (this.command.isGone?.()) this.ending = 'gone';
+        else this.visit(next);
       }
     }
     this.isGoing = false;

@@ -60,6 +60,24 @@ export function readDirectly(socket: Socket, take: (chunk: Buffer) => void): voi
   else bypass();
 }
 
+const NOTHING = Buffer.alloc(0);
+
+/**
+ * Whether the peer has reset the connection, or closed its Unix socket. Node.js learns that only from a read
+ * or a write. A write of no bytes gets the same error, and sends nothing, so it also suits TLS.
+ */
+export function isBroken(socket: Socket): boolean {
+  const { fd = -1 }: Handle = Reflect.get(socket, '_handle') ?? {};
+  if (fd < 0 || !socket.writable) return false;
+  try {
+    writeSync(fd, NOTHING);
+    return false;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === 'ECONNRESET' || code === 'EPIPE';
+  }
+}
+
 /** Hands bytes straight to the kernel while nothing waits in the socket's stream. */
 export class DirectWriter {
   /** It is negative if the socket has no descriptor that takes its plain bytes. */

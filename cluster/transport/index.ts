@@ -1,7 +1,7 @@
 // The `Transport` of real nodes: TCP or TLS connections, their handshake and their heartbeats.
 
 export type { Counters } from './counters.js';
-export { DirectWriter, readDirectly } from './direct-socket.js';
+export { DirectWriter, isBroken, readDirectly } from './direct-socket.js';
 export { hasDuplicateNode } from './duplicate-node.js';
 export { afterLookup } from './host-names.js';
 export { queuedBytesFor } from './limits.js';

@@ -1,4 +1,5 @@
 import type { Account, MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
+import type { ReadAheadRoom } from './inbox.js';
 
 /** A connection's commands that have not started count once they take this many bytes. */
 export const COUNTED_INPUT_BYTES = 8 * 1024;
@@ -13,6 +14,12 @@ const PROGRESS_BYTES = 256 * 1024;
 const LAST_TICKS = 400;
 /** Clients are disconnected sooner if bytes that arrive without asking take this share of the ledger. */
 const UNASKED_SHARE = 1 / 2;
+/**
+ * Input that is read ahead may take this share of `backlog`, or the smaller one while slow clients have
+ * filled it. Beyond that a socket is not read, and only a reset shows that its client is gone.
+ */
+const READ_AHEAD_SHARE = 1 / 2;
+const READ_AHEAD_SHARE_WHEN_FULL = 1 / 16;
 
 /** The part of a connection that `ClientBuffers` uses. */
 interface Buffered extends Waiter {
@@ -45,7 +52,10 @@ export class ClientBuffer {
  * When `input` is full, one connection at a time goes on as a large request, so that half-received commands
  * cannot wait for each other. A client that stalls makes way, or is disconnected.
  */
-export class ClientBuffers {
+export class ClientBuffers implements ReadAheadRoom {
+  /** The connections that decode no input at present. */
+  readonly paused = new Set<{ watch(): void }>();
+  private readAheadBytes = 0;
   private readonly counted = new Set<ClientBuffer>();
   /** The input that may become a large request, or is one. */
   private chosen: ClientBuffer | null = null;
@@ -96,6 +106,18 @@ export class ClientBuffers {
     return true;
   }
 
+  /** No connection holds more than it leaves free, so that a long pipeline cannot hide another's close. */
+  mayReadAhead(heldBytes: number): boolean {
+    const { backlog, isBackedUp } = this.ledger;
+    const room = backlog.share * (isBackedUp ? READ_AHEAD_SHARE_WHEN_FULL : READ_AHEAD_SHARE);
+    return heldBytes < room - this.readAheadBytes;
+  }
+
+  bookReadAhead(bytes: number): void {
+    this.readAheadBytes += bytes;
+    this.ledger.backlog.bytes += bytes;
+  }
+
   /**
    * Whether the client's next command waits until it has read more. A client that has stalled is served while
    * there is room, because it may be writing its whole pipeline before it reads.
@@ -120,9 +142,13 @@ export class ClientBuffers {
     buffer.bytes = buffer.checkedBytes = buffer.ticks = 0;
   }
 
-  /** Finds the clients that have stalled. It counts ticks, because a busy node reads nothing between two. */
+  /**
+   * Finds the clients that are gone or have stalled. It counts ticks, because a busy node reads nothing
+   * between two.
+   */
   tick(): void {
     const { ledger } = this;
+    for (const connection of this.paused) connection.watch();
     this.findLongest();
     for (const buffer of this.counted) {
       if (buffer.direction === 'input' && this.isUploading(buffer)) {

@@ -1,5 +1,7 @@
-import type { Socket } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { isBroken } from '../../../cluster/transport/index.js';
 import type { Stats } from '../../services/observe/stats.js';
 import { Bursts } from './bursts.js';
 import { ClientBuffers } from './client-buffers.js';
@@ -10,9 +12,10 @@ let bench: SessionBench;
 let ended: boolean;
 let reads: boolean;
 let connection: Connection;
+let buffers: ClientBuffers;
 let unread: number;
 /** The bytes of the socket's current write that the kernel has yet to take. */
-let handle: { writeQueueSize: number };
+let handle: { writeQueueSize: number; fd?: number };
 let limit: typeof NO_LIMIT;
 let stats: Stats;
 beforeEach(() => {
@@ -24,6 +27,7 @@ beforeEach(() => {
   limit = NO_LIMIT;
   const socket = {
     _handle: handle,
+    writable: true,
     writableNeedDrain: true,
     destroy: () => {
       ended = true;
@@ -53,14 +57,9 @@ beforeEach(() => {
     (run) => run(),
     (_keys, run) => run(),
   );
-  connection = new Connection(
-    socket,
-    session,
-    server,
-    new ClientBuffers(admission.ledger),
-    setImmediate,
-    bursts,
-  );
+  buffers = new ClientBuffers(admission.ledger);
+  connection = new Connection(socket, session, server, buffers, setImmediate, bursts);
+  bench.client.closeIfGone = () => connection.closeIfGone();
 });
 
 const NO_LIMIT = { hard: 0, soft: 0, seconds: 0 };
@@ -114,6 +113,64 @@ describe('a client that closes its sending side', () => {
     bench.paused = false;
     bench.session.pump();
     expect(bench.values).toEqual(['a']);
+  });
+});
+
+describe('a connection whose next command cannot start', () => {
+  const LONG = Buffer.from('SET k a\r\n'.padEnd(100 * 1024, '\r\n'));
+
+  /** Gives the connection the descriptor of a real socket that is not read, and that its peer has reset. */
+  async function reset(): Promise<void> {
+    const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const peer = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    const [[socket]] = await Promise.all([once(server, 'connection'), once(peer, 'connect')]);
+    onTestFinished(() => void socket.destroy());
+    server.close();
+    expect(isBroken(socket)).toBe(false);
+    peer.resetAndDestroy();
+    await expect.poll(() => isBroken(socket)).toBe(true);
+    handle.fd = socket._handle.fd;
+  }
+
+  it('is not read while it waits for the node, and a tick finds its reset', async () => {
+    bench.diskLags = true;
+    connection.take(LONG);
+    buffers.tick();
+    expect([reads, ended]).toEqual([false, false]);
+    await reset();
+    buffers.tick();
+    expect([ended, buffers.paused.size]).toEqual([true, 0]);
+  });
+
+  it('does not start that command after a reset, also between two ticks', async () => {
+    bench.diskLags = true;
+    connection.take(LONG);
+    await reset();
+    bench.diskLags = false;
+    bench.session.pump();
+    expect([bench.values, ended]).toEqual([[], true]);
+  });
+
+  it('is read behind a WAIT only after a second, and then keeps its pipeline if the WAIT ends', async () => {
+    bench.settings.maxPipeline = 1;
+    connection.take(LONG);
+    bench.client.blocked = { isBlocked: false, end: () => {} };
+    for (const now of [999, 1000]) {
+      bench.now = now;
+      buffers.tick();
+      expect(reads).toBe(now === 1000);
+    }
+    connection.take(Buffer.from('SET k b\r\n'));
+    connection.inputEnded();
+    bench.client.blocked = null;
+    bench.started[0].finish(null);
+    turn();
+    await expect.poll(() => bench.values).toEqual(['a', 'b']);
+    expect(ended).toBe(false);
+    bench.started[1].finish(null);
+    turn();
+    expect([ended, bench.admission.ledger.bytes]).toEqual([true, 0]);
   });
 });
 

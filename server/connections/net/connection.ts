@@ -1,10 +1,12 @@
 import type { Socket } from 'node:net';
+import { isBroken } from '../../../cluster/transport/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import type { Bursts } from './bursts.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
+import { Inbox } from './inbox.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
@@ -13,6 +15,11 @@ import { UnreadOutput } from './unread-output.js';
 const WHOLE_CHUNK_BYTES = 64 * 1024;
 /** A connection yields to others after this many full chunks, which are a few milliseconds of work. */
 const CHUNKS_IN_A_TURN = 4;
+/**
+ * The socket is read ahead behind a WAIT, or a pop that is under way, after this many ms. Most end much
+ * sooner, and then a client that has only closed its sending side keeps the rest of its pipeline.
+ */
+const BRIEF_WAIT_MS = 1000;
 
 /**
  * A client is disconnected if the next part of its long reply has waited this many seconds for it to read.
@@ -45,7 +52,6 @@ export interface ConnectionWatcher {
  * burst, or in the clients' stage of a turn.
  */
 export class Connection {
-  private paused = false;
   /** True once this node has begun to close the connection. */
   ended = false;
   /** Called when this node ends the connection. The socket may stay open for seconds after that. */
@@ -57,6 +63,7 @@ export class Connection {
   private isFinishing = false;
   readonly input = new ClientBuffer(this, 'input');
   readonly output = new ClientBuffer(this, 'output');
+  readonly inbox: Inbox;
   private readonly outbox: Outbox;
   private readonly unreadOutput = new UnreadOutput();
   readonly client: ClientState;
@@ -73,6 +80,7 @@ export class Connection {
     private readonly bursts: Bursts,
   ) {
     this.client = session.client;
+    this.inbox = new Inbox(socket, buffers, defer, (chunk) => this.decode(chunk));
     this.outbox = new Outbox(socket, defer);
     session.input = this.input;
     session.long.outlet = this;
@@ -80,7 +88,12 @@ export class Connection {
 
   /** Handles a chunk of bytes from the socket. Its memory is used again afterwards. */
   take(chunk: Buffer): void {
-    if (this.isFinishing || this.ended) return;
+    if (!this.ended) this.inbox.receive(chunk);
+  }
+
+  private decode(chunk: Buffer): void {
+    if (this.client.hasLeft) this.wake();
+    if (this.isFinishing) return;
     this.watcher?.heard();
     this.client.bytesIn += chunk.length;
     this.server.stats.netIn += chunk.length;
@@ -91,9 +104,12 @@ export class Connection {
     bursts.heard(this.client.id);
     session.decoder.push(chunk);
     const key = bursts.isAlone || this.watcher !== null ? undefined : session.keyOfLoneRead();
-    if (key !== undefined) return bursts.addRead(this, key);
-    bursts.runReads();
-    this.runInput(chunk.length);
+    if (key !== undefined) bursts.addRead(this, key);
+    else {
+      bursts.runReads();
+      this.runInput(chunk.length);
+    }
+    this.server.census.touch(this.client);
   }
 
   runRead(): void {
@@ -107,13 +123,13 @@ export class Connection {
     this.session.tidy();
     const { blocked, decoder } = this.session;
     // Pause until the end of the turn, so that other clients are served. Node.js would keep reading.
-    if (chunkBytes >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0 && !this.paused) {
+    if (chunkBytes >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) {
       this.pause();
       this.wake();
     }
     this.noteInput();
     if (decoder.buffered > 0 || blocked) this.session.noteUnreadTime();
-    // While the next command cannot start, the socket is read only this far.
+    // While the next command cannot start, the input is decoded only this far.
     const ahead = this.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
     if (blocked ? decoder.buffered > ahead : !this.buffers.mayRead(this.input)) this.pause();
   }
@@ -127,9 +143,38 @@ export class Connection {
 
   /** Resumes reading if the next command needs more input, and there is room for it. */
   retry(): void {
-    if (!this.paused || this.session.blocked || !this.buffers.mayRead(this.input)) return;
-    this.paused = false;
-    this.socket.resume();
+    if (!this.inbox.isPaused) return;
+    if (this.session.blocked || !this.buffers.mayRead(this.input)) return this.inbox.pause(this.mustSeeClose);
+    this.buffers.paused.delete(this);
+    this.inbox.resume();
+  }
+
+  /** Called in each tick while the inbox is paused. */
+  watch(): void {
+    if (!this.closeIfGone()) this.inbox.pause(this.mustSeeClose);
+  }
+
+  /**
+   * Whether the client's close would cancel its commands, so that the socket must be read ahead. While they
+   * only wait for this node, a close cancels nothing: Redis would have run them already.
+   */
+  private get mustSeeClose(): boolean {
+    const { blocked } = this.client;
+    if (blocked === null) return this.session.isPaused;
+    const waitsForElement = blocked.isBlocked && blocked.firstSlot !== undefined;
+    const startedAt = this.session.blockedCommand?.startedAt ?? 0;
+    return waitsForElement || this.server.preciseNow() - startedAt >= BRIEF_WAIT_MS;
+  }
+
+  /** Closes the connection if it has broken behind input that is not read. Returns true if it has ended. */
+  closeIfGone(): boolean {
+    const { client, inbox } = this;
+    // A Unix socket also breaks at a normal close, which cancels only blocked and paused commands.
+    const mayCancel = client.via !== 'unixsocket' || inbox.readsAhead;
+    const isInDoubt =
+      client.blocked === null ? inbox.isPaused && mayCancel : inbox.isPaused || client.hasLeft;
+    if (this.socket.destroyed || (isInDoubt && isBroken(this.socket))) this.destroy();
+    return this.ended;
   }
 
   wake(): void {
@@ -150,7 +195,7 @@ export class Connection {
 
   /** Called when the socket has closed. Releases all that the connection holds. */
   closed(): void {
-    this.session.close();
+    this.stopCommands();
     this.session.decoder.close();
     this.buffers.end(this.input);
     this.buffers.end(this.output);
@@ -163,9 +208,9 @@ export class Connection {
   }
 
   private pause(): void {
-    if (this.paused) return;
-    this.paused = true;
-    this.socket.pause();
+    if (this.inbox.isPaused || this.ended) return;
+    this.buffers.paused.add(this);
+    this.inbox.pause(this.mustSeeClose);
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
   }
 
@@ -197,7 +242,18 @@ export class Connection {
    */
   inputEnded(): void {
     this.client.hasLeft = true;
-    this.session.wake();
+    // An element, or the end of the pause, may come before the end of the turn.
+    if (this.isAbandoned && this.session.out.empty) this.end();
+    else this.session.wake();
+  }
+
+  /**
+   * Whether the client has closed its side behind a paused or blocked command. Redis drops such a command:
+   * the client may have retried it elsewhere.
+   */
+  private get isAbandoned(): boolean {
+    const { client, session } = this;
+    return client.hasLeft && (session.heldByPause || client.blocked?.isBlocked === true);
   }
 
   /** Stops accepting commands, and closes the connection once the accepted ones are answered. */
@@ -214,7 +270,7 @@ export class Connection {
     const { session, client } = this;
     const isHeld = session.out.full || session.isAheadOfClient;
     if (session.isAheadOfClient) this.noteUnread(false);
-    const isLast = client.hasLeft || this.isFinishing;
+    const isLast = (client.hasLeft && this.inbox.bytes === 0) || this.isFinishing;
     const hasReplies = !session.out.empty;
     this.writeReplies();
     // Start the buffered commands first. The session may only look idle between two parts of a long pipeline,
@@ -226,10 +282,8 @@ export class Connection {
     session.tidy();
     this.noteInput();
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
-    if ((client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
-    // Drop a paused or blocked command whose client has closed its side, as Redis does. The client may have
-    // retried it elsewhere.
-    else if (client.hasLeft && (session.heldByPause || client.blocked?.isBlocked)) this.end();
+    const isDone = (client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle;
+    if (isDone || this.isAbandoned) this.end();
     else this.retry();
     if (hasReplies && !this.ended) this.watcher?.answered();
   }
@@ -298,7 +352,7 @@ export class Connection {
     const limit = this.hardLimit;
     // Allow more unread output while the socket is paused: the client may be blocked writing its pipeline,
     // and will read only afterwards.
-    const mayBeStuck = this.paused && !this.session.isAheadOfClient;
+    const mayBeStuck = this.inbox.isPaused && !this.session.isAheadOfClient;
     return this.unread < (mayBeStuck ? limit : Math.min(limit, BEHIND_BYTES));
   }
 
@@ -309,7 +363,7 @@ export class Connection {
   end(): void {
     if (this.ended) return;
     this.ended = true;
-    this.session.close();
+    this.stopCommands();
     this.outbox.flush();
     endSoon(this.socket);
     this.onEnded();
@@ -317,9 +371,15 @@ export class Connection {
 
   destroy(): void {
     this.ended = true;
-    this.session.close();
+    this.stopCommands();
     this.socket.destroy();
     this.onEnded();
+  }
+
+  private stopCommands(): void {
+    this.session.close();
+    this.inbox.clear();
+    this.buffers.paused.delete(this);
   }
 
   /**
@@ -327,8 +387,9 @@ export class Connection {
    * paused.
    */
   get atRest(): boolean {
-    const { session, client } = this;
-    if (!session.idle || this.paused || session.decoder.buffered > 0 || this.unread > 0) return false;
+    const { session, client, inbox } = this;
+    if (!session.idle || inbox.isPaused || inbox.bytes + session.decoder.buffered + this.unread > 0)
+      return false;
     return client.queued < 0 && client.watching === 0;
   }
 

@@ -270,7 +270,10 @@ export class Listener {
     const address = shownAddress(path ?? socket.remoteAddress, socket.remotePort);
     const local = shownAddress(path ?? socket.localAddress, socket.localPort);
     const kill = (): void => connection.destroy();
-    const buffers: ClientState['buffers'] = () => ({ output: connection.unread, input: decoder.buffered });
+    const buffers: ClientState['buffers'] = () => ({
+      output: connection.unread,
+      input: decoder.buffered + connection.inbox.bytes,
+    });
     const client = new ClientState(id, address, local, server.nowMs(), true, kill, buffers);
     const decoder = new RequestDecoder({
       maxBulkBytes: () => values.protoMaxBulkLen,
@@ -294,15 +297,13 @@ export class Listener {
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
     client.isPaused = () => session.isPaused;
+    client.closeIfGone = () => connection.closeIfGone();
     this.connections.set(session, connection);
     this.clients.set(id, client);
     server.census.add(client);
     if (values.tcpKeepalive > 0 && client.via !== 'process')
       socket.setKeepAlive(true, values.tcpKeepalive * 1000);
-    readDirectly(socket, (chunk) => {
-      connection.take(chunk);
-      server.census.touch(client);
-    });
+    readDirectly(socket, (chunk) => connection.take(chunk));
     socket.on('drain', () => connection.drained());
     socket.on('end', () => connection.inputEnded());
     socket.on('close', () => this.closed(connection));

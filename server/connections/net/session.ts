@@ -264,7 +264,7 @@ export class Session implements Pipeline, Applicant, Reader {
    * which the session was woken. The caller writes the resulting replies.
    */
   pump(): void {
-    if (this.pumping || this.closed) return;
+    if (this.pumping || this.closed || (this.waiting !== null && this.client.closeIfGone())) return;
     this.pumping = true;
     while (this.startNext()) {}
     this.pumping = false;

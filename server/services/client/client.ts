@@ -119,6 +119,11 @@ export class ClientState {
   /** Whether CLIENT PAUSE is holding back the client's next command. */
   isPaused: () => boolean = () => false;
   /**
+   * Closes the connection if it has broken while the node was not reading it, and then returns true. Call
+   * this before a command goes on that has waited.
+   */
+  closeIfGone: () => boolean = () => false;
+  /**
    * These keep the client's writes in order: `order` for writes that this node coordinates, and `lanes` for
    * writes that it forwards.
    */

@@ -69,7 +69,7 @@ export const LIMITS = {
     ['`large`: long requests, those with very many keys, and `KEYS`', share('large'), 'they take turns'],
     ['`replies`: long ones that are built whole', share('replies'), 'the next such reply waits'],
     [
-      '`backlog`: unread replies, and commands whose rest does not come',
+      '`backlog`: unread replies, commands whose rest does not come, and pipelines behind a blocked or paused command',
       share('backlog'),
       'only short commands start; the client that is furthest behind does not count',
     ],

@@ -47,6 +47,7 @@ export class BlockingCommands implements BlockingCalls {
       slots: [...new Set(keys.map(slotOf))],
       timeoutMs,
       isRestless: isDue !== undefined,
+      isGone: () => client.closeIfGone(),
       visit: (visit, done) => {
         const owner = replyingTo((reply) => {
           lastReply = reply;

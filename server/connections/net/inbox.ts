@@ -1,0 +1,85 @@
+import type { Socket } from 'node:net';
+
+/** Input that is read ahead is packed into blocks of this size, however small its chunks are. */
+const BLOCK_BYTES = 64 * 1024;
+
+/** The memory for input that is read ahead. All connections share it. */
+export interface ReadAheadRoom {
+  mayReadAhead(heldBytes: number): boolean;
+  /** Books memory, or releases it if `bytes` is negative. */
+  bookReadAhead(bytes: number): void;
+}
+
+/**
+ * Passes a socket's bytes on, unless it is paused. A client's close arrives behind all that it has sent, so a
+ * paused inbox can read ahead to find it. It keeps those bytes as the kernel would have, until it is resumed.
+ */
+export class Inbox {
+  isPaused = false;
+  readsAhead = false;
+  /** The number of bytes that were read ahead, and are not passed on yet. */
+  bytes = 0;
+  private readonly blocks: Buffer[] = [];
+  private isReading = true;
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly room: ReadAheadRoom,
+    private readonly defer: (run: () => void) => void,
+    private readonly take: (chunk: Buffer) => void,
+  ) {}
+
+  /** Handles a chunk from the socket. Its memory is used again afterwards. */
+  receive(chunk: Buffer): void {
+    if (this.bytes === 0 && !this.readsAhead) return this.take(chunk);
+    for (let at = 0; at < chunk.length; ) {
+      const used = this.bytes % BLOCK_BYTES;
+      if (used === 0) {
+        this.blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
+        this.room.bookReadAhead(BLOCK_BYTES);
+      }
+      const copied = chunk.copy(this.blocks.at(-1)!, used, at);
+      at += copied;
+      this.bytes += copied;
+    }
+    this.steerSocket();
+  }
+
+  /** Stops passing bytes on. Call it again to change `readsAhead`, or to use room that became free. */
+  pause(readsAhead: boolean): void {
+    this.isPaused = true;
+    this.readsAhead = readsAhead;
+    this.steerSocket();
+  }
+
+  /** The bytes come in a later turn, as those of a socket do. */
+  resume(): void {
+    this.isPaused = this.readsAhead = false;
+    if (this.bytes > 0) this.defer(() => this.passOn());
+    this.steerSocket();
+  }
+
+  /** Drops the bytes that were read ahead. */
+  clear(): void {
+    this.room.bookReadAhead(-this.blocks.splice(0).length * BLOCK_BYTES);
+    this.bytes = 0;
+  }
+
+  private passOn(): void {
+    while (!this.isPaused && this.bytes > 0) {
+      const chunk = this.blocks.shift()!.subarray(0, this.bytes);
+      this.bytes -= chunk.length;
+      this.room.bookReadAhead(-BLOCK_BYTES);
+      this.take(chunk);
+    }
+    this.steerSocket();
+  }
+
+  private steerSocket(): void {
+    const reads = this.isPaused ? this.readsAhead && this.room.mayReadAhead(this.bytes) : this.bytes === 0;
+    if (reads === this.isReading) return;
+    this.isReading = reads;
+    if (reads) this.socket.resume();
+    else this.socket.pause();
+  }
+}
