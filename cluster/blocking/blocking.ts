@@ -91,7 +91,7 @@ export class Blocking implements NodePart {
       watch: (isNeeded) =>
         changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null),
     });
-    changes.onFlushed.push(() => this.queues.flushed());
+    changes.onFlushed.push((dbs) => this.queues.flushed(dbs));
     node.addPart(this);
   }
 

@@ -246,8 +246,10 @@ export class WaitQueues {
    * Called after `FLUSHALL` or `FLUSHDB`, which remove keys without reporting each. Clients that wait on a
    * consumer group must learn that it is gone.
    */
-  flushed(): void {
+  flushed(dbs: readonly number[]): void {
+    const prefixes = dbs.map((db) => queueName({ db, key: '' }));
     for (const queue of this.queues.values()) {
+      if (!prefixes.some((prefix) => queue.name.startsWith(prefix))) continue;
       queue.isInDoubt = queue.hasReaders;
       if (queue.isInDoubt) this.plan(queue);
     }

@@ -237,12 +237,12 @@ describe('the feed of changes', () => {
     const bench = new FeedBench();
     bench.here.follow(1);
     bench.turn();
-    bench.there.flushed(1);
+    bench.there.flushed(1, [0]);
     bench.turn();
     expect(bench.take()).toEqual([]);
-    bench.here.flushed(1);
+    bench.here.flushed(1, [0]);
     expect(bench.take()).toEqual(['flushed']);
-    bench.there.flushed(2);
+    bench.there.flushed(2, [0]);
     bench.pass(1000);
     expect(bench.take()).toEqual(['flushed']);
   });

@@ -63,7 +63,7 @@ export class ChangeFeed {
   /**
    * Callbacks that run when a database is flushed on this node, so that short-lived caches can be cleared.
    */
-  readonly onFlushed: (() => void)[] = [];
+  readonly onFlushed: ((dbs: readonly number[]) => void)[] = [];
   private readonly followers: Followers;
   private readonly following: Following;
   private listener: ChangeListener | null = null;
@@ -124,12 +124,12 @@ export class ChangeFeed {
     if (this.following.slots.size < SLOTS) this.following.addAll();
   }
 
-  /** Tells the listener and the followers that a database was flushed on this node. */
-  flushed(mark: number): void {
+  /** Tells the listener and the followers that these databases were flushed on this node. */
+  flushed(mark: number, dbs: readonly number[]): void {
     if (this.followed > 0 && this.namesVersions) this.flushedOn(this.context.topology().self, mark);
     else this.listener?.flushed();
     this.followers.flushed(mark);
-    for (const tell of this.onFlushed) tell();
+    for (const tell of this.onFlushed) tell(dbs);
   }
 
   /** Sends the changes collected in this turn of the event loop to the followers. */

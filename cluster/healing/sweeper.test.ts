@@ -4,20 +4,17 @@ import { dataKey, parseExpiryKey } from '../../storage/records/key-layout.js';
 import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { encodeCollection } from '../../storage/values/collections/collection.js';
 import { hlcFromMs, SingleRecord } from '../../storage/values/index.js';
-import { isTombstone, type KeyRecord, makeRecord, STRING } from '../../storage/values/record.js';
+import { isTombstone, makeRecord, STRING } from '../../storage/values/record.js';
 import { HASH } from '../../storage/values/version-type.js';
-import { fnv1a, writerId } from '../../storage/values/writers.js';
+import { writerId } from '../../storage/values/writers.js';
 import type { Clock } from '../environment.js';
 import { applyRecord } from '../replication/apply.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB } from '../versions/version.js';
-import { FLUSHING_ROW, Sweeper } from './sweeper.js';
+import { Sweeper } from './sweeper.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 let bench: StoreBench;
-let flushed: boolean;
-/** Of a flushed record. */
-let remains: KeyRecord | null;
 let now: number;
 let tick: () => void;
 let isClockRight: boolean;
@@ -27,9 +24,7 @@ let isSpared: boolean;
 let sweeper: Sweeper;
 
 beforeEach(() => {
-  flushed = false;
-  remains = null;
-  bench = new ReplicaStoreBench((_db, record) => (flushed ? remains : record));
+  bench = new ReplicaStoreBench();
   const setTimer = (_ms: number, run: () => void): void => {
     tick = run;
   };
@@ -56,7 +51,7 @@ beforeEach(() => {
       done();
     },
   });
-  sweeper.start([]);
+  sweeper.start();
 });
 
 function sweep(): void {
@@ -212,80 +207,6 @@ it('turns each sibling into a tombstone at its own time, and the key into one th
   expect(applyRecord(bench.store, bench.pinLoaded('k'), record)).toBe(false);
 });
 
-it('removes damaged records of a flushed database, and only of that one', () => {
-  const damage = (db: number): void => {
-    const batch = bench.engine.batch();
-    batch.put(dataKey(0, db, fnv1a('k'), 'k'), Buffer.from('rubbish'));
-    batch.write(true, () => {});
-    bench.settle();
-  };
-  damage(0);
-  damage(1);
-  sweeper.flushed([0]);
-  sweep();
-  sweep();
-  expect(rows()).toBe(1);
-  expect(bench.store.peek(1, 'k')).toBeUndefined();
-});
-
-it('comes back to flushed records that could not be removed', () => {
-  for (const key of ['a', 'b', 'c']) bench.put(key, 'v');
-  bench.settle();
-  forget();
-  flushed = true;
-  sweeper.flushed([0], 3);
-  expect(sweeper.flushedLeft).toBe(3);
-  bench.writeFailure = new Error('the disk is full');
-  sweep();
-  expect(rows()).toBe(3);
-  expect(sweeper.flushedLeft).toBeGreaterThan(0);
-  bench.writeFailure = null;
-  bench.store.putRow(Buffer.from('mx'), null);
-  bench.settle();
-  sweep();
-  // The row that names the flushed databases stays until a pass has found nothing.
-  expect([rows(), bench.engine.getManyNow([FLUSHING_ROW])[0]]).toEqual([1, expect.any(Buffer)]);
-  sweep();
-  expect(rows()).toBe(0);
-});
-
-it('leaves nothing of flushed records in the expiry index, however long they would have lived', () => {
-  for (const key of ['a', 'b', 'c']) bench.put(key, 'v', 1, NOW + 365 * 86_400_000);
-  bench.settle();
-  expect(rows()).toBe(6);
-  flushed = true;
-  bench.store.readmit(0, 1);
-  sweeper.flushed([0]);
-  for (let i = 0; i < 3; i++) sweep();
-  expect(rows()).toBe(0);
-});
-
-it('keeps the versions of a record that the flush did not cover', () => {
-  bench.put('k', 'flushed, and left');
-  bench.settle();
-  forget();
-  flushed = true;
-  remains = bench.record('left');
-  sweeper.flushed([0]);
-  for (let i = 0; i < 3; i++) sweep();
-  expect(sweeper.isFlushDone).toBe(true);
-  flushed = false;
-  forget();
-  expect(bench.read('k')).toBe('left');
-});
-
-it('goes on after a restart with what was flushed before it', () => {
-  bench.put('k', 'v', 1);
-  bench.settle();
-  const before = rows();
-  flushed = true;
-  forget();
-  sweeper.start([0]);
-  // It knows that it has finished when it finds nothing more.
-  for (let i = 0; i < 3; i++) sweep();
-  expect(rows()).toBe(before - 1);
-});
-
 it('hands over hashes with expired fields until they are taken, and finds them again after a minute', () => {
   const { writer, writers } = bench;
   const fields = new Map([
@@ -324,19 +245,4 @@ it('moves the index row of a prolonged key only when the row is due, and sweeps 
   expect([indexed(), sweeper.counters.expired]).toEqual([[9000], 0]);
   sweepAt(11_000);
   expect([indexed(), sweeper.counters.expired]).toEqual([[], 1]);
-});
-
-it('does not read through a large database to sweep a small one', () => {
-  for (let i = 0; i < 20_000; i++) {
-    const entry = bench.store.pin(i < 8 ? 1 : 2 * (i % 2), (i >> 1) % 4, `k${i}`);
-    bench.store.adoptAbsence(entry);
-    bench.store.put(entry, bench.record('v'));
-    bench.store.unpin(entry);
-  }
-  bench.settle();
-  forget();
-  flushed = true;
-  sweeper.flushed([1]);
-  for (let i = 0; i < 2; i++) sweep();
-  expect([sweeper.isFlushDone, sweeper.counters.flushed]).toEqual([true, 8]);
 });

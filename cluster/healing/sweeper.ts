@@ -1,31 +1,17 @@
-import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import {
   behindRow,
-  DATABASES,
-  type DataKey,
-  dataKeyFrom,
-  expiryKey,
   expiryRange,
   INTERNAL_DB,
-  isPartlyFlushed,
-  jsonRow,
-  metaKey,
-  parseDataKey,
   parseExpiryKey,
   type RecordEntry,
   type RecordStore,
   visitRecords,
 } from '../../storage/records/index.js';
 import {
-  CORRUPT,
-  decodeRecord,
-  encodedBytes,
-  expiriesOf,
   firstFieldExpiry,
   isGone,
   type KeyRecord,
   makeRecord,
-  SLOTS,
   swept,
   TOMBSTONE,
   type Version,
@@ -33,6 +19,7 @@ import {
 import type { Clock } from '../environment.js';
 import { stateOf } from '../versions/index.js';
 import { SweepDelays } from './expiry/sweep-delays.js';
+import { FlushSweeper } from './flush-sweeper.js';
 
 /**
  * A version is swept no sooner than this many ms after it expires, so that a replica with a fast clock does
@@ -45,8 +32,6 @@ const SWEEP_EVERY_MS = 250;
  * its first row is due.
  */
 const LOOK_AHEAD_MS = 30_000;
-/** The key of the row that lists the databases whose flushed records are still being deleted. */
-export const FLUSHING_ROW = metaKey('flushing');
 /** Minimum time between attempts to write to a failed disk. Each attempt may have to reopen the database. */
 const PROBE_EVERY_MS = 1000;
 /**
@@ -61,23 +46,16 @@ const SWEEPS_PER_RETRY = 240;
  * deleted rows that RocksDB still has.
  */
 const SWEEPS_PER_WHOLE_INDEX = 10 * SWEEPS_PER_RETRY;
-/**
- * Maximum number of rows that one sweep for flushed records reads. `BYTES_PER_SWEEP` limits their size. The
- * next sweep continues from there.
- */
-const ROWS_PER_SWEEP = 2000;
-const BYTES_PER_SWEEP = 16 << 20;
-/** A sweep reads this many rows at first and after each seek, and twice as many with each further read. */
-const ROWS_PER_SEEK = 16;
-const AHEAD_BYTES = 8 * 1024;
 
 /**
  * Removes in the background the data that readers can no longer see. Expired versions, found through the
- * expiry index, lose their payload and become tombstones with the same dot. Flushed records are deleted.
- * Where many keys expire, `ExpiryCollector` comes first, and the sweeper takes what that has left.
+ * expiry index, lose their payload and become tombstones with the same dot. Where many keys expire,
+ * `ExpiryCollector` comes first, and the sweeper takes what that has left. Each sweep also gives
+ * `FlushSweeper` a turn.
  */
 export class Sweeper {
-  readonly counters = { expired: 0, flushed: 0 };
+  readonly counters = { expired: 0 };
+  readonly flushes: FlushSweeper;
   readonly delays: SweepDelays;
   /** Called after this node has swept an expired version of a client's key. */
   onExpired: (entry: RecordEntry) => void = () => {};
@@ -88,18 +66,6 @@ export class Sweeper {
   isHeld: () => boolean = () => false;
   /** Called before an expired version is swept. */
   beforeExpiry: () => void = () => {};
-  /** Whether the disk may still have values that were flushed. A flush of an empty database leaves none. */
-  hasFlushedValues = false;
-  /** The row at which the next sweep for flushed records starts; null if none is scheduled. */
-  private flushFrom: Buffer | null = null;
-  /**
-   * True if this pass over the disk has found flushed records. Passes repeat until one finds none, because a
-   * delete may have failed to reach the disk.
-   */
-  private foundFlushed = false;
-  private unswept = 0;
-  /** The databases that were flushed since the last pass that found no flushed records. */
-  private readonly flushedDbs = new Set<number>();
   private timer: unknown;
   private expiring = false;
   /**
@@ -115,7 +81,6 @@ export class Sweeper {
   private foundExpired = false;
   private sweeps = 0;
   private failedSeq = 0;
-  private flushing = false;
   private stopped = false;
   private probeNextAt = 0;
 
@@ -139,14 +104,10 @@ export class Sweeper {
     private readonly spares: (entry: RecordEntry) => boolean,
   ) {
     this.delays = new SweepDelays(clock);
+    this.flushes = new FlushSweeper(store);
   }
 
-  /**
-   * Starts the periodic sweeps. `flushing` lists the databases that still had flushed records when the node
-   * stopped.
-   */
-  start(flushing: readonly number[]): void {
-    if (flushing.length > 0) this.flushed(flushing, 0, false);
+  start(): void {
     this.planSweep();
   }
 
@@ -192,35 +153,8 @@ export class Sweeper {
 
   stop(): void {
     this.stopped = true;
+    this.flushes.stop();
     this.clock.clearTimer(this.timer);
-  }
-
-  /** True if no deletion of flushed records is running or pending. */
-  get isFlushDone(): boolean {
-    return !this.flushing && this.flushFrom === null;
-  }
-
-  /** The approximate number of flushed keys that are still on disk. It is 0 only if none is left. */
-  get flushedLeft(): number {
-    return this.isFlushDone ? 0 : Math.max(1, this.unswept);
-  }
-
-  /**
-   * Reports that these databases were flushed, and starts a pass over the whole disk to delete their records.
-   * Unless `isCounted`, they may have had more than `keys` keys.
-   */
-  flushed(dbs: readonly number[], keys = 0, isCounted = true): void {
-    this.hasFlushedValues ||= keys > 0 || !isCounted;
-    this.unswept += keys;
-    for (const db of dbs) this.flushedDbs.add(db);
-    // If the disk got the marks without this row, a restart would leave the flushed records there for good.
-    this.store.putUntilLogged(FLUSHING_ROW, jsonRow([...this.flushedDbs]));
-    this.walkAgain();
-  }
-
-  private walkAgain(): void {
-    this.foundFlushed = false;
-    this.flushFrom = dataKeyFrom(0);
   }
 
   private readonly sweep = (): void => {
@@ -228,7 +162,7 @@ export class Sweeper {
     if (this.store.writeError !== null) this.probe();
     if (this.store.writeError !== null) return;
     if (!this.expiring && this.mayExpire) this.sweepExpired();
-    if (!this.flushing && this.flushFrom !== null) this.sweepFlushed();
+    this.flushes.sweep();
   };
 
   private probe(): void {
@@ -332,122 +266,6 @@ export class Sweeper {
 
   private retryLater(expireAt: number): void {
     this.retryFrom = Math.min(this.retryFrom, expireAt);
-  }
-
-  private sweepFlushed(): void {
-    const from = this.flushFrom!;
-    const iterator = this.store.iterate({
-      from,
-      to: dataKeyFrom(SLOTS),
-      seeks: true,
-      aheadBytes: AHEAD_BYTES,
-    });
-    this.flushFrom = null;
-    this.flushing = true;
-    let rowsLeft = ROWS_PER_SWEEP;
-    let bytesLeft = BYTES_PER_SWEEP;
-    const readMore = (wanted: number): void => {
-      iterator.next(Math.min(wanted, rowsLeft), (error, rows, finished) => {
-        for (const row of rows) {
-          this.clearFlushed(row);
-          bytesLeft -= sizeOf(row);
-        }
-        rowsLeft -= rows.length;
-        if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) {
-          const next = this.behindOtherDatabase(rows);
-          if (next === undefined) return readMore(2 * wanted);
-          iterator.seek(next);
-          return readMore(ROWS_PER_SEEK);
-        }
-        // Use `??=`, because a flush during this sweep has reset the position to the beginning.
-        if (error !== null) this.flushFrom ??= from;
-        else if (!finished) this.flushFrom ??= behindRow(rows[rows.length - 1].key);
-        else if (this.foundFlushed) this.walkAgain();
-        else if (this.flushFrom === null) this.allFlushed();
-        iterator.close(() => {
-          this.flushing = false;
-        });
-      });
-    };
-    readMore(ROWS_PER_SEEK);
-  }
-
-  /**
-   * If the rows end with many of one slot and of a database that was not flushed, returns the key behind all
-   * of its rows in that slot. So flushing a small database does not read a large one.
-   */
-  private behindOtherDatabase(rows: readonly Entry[]): Buffer | undefined {
-    if (rows.length === 0) return undefined;
-    const [some, { slot, db }] = [rows.length >> 1, rows.length - 1].map((i) => parseDataKey(rows[i].key));
-    if (this.flushedDbs.has(db) || some.slot !== slot || some.db !== db) return undefined;
-    return db + 1 < DATABASES ? dataKeyFrom(slot, db + 1) : dataKeyFrom(slot + 1);
-  }
-
-  private allFlushed(): void {
-    this.flushedDbs.clear();
-    this.unswept = 0;
-    this.hasFlushedValues = false;
-    this.store.putRow(FLUSHING_ROW, null);
-  }
-
-  private clearFlushed({ key, value }: Entry): void {
-    const row = parseDataKey(key);
-    if (!this.flushedDbs.has(row.db)) return;
-    const record = this.store.decodeRow(row, value);
-    if (record === CORRUPT) this.dropDamaged(row);
-    if (record === CORRUPT) return;
-    const isWhole = record !== null && encodedBytes(record) === value.length;
-    if (isWhole && !isPartlyFlushed(record, this.store.flushedUpTo(row.db))) return;
-    this.foundFlushed = true;
-    if (record !== null) return this.whenLoaded(row, (entry) => this.writeWhatIsLeft(entry));
-    const expiries = this.expiriesOf(row, key, value);
-    this.whenLoaded(row, (entry) => {
-      if (entry.record !== null) return;
-      this.counters.flushed++;
-      this.unswept--;
-      for (const one of expiries) this.store.putFirst(one, null);
-      this.store.put(entry, null);
-    });
-  }
-
-  /**
-   * Writes back a record of which only a part was flushed. `FlushMarks.admit` removed that part when the
-   * record was loaded.
-   */
-  private writeWhatIsLeft(entry: RecordEntry): void {
-    if (entry.record != null) this.store.put(entry, entry.record);
-  }
-
-  /**
-   * Returns the expiry index rows of a flushed record. They must be deleted here: the store no longer knows
-   * the record, and they may not be due for a year.
-   */
-  private expiriesOf({ hash }: DataKey, key: Buffer, value: Buffer): readonly Buffer[] {
-    const record = decodeRecord(hash, this.store.writers, value, 0, value.length, true);
-    if (record === CORRUPT) return [];
-    return record.siblings.flatMap(expiriesOf).map((expireAt) => expiryKey(expireAt, key));
-  }
-
-  /**
-   * Handles a damaged record in a flushed database. Loading it repairs it from other replicas. If it is lost,
-   * the flush removes it.
-   */
-  private dropDamaged(row: DataKey): void {
-    this.whenLoaded(row, (entry) => {
-      if (!entry.lost) return;
-      this.counters.flushed++;
-      this.store.adoptAbsence(entry);
-    });
-  }
-
-  private whenLoaded({ db, slot, key }: DataKey, run: (entry: RecordEntry) => void): void {
-    const entry = this.store.pin(db, slot, key);
-    const loaded = (): void => {
-      run(entry);
-      this.store.unpin(entry);
-    };
-    if (entry.record !== undefined) loaded();
-    else this.store.loadWhole(entry, { loaded });
   }
 }
 

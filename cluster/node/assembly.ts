@@ -180,7 +180,7 @@ export class Assembly {
     this.expiryCollector = this.forgetting.expiries;
     this.add(this.damaged);
     const tick = (): void =>
-      this.records.tick(clock.elapsed(), this.sweeper.isFlushDone, this.damaged.open === 0);
+      this.records.tick(clock.elapsed(), this.sweeper.flushes.isNearlyDone, this.damaged.open === 0);
     this.add({ tick, skippedTick: tick, needsTicks: () => this.records.scrub.isDue });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
@@ -405,7 +405,7 @@ export class Assembly {
     return new AntiEntropy(this.context, this.records.summaries, this.records.hlc, {
       ready: () => this.records.recounter.known && !this.isProvisional,
       exact: () => this.records.isUnharmed,
-      hasFlushedValues: () => this.sweeper.hasFlushedValues,
+      hasFlushedValues: (db, slot) => this.sweeper.flushes.hasRemains(db, slot),
       handedOver: (peer) => this.hints.countOf(topology().members[peer].name) === 0,
       interval: repairInterval,
       throttle: this.pace.repairs,
@@ -462,8 +462,8 @@ export class Assembly {
     const { settings, shownByPolicy } = this.inputs;
     const listener = {
       flushed: (dbs: readonly number[]) => {
-        this.sweeper.flushed(dbs, this.records.counts.takeCleared(), this.records.recounter.known);
-        this.changes.flushed(Math.max(...dbs.map((db) => this.store.flushedUpTo(db))));
+        this.sweeper.flushes.flushed(this.records.recounter.takeCleared());
+        this.changes.flushed(Math.max(...dbs.map((db) => this.store.flushedUpTo(db))), dbs);
       },
       unreadable: (error: Error) => this.filling.unreadable(error),
     };
@@ -497,7 +497,7 @@ export class Assembly {
         else answerQuery(this, kind, payload, reply, from);
       },
     });
-    this.sweeper.start(this.inputs.saved.flushing);
+    this.sweeper.start();
   }
 
   /**

@@ -13,7 +13,7 @@ const DATA_KINDS = Buffer.from('degitx\xff', 'latin1');
 /** The metadata that describes the records. A name that ends with a space is a prefix. */
 const DATA_NAMES: readonly string[] = [
   ...['counts', 'trees', 'keys', 'newest', 'summary '],
-  ...['flush-marks', 'flushing', 'derived', 'fork ', 'scrub', 'swept at', 'abandoned clock'],
+  ...['flush-marks', 'flushing', 'flushed slots', 'derived', 'fork ', 'scrub', 'swept at', 'abandoned clock'],
 ];
 const [META] = metaKey('');
 const ROWS_AT_ONCE = 1000;

@@ -126,7 +126,9 @@ export class LocalStore {
     this.scrub = new Scrub(this.store, saved.isScrubDue);
     this.forkRows = new ForkRows(this.store);
     this.store.derived.restore(saved.isScrubDue);
-    this.derivedUpkeep = new DerivedUpkeep(this.store);
+    this.derivedUpkeep = new DerivedUpkeep(this.store, (db) =>
+      this.isUnharmed ? this.recounter.slotsOf(db) : undefined,
+    );
     turn.addStage('disk', () => this.store.flush());
   }
 

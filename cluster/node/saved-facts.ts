@@ -16,7 +16,15 @@ import {
 import type { Slew } from '../../storage/values/index.js';
 import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
-import { DROPS_ROW, type Drop, FLUSHING_ROW, parseDrops, SWEPT_ROW } from '../healing/index.js';
+import {
+  DROPS_ROW,
+  type Drop,
+  FLUSHED_SLOTS_ROW,
+  FLUSHING_ROW,
+  type FlushedSlots,
+  parseDrops,
+  SWEPT_ROW,
+} from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
 import {
   type CrossSlotUse,
@@ -68,6 +76,7 @@ export interface SavedFacts {
   readonly marks: readonly number[] | undefined;
   /** The databases whose flushed records are not all deleted yet. */
   readonly flushing: readonly number[];
+  readonly flushedSlots: readonly FlushedSlots[];
   readonly ring: SavedRing | undefined;
   /** The node's votes on the next ring, or undefined if the disk has no record of votes. */
   readonly ringVotes: Votes | undefined;
@@ -124,12 +133,14 @@ export function readFacts(
     CROSS_SLOT_ROW,
     SLEW_ROW,
     SWEPT_ROW,
+    FLUSHED_SLOTS_ROW,
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
     const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, drops, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew, swept] =
       own;
+    const flushedSlots = own.at(-1);
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
@@ -166,6 +177,7 @@ export function readFacts(
           unfinishedDrops: parseDrops(drops),
           marks: marks && readMarks(marks, latestMark),
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
+          flushedSlots: (flushedSlots && (parseJsonRow(flushedSlots) as FlushedSlots[] | undefined)) ?? [],
           ring: members && readRing(members),
           ringVotes: readVotes(votes),
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),

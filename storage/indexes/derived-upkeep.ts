@@ -7,13 +7,13 @@ import {
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
   dataKeyFrom,
-  parseDataKey,
   type RecordEntry,
   type RecordStore,
   UNSURE,
   visitRecords,
 } from '../records/index.js';
-import { fnv1a, payloadBytes, SLOTS } from '../values/index.js';
+import { fnv1a, payloadBytes } from '../values/index.js';
+import { allSlots, type SlotSet, walkSlots } from './slot-walk.js';
 
 /** One step reads so many rows, and waits for a commit after so many bytes of records. Tests lower both. */
 export const UPKEEP_STEP = { rows: 500, bytes: 256 * 1024 };
@@ -21,6 +21,7 @@ export const UPKEEP_STEP = { rows: 500, bytes: 256 * 1024 };
 const RETRY_TICKS = 20;
 /** The pause after a pass over deferred keys of which some could not be read. */
 const UNREADABLE_TICKS = 200;
+const WRITE_FAILED = 'a write to the disk failed';
 
 type Key = Pick<DataKey, 'db' | 'slot' | 'key'>;
 
@@ -47,7 +48,11 @@ export class DerivedUpkeep {
   private isBusy = false;
   private isStopped = false;
 
-  constructor(private readonly store: RecordStore) {
+  constructor(
+    private readonly store: RecordStore,
+    /** Returns the slots in which a database may have records, or undefined if that is unknown. */
+    private readonly slotsOf: (db: number) => SlotSet | undefined,
+  ) {
     store.derived.onWork = () => this.next();
   }
 
@@ -109,19 +114,34 @@ export class DerivedUpkeep {
   }
 
   private fill(set: DerivedSet, pass: Pass, done: Done): void {
-    this.read({ from: pass.from, to: dataKeyFrom(SLOTS), keysOnly: true }, done, (rows, next) => {
-      const keys = rows
-        .map(({ key }) => parseDataKey(key))
-        .filter(({ db, key, hash }) => set.covers(db, key) && fnv1a(key) === hash);
-      this.refresh(set, keys, pass, (error) => {
-        if (error !== null || pass.cause !== set.definition) return done(error);
-        advance(pass, next);
-        set.fillFrom = next?.latin1Slice() ?? null;
-        if (pass.isOver) set.filledParts = set.definition.parts.length;
-        if (pass.isOver || keys.length === 0) this.store.derived.saveState(set);
-        done(null);
-      });
-    });
+    const { store } = this;
+    const { db } = set.definition;
+    const { failedSeq } = store;
+    const slots = new Map([[db, this.slotsOf(db) ?? allSlots()]]);
+    const keys: Key[] = [];
+    const visit = (row: DataKey): void => {
+      if (set.covers(row.db, row.key) && fnv1a(row.key) === row.hash) keys.push(row);
+    };
+    const end = (error: Error | null, next: Buffer | undefined): void => {
+      if (error !== null || pass.cause !== set.definition) return done(error);
+      // A slot may have been skipped for a deletion that has failed since.
+      if (store.failedSeq !== failedSeq) return done(store.writeError ?? new Error(WRITE_FAILED));
+      advance(pass, next);
+      set.fillFrom = next?.latin1Slice() ?? null;
+      if (pass.isOver) set.filledParts = set.definition.parts.length;
+      if (pass.isOver || keys.length === 0) store.derived.saveState(set);
+      done(null);
+    };
+    walkSlots(
+      store,
+      { slots, from: pass.from, keysOnly: true, mostRows: UPKEEP_STEP.rows },
+      visit,
+      (error, next) => {
+        if (error !== null) done(error);
+        else if (keys.length === 0) store.whenSettled(() => end(null, next));
+        else this.refresh(set, keys, pass, (failure) => end(failure, next));
+      },
+    );
   }
 
   private catchUp(set: DerivedSet, pass: Pass, done: Done): void {
@@ -165,7 +185,7 @@ export class DerivedUpkeep {
       store.commit();
       store.whenSettled((error) => {
         if (store.failedSeq === failedSeq) this.refresh(set, keys.slice(visited), pass, done);
-        else done(error ?? new Error('a write to the disk failed'));
+        else done(error ?? new Error(WRITE_FAILED));
       });
     });
   }

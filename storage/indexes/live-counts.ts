@@ -45,7 +45,6 @@ export class LiveCounts implements RecordObserver {
   readonly watchers = new Set<(key: DataKey, before: KeyRecord | null) => void>();
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
-  private clearedKeys = 0;
   private readonly expiring: number[] = [];
   /**
    * The sum of the keys' expiry times per database, in whole seconds so that sums over millions of keys stay
@@ -143,13 +142,6 @@ export class LiveCounts implements RecordObserver {
     return Math.max(0, this.totals[db] ?? 0);
   }
 
-  /** Returns the number of keys that flushes have removed since the last call. */
-  takeCleared(): number {
-    const keys = this.clearedKeys;
-    this.clearedKeys = 0;
-    return keys;
-  }
-
   /** Returns the number of keys in the database that have an expiry. */
   withExpiry(db: number): number {
     return Math.max(0, this.expiring[db] ?? 0);
@@ -219,7 +211,6 @@ export class LiveCounts implements RecordObserver {
 
   cleared(db: number): void {
     this.sizes[db] = 0;
-    this.clearedKeys += this.total(db);
     this.totals[db] = 0;
     this.expiring[db] = 0;
     this.expirySums[db] = 0;
@@ -233,16 +224,13 @@ export class LiveCounts implements RecordObserver {
     return new LiveCounts(this.slotCount, this.writers);
   }
 
-  /** Adds the counts of `from`, or subtracts them if `times` is -1. */
-  addAll(from: LiveCounts, times: 1 | -1): void {
-    for (let db = 0; db < DATABASES; db++) this.sizes[db] += times * from.sizes[db];
-    from.slots.forEach((counts, db) => {
-      for (let slot = 0; slot < this.slotCount; slot++)
-        if (counts[slot] !== 0) this.add(db, slot, times * counts[slot]);
-    });
-    from.expiring.forEach((keys, db) => {
-      this.addExpiring(db, times * keys, times * from.expirySums[db]);
-    });
+  /** Adds the counts that `from` has of this database, or subtracts them if `times` is -1. */
+  addDatabase(from: LiveCounts, db: number, times: 1 | -1): void {
+    this.sizes[db] += times * from.sizes[db];
+    const counts = from.slots[db] ?? [];
+    for (let slot = 0; slot < counts.length; slot++)
+      if (counts[slot] !== 0) this.add(db, slot, times * counts[slot]);
+    if (db in from.expiring) this.addExpiring(db, times * from.expiring[db], times * from.expirySums[db]);
   }
 }
 

@@ -3,16 +3,16 @@ import {
   DATABASES,
   type DataKey,
   dataKeyFrom,
-  isPartlyFlushed,
   type RecordStore,
   type UnloggedRecord,
 } from '../records/index.js';
-import { bytesByHead, headOf, SLOTS } from '../values/index.js';
-import { BodyWalk } from './live-bytes.js';
+import { SLOTS } from '../values/index.js';
 import { listRange } from './range-list.js';
 import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';
-import type { SavedSummaries, Summaries } from './summaries.js';
+import { addSlots, type SlotSet, walkSlots } from './slot-walk.js';
+import { ALL_DATABASES, type SavedSummaries, type Summaries } from './summaries.js';
+import { Tally } from './tally.js';
 
 /** The delay before retrying a recount that failed to read the disk, in ms. */
 const RETRY_MS = 60_000;
@@ -32,14 +32,22 @@ const ROWS_PER_READ = 2;
 
 /**
  * What a database's summaries are based on: nothing yet, a flush that left only cached records, or a count of
- * all its rows.
+ * all its rows. A set of slots means a flush that may have left uncached records, in those slots only.
  */
-type Basis = 'nothing' | 'flush' | 'rows';
+type Basis = 'nothing' | 'flush' | 'rows' | SlotSet;
+
+/** What a flush has taken out of a database's summaries. */
+export interface Cleared {
+  readonly db: number;
+  readonly keys: number;
+  /** The slots that had records. Undefined if any slot may have had more than the summaries knew. */
+  readonly slots: SlotSet | undefined;
+}
 
 /**
  * Keeps the key counts and Merkle trees correct. It loads the saved ones, or else recounts
- * all records in the background while the node serves. It also recounts after a flush that may have left
- * uncached records, and recomputes the leaves of damaged records.
+ * all records in the background while the node serves. It also recounts a database after a flush that may
+ * have left uncached records, and recomputes the leaves of damaged records.
  *
  * A recount is exact despite concurrent writes. At a moment when the unwritten records are known
  * (`aheadOfDisk`), it copies the summaries and takes a snapshot of the rows. It then adds the snapshot's
@@ -56,6 +64,7 @@ export class Recounter {
   readonly counters = { recounts: 0, leaves: 0, mismatches: 0 };
   private counted = false;
   private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
+  private readonly cleared: Cleared[] = [];
   private busy = false;
   /** True if the latest recount was started only to measure bytes, or to build the key filter. */
   private isMeasuring = false;
@@ -73,11 +82,31 @@ export class Recounter {
   ) {
     summaries.knownKeys = () => store.uncached.saveKeys();
     summaries.onDoubt = (db, slot, hash) => this.doubt(db, slot, leafOf(hash));
-    summaries.onClear = (db, isAll) => {
-      if (isAll) this.bases[db] = 'flush';
-      // A flush of a database that was already empty does not invalidate its summaries.
-      else if (summaries.trees.databases.includes(db)) this.bases[db] = 'nothing';
-    };
+    summaries.onClear = (db, isAll) => this.clear(db, isAll);
+  }
+
+  private clear(db: number, isAll: boolean): void {
+    const { counts, trees } = this.summaries;
+    const slots = this.slotsOf(db);
+    this.cleared.push({ db, keys: counts.total(db), slots });
+    if (isAll) this.bases[db] = 'flush';
+    // A flush of a database that was already empty does not invalidate its summaries.
+    else if (!trees.databases.includes(db)) return;
+    // Only a count of all records renews the bound, without which each later flush would need a recount.
+    else this.bases[db] = slots !== undefined && this.store.uncached.isBounded(db) ? slots : 'nothing';
+  }
+
+  /** Returns what flushes have cleared since the last call. */
+  takeCleared(): Cleared[] {
+    return this.cleared.splice(0);
+  }
+
+  /** Returns the slots in which the database may have records, or undefined if that is unknown. */
+  slotsOf(db: number): SlotSet | undefined {
+    const basis = this.bases[db];
+    if (basis === 'nothing') return undefined;
+    const slots = this.summaries.trees.slotsOf(db);
+    return typeof basis === 'string' ? slots : addSlots(slots, basis);
   }
 
   /** Restores the saved summaries, or starts a recount if none are usable. Call it before the first write. */
@@ -104,7 +133,7 @@ export class Recounter {
 
   /** True if the Merkle trees cover all records. They may still include stale sums of damaged records. */
   get known(): boolean {
-    return !this.bases.includes('nothing');
+    return this.bases.every(isKnown);
   }
 
   /** True if no recount or correction of the summaries is pending, apart from measuring bytes. */
@@ -121,7 +150,7 @@ export class Recounter {
 
   /**
    * Starts a recount or a leaf correction if one is due. `now` is monotonic time in ms. `isDeletionIdle` is
-   * true if no rows of a flushed database are left to delete; a recount would have to skip those.
+   * true if few rows of flushed databases are left to delete; a recount would have to skip those.
    */
   tick(now: number, isDeletionIdle: boolean): void {
     if (this.busy || now < this.retryAt) return;
@@ -149,7 +178,7 @@ export class Recounter {
     this.store.uncached.doubt(db);
     if (this.doubts.size > MAX_DOUBTS) this.bases.fill('nothing');
     // The damaged record predates the flush and was not counted since, so the database needs a recount.
-    if (this.bases[db] === 'flush') this.bases[db] = 'nothing';
+    if (this.bases[db] !== 'rows') this.bases[db] = 'nothing';
   }
 
   private sumNextDoubt(now: number): void {
@@ -182,7 +211,9 @@ export class Recounter {
         this.busy = false;
         return;
       }
-      this.count(ahead, now, withBodies);
+      if (this.known || this.bases.includes('nothing') || this.doubts.size > 0)
+        this.count(ahead, now, withBodies);
+      else this.countFlushed(ahead, now);
     });
   }
 
@@ -200,29 +231,11 @@ export class Recounter {
     counts.measureIfInDoubt();
     counts.mayBeTooHigh = false;
     const before = this.summaries.copy();
-    const found = this.summaries.blank();
-    const newer = new Set<string>();
-    for (const { db, slot, hash, key, record } of ahead) {
-      newer.add(`${db} ${key}`);
-      found.changed(db, slot, hash, null, record ?? null, key);
-    }
-    const bodies = withBodies ? new BodyWalk(this.store, (db, n) => found.counts.addBytes(db, n)) : undefined;
+    const tally = new Tally(this.store, this.summaries.blank(), ahead, withBodies);
     const visit = (row: DataKey, value: Buffer): boolean => {
       uncached.tell(row);
-      // A damaged record still counts as a key until it is replaced.
-      const record = this.store.readRow(row, value);
+      const record = tally.add(row, value);
       if (record !== null) uncached.add(row.db, record);
-      if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
-      found.changed(row.db, row.slot, row.hash, null, record, row.key);
-      const head = headOf(record);
-      if (head === undefined) return true;
-      // The size in the head record includes flushed elements, until the sweeper has rewritten the
-      // collection.
-      if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db)))
-        found.counts.isMeasured = false;
-      if (bytesByHead(head) !== undefined) return true;
-      if (bodies === undefined) found.counts.isMeasured = false;
-      else bodies.add(row, head);
       return true;
     };
     const end = (error: Error | null): void => {
@@ -232,10 +245,12 @@ export class Recounter {
       else {
         uncached.end();
         this.lacksFilter = false;
-        this.take(before, found, rectified);
+        this.take(ALL_DATABASES, before, tally.found, rectified);
+        counts.isMeasured = tally.found.counts.isMeasured;
       }
       this.ended();
     };
+    const { bodies } = tally;
     const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) };
     if (bodies === undefined) return walkRows(this.store, range, visit, end);
     walkRows(
@@ -247,10 +262,33 @@ export class Recounter {
     );
   }
 
+  /** Counts what flushes have left of their databases, and reads no other database. */
+  private countFlushed(ahead: readonly UnloggedRecord[], now: number): void {
+    const { store, summaries } = this;
+    const dbs = ALL_DATABASES.filter((db) => !isKnown(this.bases[db]));
+    const slots = new Map(dbs.map((db) => [db, this.slotsOf(db)!]));
+    const rectified = [...summaries.rectified];
+    const before = summaries.copy(dbs);
+    const tally = new Tally(store, summaries.blank(), ahead, false);
+    const end = (error: Error | null): void => {
+      this.busy = false;
+      this.counters.recounts++;
+      if (error !== null) return this.retry(error, now);
+      this.take(dbs, before, tally.found, rectified);
+      summaries.counts.isMeasured &&= tally.found.counts.isMeasured;
+    };
+    walkSlots(store, { slots }, (row, { value }) => void tally.add(row, value), end);
+  }
+
   /** Applies the result of a recount, except for databases that were flushed or corrected while it ran. */
-  private take(before: Summaries, found: Summaries, rectified: readonly number[]): void {
+  private take(
+    dbs: readonly number[],
+    before: Summaries,
+    found: Summaries,
+    rectified: readonly number[],
+  ): void {
     const { summaries, bases, isRight } = this;
-    for (let db = 0; db < DATABASES; db++) {
+    for (const db of dbs) {
       if (summaries.rectified[db] === rectified[db]) {
         summaries.rectified[db]++;
         bases[db] = 'rows';
@@ -261,9 +299,8 @@ export class Recounter {
     }
     if (isRight && !areSame(before, found)) this.counters.mismatches++;
     summaries.listener?.corrected();
-    summaries.addAll(before, -1);
-    summaries.addAll(found, 1);
-    summaries.counts.isMeasured = found.counts.isMeasured;
+    summaries.addAll(before, -1, dbs);
+    summaries.addAll(found, 1, dbs);
   }
 
   private retry(error: Error, now: number): void {
@@ -281,6 +318,10 @@ export class Recounter {
     this.counted = true;
     for (const run of this.waiting.splice(0)) run();
   }
+}
+
+function isKnown(basis: Basis): boolean {
+  return basis === 'flush' || basis === 'rows';
 }
 
 function areSame(a: Summaries, b: Summaries): boolean {

@@ -128,7 +128,7 @@ describe('trees', () => {
       return [...marks.keys()].filter((slot) => marks[slot] === 1);
     };
     expect(usedSlots()).toEqual(slots);
-    kept.addAll(trees, -1);
+    for (const db of trees.databases) kept.addDatabase(trees, db, -1);
     expect(usedSlots()).toEqual([]);
   });
 

@@ -1,5 +1,6 @@
 import type { RecordObserver } from '../records/index.js';
-import { type KeyRecord, UNKNOWN } from '../values/index.js';
+import { type KeyRecord, SLOTS, UNKNOWN } from '../values/index.js';
+import type { SlotSet } from './slot-walk.js';
 
 /** Computes two 32-bit hashes of a record, which are the same on every node. */
 export interface RecordDigest {
@@ -25,6 +26,7 @@ export function leafOf(hash: number): number {
 
 const PAGE_SHIFT = 10;
 const LEAVES_PER_PAGE = 1 << PAGE_SHIFT;
+const SLOTS_PER_PAGE = LEAVES_PER_PAGE / LEAVES;
 
 /**
  * The Merkle sums of one database, each as two 32-bit halves. There is one per leaf, and one per slot so that
@@ -137,6 +139,18 @@ export class SlotTrees implements RecordObserver {
     return sums === undefined || (sums.slotA[slot] === 0 && sums.slotB[slot] === 0);
   }
 
+  /** Returns the slots that have records in this database. */
+  slotsOf(db: number): SlotSet {
+    const slots = new Uint8Array(SLOTS);
+    for (const [index, page] of this.dbs[db]?.pages.entries() ?? []) {
+      if (page === undefined) continue;
+      const end = Math.min(this.slotCount, (index + 1) * SLOTS_PER_PAGE);
+      for (let slot = index * SLOTS_PER_PAGE; slot < end; slot++)
+        if (!this.isEmpty(db, slot)) slots[slot] = 1;
+    }
+    return slots;
+  }
+
   /** Sets the mark of each slot that has records in any database to 1. */
   markUsed(marks: Uint8Array): void {
     for (const { slotA, slotB } of this.used)
@@ -178,12 +192,11 @@ export class SlotTrees implements RecordObserver {
     return new SlotTrees(this.slotCount, this.digest);
   }
 
-  /** Adds the sums of `from`, or subtracts them if `times` is -1. */
-  addAll(from: SlotTrees, times: 1 | -1): void {
-    for (const db of from.databases)
-      forEachLeaf(from.dbs[db]!, (at, a, b) =>
-        this.add(db, Math.floor(at / LEAVES), at % LEAVES, times * a, times * b),
-      );
+  /** Adds the sums that `from` has of this database, or subtracts them if `times` is -1. */
+  addDatabase(from: SlotTrees, db: number, times: 1 | -1): void {
+    const sums = from.dbs[db];
+    if (sums === undefined) return;
+    forEachLeaf(sums, (at, a, b) => this.add(db, Math.floor(at / LEAVES), at % LEAVES, times * a, times * b));
   }
 
   /** Serialises all non-empty leaves, so that the trees survive a clean shutdown. */
@@ -226,7 +239,7 @@ export class SlotTrees implements RecordObserver {
         kept.add(db, slot, leaf % LEAVES, saved.readUInt32BE(at + 4), saved.readUInt32BE(at + 8));
       }
     }
-    this.addAll(kept, 1);
+    for (const db of kept.databases) this.addDatabase(kept, db, 1);
     return true;
   }
 

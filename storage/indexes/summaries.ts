@@ -3,6 +3,8 @@ import { type KeyRecord, UNKNOWN } from '../values/index.js';
 import type { LiveCounts } from './live-counts.js';
 import { leafOf, type SlotTrees } from './slot-trees.js';
 
+export const ALL_DATABASES: readonly number[] = Array.from({ length: DATABASES }, (_, db) => db);
+
 /** The place of the summary journal's next row. */
 export interface JournalPlace {
   readonly lane: number;
@@ -97,17 +99,19 @@ export class Summaries implements RecordObserver {
     return new Summaries(this.counts.blank(), this.trees.blank());
   }
 
-  copy(): Summaries {
+  copy(dbs = ALL_DATABASES): Summaries {
     const copy = this.blank();
-    copy.addAll(this, 1);
+    copy.addAll(this, 1, dbs);
     return copy;
   }
 
   /** Adds the counts and sums of `from`, or subtracts them if `times` is -1. */
-  addAll(from: Summaries, times: 1 | -1): void {
-    this.counts.addAll(from.counts, times);
-    this.trees.addAll(from.trees, times);
-    for (const db of from.trees.databases) this.newest[db] = Math.max(this.newest[db], from.newest[db]);
+  addAll(from: Summaries, times: 1 | -1, dbs = ALL_DATABASES): void {
+    for (const db of dbs) {
+      this.counts.addDatabase(from.counts, db, times);
+      this.trees.addDatabase(from.trees, db, times);
+      this.newest[db] = Math.max(this.newest[db], from.newest[db]);
+    }
   }
 
   /** Serialises the summaries for a clean shutdown. Call it after the last write. */

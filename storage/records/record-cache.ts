@@ -344,6 +344,11 @@ export class RecordCache {
     return [...(this.dbs[db]?.values() ?? [])];
   }
 
+  /** The visitor may evict the entry. */
+  forEachOf(db: number, visit: (entry: RecordEntry) => void): void {
+    for (const entry of this.dbs[db]?.values() ?? []) visit(entry);
+  }
+
   count(isSo: (entry: RecordEntry) => boolean): number {
     let count = 0;
     this.forEach((entry) => void (isSo(entry) && count++));
@@ -351,7 +356,7 @@ export class RecordCache {
   }
 
   forEach(visit: (entry: RecordEntry) => void): void {
-    for (const map of this.dbs) if (map) for (const entry of map.values()) visit(entry);
+    for (const db of this.dbs.keys()) this.forEachOf(db, visit);
   }
 
   /**

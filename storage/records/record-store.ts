@@ -465,8 +465,10 @@ export class RecordStore implements CommitHost {
     this.commits.beforeReadmit();
     this.names.drop(db);
     this.observer.cleared(db, this.uncached.isVoid(db, mark));
-    this.cache.forEach((entry) => {
-      if (entry.record == null || entry.db !== db) return;
+    this.cache.forEachOf(db, (entry) => {
+      // Otherwise each flush would visit the keys of earlier ones again.
+      if (entry.record === null && entry.pins === 0) this.cache.remove(entry);
+      if (entry.record == null) return;
       const left = this.upkeep.admitted(entry);
       if (left === undefined) return;
       this.cache.replace(entry, left);

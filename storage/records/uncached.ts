@@ -8,6 +8,14 @@ import { KeyFilter } from './lookup/key-filter.js';
  */
 const FILTER_SHARE = 1 / 8;
 
+/** What matters here of an entry that leaves the cache. */
+interface Leaving {
+  readonly db: number;
+  readonly hash: number;
+  readonly record: KeyRecord | null | undefined;
+  readonly body: object | null;
+}
+
 /**
  * A summary of the records that are on disk but not in the cache. It is fed by full disk scans (`Recounter`)
  * and by cache evictions.
@@ -58,9 +66,10 @@ export class Uncached {
   }
 
   /** Notes that an entry leaves the cache, so that its record is only on disk. */
-  leaves({ db, hash, record }: { db: number; hash: number; record: KeyRecord | null | undefined }): void {
+  leaves({ db, hash, record, body }: Leaving): void {
     if (record != null) this.add(db, record);
-    if (record !== null) this.addKey(hash);
+    // A flushed large value has no record, but only a load of its row finds the pages to free.
+    if (record !== null || body !== null) this.addKey(hash);
   }
 
   /** Notes that a key with this hash may be on disk. */
@@ -104,6 +113,11 @@ export class Uncached {
   /** Whether a flush up to the HLC `mark` is known to remove every uncached record of the database. */
   isVoid(db: number, mark: number): boolean {
     return this.newest[db] <= mark;
+  }
+
+  /** Whether some flush mark is known to remove every uncached record of the database. */
+  isBounded(db: number): boolean {
+    return Number.isFinite(this.newest[db]);
   }
 
   private newFilter(): KeyFilter {

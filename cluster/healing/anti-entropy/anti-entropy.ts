@@ -24,10 +24,10 @@ export interface AntiEntropyOptions {
    */
   readonly exact: () => boolean;
   /**
-   * Whether flushed values may still be on disk. They are in no leaf, and only a load of their row frees
-   * their pages.
+   * Whether flushed values may still be on disk in this slot. They are in no leaf, and only a load of their
+   * row frees their pages.
    */
-  readonly hasFlushedValues?: () => boolean;
+  readonly hasFlushedValues?: (db: number, slot: number) => boolean;
   /**
    * Whether this node has no hints left for the peer. Anything that the peer still lacks is then left to
    * repair.
@@ -161,7 +161,8 @@ export class AntiEntropy {
       asksAhead: () => options.pace.isAutomatic === true && topology().clusterLevel >= ClusterLevel.RawRows,
       sendsRows: () => topology().clusterLevel >= ClusterLevel.RawRows,
       comparesSums: () => topology().clusterLevel >= ClusterLevel.SlotSums,
-      exact: () => options.ready() && options.exact() && options.hasFlushedValues?.() !== true,
+      exact: (db: number, slot: number) =>
+        options.ready() && options.exact() && options.hasFlushedValues?.(db, slot) !== true,
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),
       shared: (peer: PeerId) => this.shared(peer),
       isReplica: (slot: number) => topology().isReplica[slot] === 1,

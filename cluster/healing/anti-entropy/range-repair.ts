@@ -194,7 +194,8 @@ export class RangeRepair {
   /** Null unless the Merkle leaves tell which keys have no row. */
   private get trustedFill(): EmptyRangeFill | null {
     const { exact, store } = this.session.ground;
-    return exact() && !store.raw.isDropping(this.range.slot) ? this.fill : null;
+    const { db, slot } = this.range;
+    return exact(db, slot) && !store.raw.isDropping(slot) ? this.fill : null;
   }
 
   private take(sent: KeyedRecord | Offer, whenNew: () => void = () => {}): boolean {

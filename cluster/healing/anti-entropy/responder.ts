@@ -114,7 +114,7 @@ export interface RepairContext {
   /** Whether the Merkle trees cover all stored records, so that they can be compared with a peer's. */
   readonly ready: () => boolean;
   /** Whether an empty tree leaf proves that no record is stored there. */
-  readonly exact: () => boolean;
+  readonly exact: (db: number, slot: number) => boolean;
   readonly isIdle: () => boolean;
   /** Whether all members understand `Message.RepairRows` and `End.Later`. */
   readonly sendsRows: () => boolean;

@@ -56,15 +56,28 @@ it('a copy over flushed rows that are not swept yet frees their pages', () => {
   expect(scene.ask(first, 'FLUSHDB', addLarge)).toBe('OK 2500');
   world.runFor(NOTICED_MS);
   third.start();
-  world.runUntil(() => third.instance?.assembly.sweeper.isFlushDone === false);
+  world.runUntil(() => third.instance?.assembly.sweeper.flushes.isDone === false);
   world.runUntil(() => world.whole);
   scene.ask(third, 'KV.REPAIR');
   world.runUntil(() => third.instance!.assembly.records.counts.total(COMMANDS_DB) === 1);
-  expect(third.instance!.assembly.sweeper.isFlushDone).toBe(false);
+  expect(third.instance!.assembly.sweeper.flushes.isDone).toBe(false);
   world.runFor(NOTICED_MS);
   expect(scene.ask(first, 'DEL {a}large')).toBe('1');
   world.runFor(40_000);
   expect(pages()).toBe(0);
+});
+
+it('a flushed large value that leaves the cache before its sweep leaves no pages', () => {
+  const scene = new ThreeNodes(1);
+  const { world, first } = scene;
+  const pages = (): number[] => world.nodes.map(({ disk }) => disk.rowsOfKind('e'.charCodeAt(0)).length);
+  scene.ask(first, `SADD large ${Array.from({ length: 2500 }, (_, i) => `member${i}`).join(' ')}`);
+  world.runFor(NOTICED_MS);
+  expect(pages()).not.toContain(0);
+  // The second flush takes the key's entry out of the cache.
+  expect(scene.ask(first, 'FLUSHDB', 'FLUSHDB')).toBe('OK OK');
+  world.runFor(40_000);
+  expect(pages()).toEqual([0, 0, 0]);
 });
 
 it.each(andIfLong([3], [4, 5, 6]))('seed %i: each slot stays linearizable while three nodes grow', (seed) => {

@@ -75,7 +75,7 @@ export class IndexBench extends StoreBench {
       return iterator;
     };
     store.derived.restore(false);
-    this.upkeep = new DerivedUpkeep(store);
+    this.upkeep = new DerivedUpkeep(store, () => undefined);
     const memoryBytes = (): number => this.searchCacheBytes;
     this.indexes = new SearchIndexes({
       store,
