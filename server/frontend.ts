@@ -43,7 +43,7 @@ import { LIBRARIES, LibraryStore, Scripts, YES } from './services/scripts/index.
 import { Aggregator } from './services/search/aggregate/index.js';
 import { ClusterSearch } from './services/search/catalog/index.js';
 import { SearchIndexes } from './services/search/indexes/index.js';
-import { CrossSlotWatch, warnOfDynamoMode } from './services/sharding/index.js';
+import { CrossSlotWatch, warnOfLayout } from './services/sharding/index.js';
 import { Tracking } from './services/tracking/index.js';
 import { commandBytes, luaLimits, searchBytes } from './settings/config/index.js';
 
@@ -133,7 +133,7 @@ export class Frontend {
     node.addPart(this.makeUsers());
     for (const warning of openTwins(this.server.table, this.server.users.all.values()))
       host.log.warn({}, warning);
-    node.addPart(warnOfDynamoMode(() => node.topology, settings, host.log));
+    node.addPart(warnOfLayout(() => node.topology, settings, host.log));
     node.addPart(followReplicas(settings, () => node.topology, host.log));
   }
 

@@ -72,6 +72,7 @@ export {
 } from './sharded-by-slot.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
+export { vitalRacks } from './vital-racks.js';
 export {
   leaderOf,
   servesLevel,

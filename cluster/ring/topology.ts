@@ -144,7 +144,7 @@ export class Topology {
    * no majority without it.
    */
   private retired = false;
-  private readonly current: Placement;
+  readonly current: Placement;
   private readonly other: Placement | null;
   private readonly placement: Placement;
   private readonly sets: ReplicaSets;

@@ -13,7 +13,7 @@ import {
 } from '../../../cluster/ring/index.js';
 import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { dynamoWarning } from '../../services/sharding/index.js';
+import { dynamoWarning, rackWarning } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /**
@@ -65,7 +65,7 @@ function writeRing(
   // A node without seeds does not open the bus port, so no node can join it anyway.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
-  const warning = withVotes ? dynamoWarning(topology, server.settings) : null;
+  const warnings = withVotes ? warningsOf(topology, server) : [];
   writeMap(
     reply,
     {
@@ -73,7 +73,7 @@ function writeRing(
       ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
       ...(objection !== null && { 'join-objection': objection }),
     },
-    (withVotes ? 12 : 4) + (warning === null ? 0 : 1),
+    (withVotes ? 12 : 4) + warnings.length,
   );
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
@@ -107,10 +107,12 @@ function writeRing(
     reply.bulk('slots-without-majority');
     reply.integer(slotsWithoutMajority(topology));
   }
-  if (warning !== null) {
-    reply.bulk('dynamo-warning');
-    reply.bulk(warning);
-  }
+  for (const text of warnings.flat()) reply.bulk(toWire(text));
+}
+
+function warningsOf(topology: Topology, { settings }: ServerCall['server']): [name: string, text: string][] {
+  const all = { 'dynamo-warning': dynamoWarning(topology, settings), 'rack-warning': rackWarning(topology) };
+  return Object.entries(all).filter((entry): entry is [string, string] => entry[1] !== null);
 }
 
 function writeVotes(reply: ReplyWriter, topology: Topology, views: readonly MemberView[]): void {

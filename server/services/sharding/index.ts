@@ -1,6 +1,7 @@
 // Detects requests in an unsharded cluster that a sharded one would refuse or split, and suggests
-// `slot-prefixes` that would keep them whole. Warns of Dynamo mode that no setting asks for.
+// `slot-prefixes` that would keep them whole. Warns of Dynamo mode that no setting asks for, and of racks
+// that the cluster cannot lose.
 
 export { CrossSlotWatch } from './cross-slot-watch.js';
-export { dynamoWarning, warnOfDynamoMode } from './dynamo-warning.js';
 export { prefixesFor } from './key-patterns.js';
+export { dynamoWarning, rackWarning, warnOfLayout } from './layout-warnings.js';

@@ -244,6 +244,11 @@ const tooFew: Rule = (facts) => {
   };
 };
 
+const racks: Rule = ({ ring: { rackWarning } }) => {
+  if (rackWarning === undefined) return undefined;
+  return { gravity: 'warning', title: 'One rack holds too many copies', text: rackWarning, commands: [] };
+};
+
 const filling: Rule = ({ members }) => {
   const some = members.filter((member) => member.filling && member.state === 'up');
   if (some.length === 0 || members.length === 1) return undefined;
@@ -281,7 +286,7 @@ const RULES: readonly Rule[] = [
     certificates,
     tooFew,
   ],
-  ...[closed, late, moving, filling, versions],
+  ...[closed, racks, late, moving, filling, versions],
 ];
 
 function names(members: readonly MemberView[]): string {

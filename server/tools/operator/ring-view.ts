@@ -70,6 +70,8 @@ export interface RingView {
   readonly joinObjection?: string;
   /** Set if the cluster is in Dynamo mode, and the queried node's `sharding` does not ask for that. */
   readonly dynamoWarning?: string;
+  /** Set if the loss of one rack would leave some keys without a majority. */
+  readonly rackWarning?: string;
   /**
    * The leader's address, or an empty string if the cluster is sharded or has no majority. Only
    * `KV.RING VOTES` reports this field, `canLose` and `votingTrouble`.
@@ -118,6 +120,7 @@ export function ringView(reply: Reply): RingView {
     waitingFor: (fields.get('waiting-for') as readonly string[]) ?? [],
     ...(fields.has('join-objection') && { joinObjection: String(fields.get('join-objection')) }),
     ...(fields.has('dynamo-warning') && { dynamoWarning: String(fields.get('dynamo-warning')) }),
+    ...(fields.has('rack-warning') && { rackWarning: String(fields.get('rack-warning')) }),
     ...(fields.has('leader') && {
       leader: String(fields.get('leader')),
       canLose: number('can-lose'),

@@ -47,7 +47,7 @@ export function statusText(view: RingView): string {
     ...tableCopyLines(view.members.filter(({ slotsToGet }) => slotsToGet === 0)),
     ...(view.members.length > 1 && view.replicas !== 1 ? [`writes at QUORUM: ${promisesText(view)}`] : []),
     ...shardAdvice(view),
-    ...(view.dynamoWarning === undefined ? [] : [`WARNING: ${view.dynamoWarning}`]),
+    ...[view.dynamoWarning, view.rackWarning].flatMap((text) => (text ? `WARNING: ${text}` : [])),
     '',
     ...columns(head, rows),
   ].join('\n');

@@ -67,6 +67,8 @@ export interface RingChangeView {
   readonly joinObjection?: string;
   /** Set if the cluster is in Dynamo mode, and the queried node's `sharding` does not ask for that. */
   readonly dynamoWarning?: string;
+  /** Set if the loss of one rack would leave some keys without a majority. */
+  readonly rackWarning?: string;
   /** The leader of an unsharded cluster. Empty if the cluster is sharded or has no majority. */
   readonly leader?: string;
   /** How many more nodes may fail before writes stop. Negative if too many have already failed. */
