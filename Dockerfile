@@ -9,7 +9,7 @@ WORKDIR /app
 COPY package.json package-lock.json .npmrc build-rocksdb.js ./
 COPY no-compiler no-compiler
 RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build:rocksdb -- --if-missing
-COPY build.js tsconfig.json tsconfig.build.json tsconfig.types.json ./
+COPY build.js prepare-global.js tsconfig.json tsconfig.build.json tsconfig.types.json ./
 COPY server server
 COPY cluster cluster
 COPY storage storage

@@ -17,11 +17,13 @@ try {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   const tarball = join(folder, readdirSync(folder)[0]);
+  const repository = `git+file://${resolve('.')}`;
   for (const version of VERSIONS) {
     const node = join(folder, `node-${version}`);
     execFileSync('micromamba', ['create', '-y', '-q', '-p', node, '-c', 'conda-forge', `nodejs=${version}`]);
     await install(node, 'tarball', ['-g', '--prefix', '.', tarball], 'bin/ringkv');
-    await install(node, 'git', [`git+file://${resolve('.')}`], 'node_modules/.bin/ringkv');
+    await install(node, 'git', [repository], 'node_modules/.bin/ringkv');
+    await install(node, 'git-global', ['-g', '--prefix', '.', repository], 'bin/ringkv');
   }
 } finally {
   rmSync(folder, { recursive: true, force: true });

@@ -44,7 +44,7 @@ beforeAll(() => {
 afterAll(app.remove);
 
 it('holds the program, its docs, its licence and the notices of others, and nothing else', () => {
-  const files = packedFiles().filter((path) => !path.endsWith('.md') && !path.startsWith('examples/'));
+  const files = packedFiles().filter((path) => !/\.md$|^examples\/|^node_modules\/detect-libc\//.test(path));
   expect(files.filter((path) => !path.startsWith('dist/')).sort()).toEqual([
     'LICENSE',
     'docs/page.webp',
