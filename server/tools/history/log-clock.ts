@@ -4,6 +4,10 @@ import { secondText } from './second-text.js';
 /** A leader that runs freely sends times that are at most so many seconds apart. */
 const STEADY_SECONDS = 2;
 
+const MIXED_SECONDS =
+  "the lead changed just then, a flush reached the shards in different seconds, or the clocks of the shards' leaders differ";
+const JUMP = "the leader's clock has jumped ahead, or the leader has stood still";
+
 export type Stamps = Pick<
   Checkpoint,
   'firstStamp' | 'firstOffset' | 'lastStamp' | 'clockSecond' | 'gaps' | 'repeats'
@@ -41,22 +45,20 @@ export class LogClock {
     return second > lastStamp;
   }
 
+  /** A gap may grow second by second, as with shards. So its end is told only once a whole second follows. */
   private advance(second: number, before: number, isInTransaction: boolean): void {
-    const passed = { from: this.stamps.lastStamp, to: second - 1 };
-    const { gaps = [] } = this.stamps;
-    const last = gaps.at(-1);
-    // While the clock of a shard's leader is wrong, every second is a gap.
-    if (isInTransaction && last?.to === passed.from - 1)
-      this.note({ gaps: gaps.with(-1, { ...last, to: passed.to }) });
-    else if (isInTransaction)
-      this.addGap(
-        passed,
-        "the lead changed just then, a flush reached the shards in different seconds, or the clocks of the shards' leaders differ",
-      );
-    else if (second - before > JUMP_SECONDS)
-      this.addGap(passed, "the leader's clock has jumped ahead, or the leader has stood still");
-    else if (second - before > STEADY_SECONDS) this.pause = passed;
+    const { gaps = [], lastStamp } = this.stamps;
+    const passed = { from: lastStamp, to: second - 1 };
+    const open = gaps.at(-1)?.to === lastStamp - 1 ? gaps.at(-1) : undefined;
     this.note({ lastStamp: second });
+    if (!isInTransaction && second - before <= JUMP_SECONDS) {
+      if (open !== undefined) this.say(gapText(open));
+      if (second - before > STEADY_SECONDS) this.pause = passed;
+    } else if (open !== undefined) this.note({ gaps: gaps.with(-1, { from: open.from, to: passed.to }) });
+    else {
+      this.addGap(passed);
+      this.say(`a gap begins at ${secondText(passed.from)}: ${isInTransaction ? MIXED_SECONDS : JUMP}`);
+    }
   }
 
   private repeat(second: number, before: number): void {
@@ -64,8 +66,10 @@ export class LogClock {
     const last = repeats.at(-1);
     if (second < before) {
       this.say(`the leader's clock was set back from ${secondText(before)} to ${secondText(second)}`);
-      if (this.pause !== undefined && second < this.pause.to + JUMP_SECONDS)
-        this.addGap(this.pause, "the leader's clock had jumped ahead");
+      if (this.pause !== undefined && second < this.pause.to + JUMP_SECONDS) {
+        this.addGap(this.pause);
+        this.say(`${gapText(this.pause)}: the leader's clock had jumped ahead`);
+      }
       this.pause = undefined;
     }
     const goesOn = last?.to === before && second > before && second - before <= JUMP_SECONDS;
@@ -73,12 +77,15 @@ export class LogClock {
     else if (!covers(repeats, second)) this.note({ repeats: [...repeats, { from: second, to: second }] });
   }
 
-  private addGap(gap: Span, cause: string): void {
+  private addGap(gap: Span): void {
     this.note({ gaps: [...(this.stamps.gaps ?? []), gap].sort((a, b) => a.from - b.from) });
-    this.say(`a gap lasts from ${secondText(gap.from)} to ${secondText(gap.to)}: ${cause}`);
   }
 
   private note(changes: Partial<Stamps>): void {
     this.stamps = { ...this.stamps, ...changes };
   }
+}
+
+function gapText({ from, to }: Span): string {
+  return `a gap lasts from ${secondText(from)} to ${secondText(to)}`;
 }
