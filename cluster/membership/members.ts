@@ -539,7 +539,14 @@ export class Members implements RingHost {
     return this.now - this.startedAt >= ALONE_MS;
   }
 
+  /** No write may reach the disk without this row, or the next start would copy table files over it. */
+  private noteFirstUse(): void {
+    this.membership.isUnused = false;
+    this.context.store.putUntilLogged(MEMBERS_ROW, this.rowOf(this.kept ?? this.ring!));
+  }
+
   private formed(): void {
+    if (this.membership.isUnused) this.noteFirstUse();
     this.raiseLevel();
     this.numbers.assign(this.ownName, SELF);
     this.topology = this.newTopology();

@@ -69,6 +69,8 @@ export class Membership {
   private settling = false;
   private stopping = false;
   private readonly isNew: boolean;
+  /** True until this node first serves from this disk. */
+  isUnused: boolean;
   /** This and the next seven fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
@@ -104,6 +106,7 @@ export class Membership {
     private readonly supportedLevel = NEWEST_CLUSTER_LEVEL,
   ) {
     this.isNew = saved === undefined;
+    this.isUnused = this.isNew || saved?.isUnused === true;
     const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
     // A data folder that names no cluster level gets the oldest supported one at once. Older members could
     // not read the merge timestamps (`storage/values/stamps.ts`) that this node writes into versions.
@@ -188,7 +191,8 @@ export class Membership {
       this.withOwnIdentity(this.membersByName.get(member.name) ?? member),
     );
     const cluster = this.clusterName || nameOfCluster(ring);
-    return { ring, cluster, members, shape: this.shape, clusterLevel: this.level };
+    const { shape, level, isUnused } = this;
+    return { ring, cluster, members, shape, clusterLevel: level, ...(isUnused && { isUnused }) };
   }
 
   get clusterLevel(): number {

@@ -40,7 +40,7 @@ export class TableParts {
       node.topology.sources(ONLY_GROUP).includes(newcomer) ? pace.repairs : pace;
     this.copy = new TableCopy({
       ...{ ...context, disk, throttleFor },
-      isBlank: inputs.saved.ring === undefined,
+      isBlank: inputs.saved.ring === undefined || inputs.saved.ring.isUnused === true,
       offers: (peer) => this.offers(peer),
       idOf: (peer) => node.members.greetings[peer]?.nodeId,
       isNeeded: () =>

@@ -32,6 +32,11 @@ export interface SavedRing {
    */
   readonly shape: LastingShape | undefined;
   readonly clusterLevel: number;
+  /**
+   * True if the node has received its first ring, but has never served, so that nothing rests on its records.
+   * Older releases drop this field at their start.
+   */
+  readonly isUnused?: boolean | undefined;
 }
 
 /**
@@ -46,6 +51,7 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
     cluster,
     shape,
     clusterLevel = UNNAMED_CLUSTER_LEVEL,
+    isUnused,
   } = value as Partial<SavedRing>;
   if (!Array.isArray(members)) return undefined;
   const named = members.map((member) => ({ ...member, tokens: member.tokens ?? member.name }));
@@ -54,7 +60,7 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
     return { ring, cluster: nameOfCluster(ring), members: named, shape, clusterLevel };
   }
   const ring = ringOf(kept);
-  return ring && { ring, cluster: cluster!, members: named, shape, clusterLevel };
+  return ring && { ring, cluster: cluster!, members: named, shape, clusterLevel, isUnused };
 }
 
 /**

@@ -18,7 +18,7 @@ const MOST_PATIENCE_MS = 120_000;
 const SAY_EVERY_MS = 1000;
 
 interface TableCopyWorld extends DownloadWorld {
-  /** True if this disk had never been in a cluster before this start. */
+  /** True if no node had served from this disk before this start. */
   readonly isBlank: boolean;
   /** Whether the peer offers its files, and runs the same release as this node. */
   readonly offers: (peer: PeerId) => boolean;
@@ -74,7 +74,7 @@ export class TableCopy implements NodePart {
   /** The node gets no request before this call, so it must decide at once. */
   formed(): void {
     const { disk, isBlank, clock, setProvisional } = this.world;
-    const mayBegin = isBlank && this.suitsRing() && this.candidates().length > 0;
+    const mayBegin = isBlank && this.suitsRing() && this.mayHaveSource();
     if (disk.begunWith === undefined && !mayBegin) return disk.discard();
     this.state = 'copying';
     this.begunMs = clock.elapsed();
@@ -184,6 +184,13 @@ export class TableCopy implements NodePart {
   private candidates(): PeerId[] {
     const { transport, offers } = this.world;
     return this.otherSources().filter((one) => transport.isUp(one) && offers(one) && !this.failed.has(one));
+  }
+
+  /** A node that restarts with its first ring may reach no replica at first, and then knows of no offer. */
+  private mayHaveSource(): boolean {
+    const others = this.otherSources();
+    const isCutOff = others.length > 0 && !others.some((one) => this.world.transport.isUp(one));
+    return isCutOff || this.candidates().length > 0;
   }
 
   private chooseSource(elapsedMs: number): void {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ALL } from '../../../cluster/ring/levels.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import { CopyScene, refill } from './scenes.js';
 import { SimTables } from './sim-tables.js';
 
@@ -19,6 +20,45 @@ it('a replacement copies files', () => {
   scene.until('the copy begins', () => tables.received.size > 0);
   expect(scene.ask(newcomer, 'SET k0 new', 'DEL k1')).toBe('OK 1');
   expect(scene.end(1, newcomer, tables)).toEqual([]);
+});
+
+it.each([
+  ['reaches the others', 0],
+  ['reaches nobody at first', NOTICED_MS],
+])('a newcomer that dies with its first ring, before it serves, copies files if it then %s', (_, aloneMs) => {
+  const scene = new CopyScene(1);
+  const { world, second, third } = scene;
+  // It waits a second for a member that does not answer.
+  world.network.cutBoth(third.address, second.address);
+  third.start();
+  scene.until('it has a ring', () => third.instance?.node.members.ring !== undefined);
+  world.runFor(500);
+  expect(third.instance!.node.ready).toBe(false);
+  third.crash();
+  scene.isolate(third);
+  if (aloneMs === 0) world.network.healAll();
+  third.start();
+  world.runFor(aloneMs);
+  world.network.healAll();
+  expect(scene.end(1)).toEqual([]);
+});
+
+it('a newcomer that has served without a copy begins none at its next start', () => {
+  const scene = new CopyScene(1);
+  const { world, first, third } = scene;
+  const { setup } = third;
+  third.setup = { ...setup, release: '99.0.0' };
+  third.start();
+  scene.until('it serves', () => third.instance?.node.ready === true);
+  scene.isolate(third);
+  world.runFor(NOTICED_MS);
+  expect(scene.ask(third, 'KV.AT ONE SET alone 1')).toBe('OK');
+  third.crash();
+  third.setup = setup;
+  world.network.healAll();
+  third.start();
+  expect(scene.end(0)).toEqual([]);
+  expect(scene.ask(first, 'KV.AT ALL GET alone')).toBe('1');
 });
 
 it('a former leader leaves writes at ONE to the others from its first moment', () => {
