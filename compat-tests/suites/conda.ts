@@ -13,6 +13,8 @@ const PROGRAMS: Readonly<Record<string, readonly [from: string, program: string]
   NEWEST_REDIS: ['redis-server=8.8', 'redis-server'],
   VALKEY: ['valkey-server', 'valkey-server'],
   HELM: ['kubernetes-helm', 'helm'],
+  // The tests find the other programs of these packages beside it.
+  KUBE_APISERVER: ['kubernetes-server kubernetes-client etcd', 'kube-apiserver'],
   REDISVL_PYTHON: ['redisvl=0.16', 'python'],
 };
 
@@ -22,9 +24,13 @@ export function installFromConda(): void {
     if (process.env[variable] !== undefined) continue;
     try {
       const folder = cached(from, (path) =>
-        execFileSync('micromamba', ['create', '-y', '-q', '-p', path, '-c', 'conda-forge', from], {
-          stdio: 'pipe',
-        }),
+        execFileSync(
+          'micromamba',
+          ['create', '-y', '-q', '-p', path, '-c', 'conda-forge', ...from.split(' ')],
+          {
+            stdio: 'pipe',
+          },
+        ),
       );
       process.env[variable] = join(folder, 'bin', program);
     } catch (error) {

@@ -1,4 +1,4 @@
 apiVersion: v2
 name: ringkv
 description: A replicated key-value store that speaks the Redis protocol
-version: 1.3.1
+version: 1.4.0

@@ -20,8 +20,12 @@ left: []
 # Whether to spread the pods evenly over zones, and make each pod's zone its `rack`. Choose this before the first start.
 # A pod learns its zone from Kubernetes 1.35 on: see docs/deploying.md.
 zones: false
+# With `zones`, no two pods share a zone unless there are machines in so many zones.
+# `auto` is 3 for a new release, and keeps what an installed one has.
+minZones: auto
 
 # As in a pod's spec.
+nodeSelector: {}
 tolerations: []
 
 # The name of the Service for apps. The pods, and the Service that names them, are called after the release.
@@ -29,6 +33,7 @@ tolerations: []
 service: ''
 
 storage:
+  # To change it later, see "Larger disks" in docs/deploying.md.
   size: 20Gi
   # Empty: the default class.
   className: ''

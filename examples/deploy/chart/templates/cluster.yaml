@@ -1,20 +1,28 @@
 {{- $name := .Release.Name }}
 {{- $own := printf "%s-client" $name }}
+{{- if not (kindIs "invalid" .Values.replicaCount) }}
+{{- fail "there is no value replicaCount: nodes is the number of pods, and replicas that of the copies of each key" }}
+{{- end }}
+{{- $hasZones := include "ringkv.switch" .Values.zones | eq "yes" }}
+{{- $hasSentinel := include "ringkv.switch" .Values.sentinel.enabled | eq "yes" }}
 {{- /* A selector cannot be changed, so an installed release keeps its label, and the Service named after it. */}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and (not $set) .Release.IsUpgrade }}{{ $set = include "ringkv.deletedSet" . | fromJson }}{{ end }}
 {{- $installed := $set | dig "spec" "selector" "matchLabels" "app" "" }}
 {{- $app := coalesce $installed .Values.service (ternary "ringkv" $own (eq $name "rk")) }}
 {{- $service := .Values.service | default $app }}
 {{- if eq $service $name }}{{ $service = $own }}{{ end }}
 {{- $settings := dict }}
-{{- $single := .Values.sentinel.singleMaster }}
-{{- if not (kindIs "bool" $single) }}{{ $single = or (not $installed) (toJson $set | contains "RINGKV_SINGLE_MASTER") }}{{ end }}
-{{- if and .Values.sentinel.enabled $single }}{{ $_ := set $settings "SINGLE_MASTER" "yes" }}{{ end }}
+{{- $single := or (not $installed) (toJson $set | contains "RINGKV_SINGLE_MASTER") }}
+{{- with include "ringkv.switch" .Values.sentinel.singleMaster }}{{ $single = eq . "yes" }}{{ end }}
+{{- if and $hasSentinel $single }}{{ $_ := set $settings "SINGLE_MASTER" "yes" }}{{ end }}
 {{- range $setting, $value := .Values.settings }}
+{{- if not (kindIs "invalid" $value) }}
 {{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
 {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
 {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
 {{- $_ := set $settings ($setting | upper | replace "-" "_") $value }}
+{{- end }}
 {{- end }}
 {{- /* Nodes refuse each other if their settings `replicas` differ, so an installed release must keep its own. */}}
 {{- if not (hasKey $settings "REPLICAS") }}
@@ -55,20 +63,35 @@
 {{- $hasPort := and $knowsPort (get $settings "SHARDING" | lower | eq "consensus") }}
 {{- /* A tag that names no version is no reason to take the port from clients that use it. */}}
 {{- if or $installed .Release.IsUpgrade }}{{ $hasPort = and $installedPort (or $knowsPort (eq $version "0.0")) }}{{ end }}
-{{- if kindIs "bool" .Values.clusterClients }}{{ $hasPort = .Values.clusterClients }}{{ end }}
+{{- with include "ringkv.switch" .Values.clusterClients }}{{ $hasPort = eq . "yes" }}{{ end }}
 {{- if and $hasPort (not (hasKey $settings "CLUSTER_CLIENT_PORT")) }}
 {{- $_ := set $settings "CLUSTER_CLIENT_PORT" ($installedPort | default "7379") }}
 {{- end }}
+{{- /* Kubernetes would refuse other disks too, but only after Helm has applied the rest, and without a way out. */}}
+{{- range $set | dig "spec" "volumeClaimTemplates" list }}
+{{- $size := .spec.resources.requests.storage }}
+{{- $class := .spec.storageClassName | default "" }}
+{{- $hasSize := eq (include "ringkv.bytes" $size) (include "ringkv.bytes" $.Values.storage.size) }}
+{{- if not (and $hasSize (eq $class ($.Values.storage.className | default ""))) }}
+{{- fail (printf "the StatefulSet %s has storage.size=%s and storage.className=%q, which Kubernetes cannot change in place: keep them, or follow \"Larger disks\" in docs/deploying.md" $name $size $class) }}
+{{- end }}
+{{- end }}
+{{- /* An installed release may have two pods in one zone. With a higher minimum, neither could start again. */}}
+{{- $minZones := 3 }}
+{{- range $set | dig "spec" "template" "spec" "topologySpreadConstraints" list }}
+{{- if eq .topologyKey "topology.kubernetes.io/zone" }}{{ $minZones = .minDomains | default 1 }}{{ end }}
+{{- end }}
+{{- $minZones = int .Values.minZones | default $minZones | int }}
 {{- $clusterPort := get $settings "CLUSTER_CLIENT_PORT" | int }}
 {{- $cluster := ternary (printf ", { name: cluster-client, port: %d }" $clusterPort) "" (gt $clusterPort 0) }}
 {{- $httpPort := get $settings "HTTP_PORT" | default "8080" }}
 {{- $probe := printf "port: %s%s" $httpPort (ternary ", scheme: HTTPS" "" (get $settings "HTTP_TLS" | lower | eq "yes")) }}
-{{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}
+{{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name (include "ringkv.switch" .Values.qualifiedNames | eq "yes") }}
 {{- $seeds := list }}
 {{- range until (int (min 3 $nodes)) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:16379" $name . $domain) }}
 {{- end }}
-{{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" .Values.sentinel.enabled }}
+{{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" $hasSentinel }}
 # The address for apps, redis://:password@{{ $service }}:6379. It leads to the nodes that are ready.
 apiVersion: v1
 kind: Service
@@ -118,10 +141,22 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{ toJson . }}
       {{- end }}
-      {{- if .Values.zones }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector:
+        {{- range $label, $value := . }}
+        {{- if not (kindIs "invalid" $value) }}
+        {{ quote $label }}: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+        {{- end }}
+        {{- end }}
+      {{- end }}
+      {{- if $hasZones }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
+          {{- if gt $minZones 1 }}
+          # With machines in fewer zones, a pod waits instead of sharing a zone.
+          minDomains: {{ $minZones }}
+          {{- end }}
           whenUnsatisfiable: DoNotSchedule
           labelSelector: { matchLabels: { app: {{ $app }} } }
       {{- end }}
@@ -146,17 +181,17 @@ spec:
             - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
             # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
             - { name: RINGKV_SEEDS, value: '{{ join "," $seeds }}' }
-            {{- if and .Values.zones (not (hasKey $settings "RACK")) }}
+            {{- if and $hasZones (not (hasKey $settings "RACK")) }}
             - { name: RINGKV_RACK, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
             {{- end }}
-            {{- if .Values.sentinel.enabled }}
+            {{- if $hasSentinel }}
             - { name: RINGKV_SENTINEL_PORT, value: '26379' }
             - { name: RINGKV_SENTINEL_NAME, value: {{ quote .Values.sentinel.name }} }
             {{- end }}
             {{- if .Values.tls.secret }}
             - { name: RINGKV_TLS, value: 'yes' }
             - { name: RINGKV_TLS_CLUSTER, value: 'yes' }
-            - { name: RINGKV_TLS_AUTH_CLIENTS, value: '{{ ternary "yes" "no" .Values.tls.authClients }}' }
+            - { name: RINGKV_TLS_AUTH_CLIENTS, value: '{{ include "ringkv.switch" .Values.tls.authClients | default "no" }}' }
             - { name: RINGKV_TLS_CERT_FILE, value: /tls/tls.crt }
             - { name: RINGKV_TLS_KEY_FILE, value: /tls/tls.key }
             - { name: RINGKV_TLS_CA_CERT_FILE, value: /tls/ca.crt }
