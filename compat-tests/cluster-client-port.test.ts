@@ -23,16 +23,14 @@ const PORTED = { 'cluster-client-port': '0' };
 const EVENTS = 'notify-keyspace-events';
 const LIBRARY = `"#!lua name=lib\\nredis.register_function('f', function() return 1 end)"`;
 
-/** A runs on the master of the HERE keys, and B on another. THERE is a key of B, if B has slots. */
+/** A runs on the master of the HERE keys, and B on another or on its replica. THERE is a key of B, or of A. */
 const SCRIPTS: Readonly<Record<string, Script>> = {
   'keys of other masters': `
     B: GET HERE0
     B: BLPOP HERE0 1
     B: WATCH HERE0
     B: EVAL "return 1" 1 HERE0
-    B: SSUBSCRIBE HERE0
     B: SPUBLISH HERE0 m
-    B: SUNSUBSCRIBE HERE0
     B: XREAD STREAMS HERE0 0
     B: MEMORY USAGE HERE0
     B: READONLY
@@ -42,7 +40,27 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
     B: MULTI
     B: SET HERE0 v
     B: EXEC
+    B: SSUBSCRIBE HERE0
     B: RESET
+    B: GET HERE0`,
+  'reads after READONLY': `
+    SET HERE0 v
+    B: READONLY
+    B: GET HERE0
+    B: SET HERE0 w
+    B: MGET HERE0 HERE1
+    B: SPUBLISH HERE0 m
+    B: EVAL_RO "return redis.call('get', KEYS[1])" 1 HERE0
+    B: EVAL "return redis.call('get', KEYS[1])" 1 HERE0
+    B: EVAL "return {redis.pcall('get', 'HERE0')}" 0
+    B: MULTI
+    B: GET HERE0
+    B: EXEC
+    B: MULTI
+    B: GET HERE0
+    B: DEL HERE0
+    B: EXEC
+    B: READWRITE
     B: GET HERE0`,
   'several slots': `
     MGET HERE0 HERE1
@@ -80,16 +98,9 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
       .map((line) => `${line}\nB: ${line}`)
       .join('\n')}
     EVAL "return redis.call('dbsize')" 1 HERE0
-    B: FLUSHALL
-    B: DBSIZE
-    GET HERE0
-    B: SET THERE0 v
     FLUSHDB ASYNC
     GET HERE0
     B: GET THERE0
-    B: MULTI
-    B: FLUSHDB
-    B: EXEC
     B: DBSIZE`,
   'one database': `
     SELECT 0
@@ -113,20 +124,8 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   scripts: `
     EVAL "return redis.call('set', 'HERE0', 1)" 0
     B: EVAL "return redis.pcall('get', 'HERE0').err" 0
-    B: EVAL "return redis.pcall('set', 'HERE0', 2).err" 0
     EVAL_RO "return redis.call('get', 'HERE0')" 1 HERE1
     EVAL "#!lua flags=no-cluster\\nreturn 1" 0`,
-  'a library for every master': `
-    FUNCTION FLUSH
-    FUNCTION LOAD ${LIBRARY}
-    B: FUNCTION LOAD ${LIBRARY}
-    FUNCTION LOAD ${LIBRARY}
-    B: FUNCTION LOAD ${LIBRARY}
-    FCALL f 1 HERE0
-    FUNCTION DELETE lib
-    B: FUNCTION DELETE lib
-    FUNCTION DELETE lib
-    B: FUNCTION DELETE lib`,
   'subscribers of another master': `
     HELLO 2
     SUBSCRIBE news
@@ -141,11 +140,48 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
     B: EVAL "return redis.call('publish', 'news', 2)" 0`,
 };
 
-/** Starts Redis masters. `owners` has the index of each slot's master. */
+/** B is a master in these, because only Redis's replicas refuse writes that name no key. */
+const SCRIPTS_OF_MASTERS: Readonly<Record<string, Script>> = {
+  'flushes of another master': `
+    SET HERE0 v
+    B: SET THERE0 v
+    B: FLUSHALL
+    B: DBSIZE
+    GET HERE0
+    B: SET THERE0 v
+    B: MULTI
+    B: FLUSHDB
+    B: EXEC
+    B: DBSIZE`,
+  'a script that writes to another master': `
+    B: EVAL "return redis.pcall('set', 'HERE0', 2).err" 0`,
+  'a library for every master': `
+    FUNCTION FLUSH
+    FUNCTION LOAD ${LIBRARY}
+    B: FUNCTION LOAD ${LIBRARY}
+    FUNCTION LOAD ${LIBRARY}
+    B: FUNCTION LOAD ${LIBRARY}
+    FCALL f 1 HERE0
+    FUNCTION DELETE lib
+    B: FUNCTION DELETE lib
+    FUNCTION DELETE lib
+    B: FUNCTION DELETE lib`,
+};
+
+/** Starts a Redis Cluster. `owners` has the index of each slot's master. A node without slots is a replica. */
 async function redisCluster(servers: RedisServer[], owners: readonly number[]): Promise<void> {
   const buses = await freePorts(3);
   for (const [i, bus] of buses.entries()) {
-    const server = await RedisServer.start('--cluster-enabled', 'yes', '--cluster-port', String(bus));
+    const server = await RedisServer.start(
+      '--cluster-enabled',
+      'yes',
+      '--cluster-port',
+      String(bus),
+      '--repl-diskless-sync-delay',
+      '0',
+      '--repl-ping-replica-period',
+      '1',
+    );
     const slots = owners.flatMap((owner, slot) => (owner === i ? [String(slot)] : []));
     if (slots.length > 0) await server.command('CLUSTER', 'ADDSLOTS', ...slots);
     for (const earlier of servers)
@@ -154,6 +190,19 @@ async function redisCluster(servers: RedisServer[], owners: readonly number[]): 
   }
   for (const server of servers)
     await becomes(server, ['CLUSTER', 'INFO'], /cluster_state:ok.*known_nodes:3/s);
+  const replicas = servers.filter((_, i) => !owners.includes(i));
+  const id = String(parseReply(await servers[0].command('CLUSTER', 'MYID')));
+  for (const replica of replicas) await becomes(replica, ['CLUSTER', 'REPLICATE', id], /^\+OK/);
+  // Redis lists a replica only once it has heard that the replica has received something.
+  if (replicas.length > 0)
+    for (const server of servers) await becomes(server, ['CLUSTER', 'SLOTS'], /^\*1\r\n\*5/);
+}
+
+async function replicasCatchUp([master, ...replicas]: readonly Master[]): Promise<void> {
+  const offsetOf = async (server: Master): Promise<number> =>
+    Number(/master_repl_offset:(\d+)/.exec(await server.command('INFO', 'replication'))![1]);
+  const offset = await offsetOf(master);
+  for (const replica of replicas) await until(async () => (await offsetOf(replica)) >= offset);
 }
 
 async function opened(master: Master): Promise<RespConnection> {
@@ -223,7 +272,9 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
   async function expectSame(run: (masters: readonly Master[]) => Promise<string[]>): Promise<string[]> {
     const [found, expected] = await Promise.all(
       [ours, theirs].map(async (masters: readonly Master[]) => {
-        for (const master of masters) expect(await master.command('FLUSHALL')).toBe('+OK\r\n');
+        for (const master of masters.slice(0, sharding === 'no' ? 1 : 3))
+          expect(await master.command('FLUSHALL')).toBe('+OK\r\n');
+        for (const master of masters) await becomes(master, ['DBSIZE'], /^:0/);
         const named = (text: string): string =>
           masters.reduce(
             (all, { port }, i) =>
@@ -237,7 +288,7 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
     return found;
   }
 
-  for (const [title, script] of Object.entries(SCRIPTS))
+  for (const [title, script] of Object.entries({ ...SCRIPTS, ...(sharding !== 'no' && SCRIPTS_OF_MASTERS) }))
     withSameSlots(title, async () => {
       const [here, [there = here[2]]] = keysOf;
       const text = script
@@ -248,16 +299,46 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
         const clients = { A: await opened(masters[0]), B: await opened(masters[1]) };
         const replies: string[] = [];
         for (const { client, argv } of stepsOf(text)) {
-          const reply = await clients[client].command(...argv);
+          // A replica's offset counts the bytes of Redis's own stream.
+          const reply = (await clients[client].command(...argv)).replace(/(?<=connected\r\n):\d+/, ':offset');
+          if (masters === theirs && sharding === 'no') await replicasCatchUp(theirs);
           replies.push(`${client} ${argv}: ${argv[0] === 'HELLO' ? /mode.*modules/s.exec(reply) : reply}`);
         }
         return replies;
       });
     });
 
+  withSameSlots('the roles in CLUSTER NODES, REPLICAS and SHARDS, and in INFO', async () => {
+    await expectSame(async (masters) => {
+      const ids: string[] = [];
+      for (const one of masters) ids.push(String(parseReply(await one.command('CLUSTER', 'MYID'))));
+      const rolesIn = (text: string): string[] =>
+        [...text.matchAll(/(\w{40}) \S+ (\S+) (\S+) \d+ \d+ \d+ (.*)/g)]
+          .map(([, id, flags, master, rest]) => `${ids.indexOf(id)} ${flags} ${ids.indexOf(master)} ${rest}`)
+          .sort();
+      const found: string[] = [];
+      for (const one of masters) {
+        found.push(...rolesIn(await one.command('CLUSTER', 'NODES')));
+        for (const id of ids) {
+          const reply = await one.command('CLUSTER', 'REPLICAS', id);
+          found.push(reply.split('\r')[0], ...rolesIn(reply));
+        }
+        const shards = await one.command('CLUSTER', 'SHARDS');
+        found.push(shards.split('\r')[0], ...shards.match(/^(master|replica)$/gm)!.sort());
+        found.push(...(await one.command('INFO')).match(/^(role|connected_slaves|master_link_status):.*/gm)!);
+      }
+      return found;
+    });
+  });
+
   withSameSlots('the map of slots, and the mode', async () => {
-    await expectSame(async ([, master]) => [
-      (await master.command('CLUSTER', 'SLOTS')).replace(/[0-9a-f]{40}/g, 'id'),
+    await expectSame(async ([, master, other]) => [
+      (await master.command('CLUSTER', 'SLOTS'))
+        .replace(/[0-9a-f]{40}/g, 'id')
+        // The order of replicas means nothing.
+        .replace(new RegExp(`:(${master.port}|${other.port})\\b`, 'g'), (port) =>
+          sharding === 'no' ? ':replica' : port,
+        ),
       ...(await master.command('INFO')).match(/^(redis_mode|role|connected_slaves):.*/gm)!,
       String((await master.command('INFO')).includes(`tcp_port:${master.port}`)),
     ]);
@@ -268,7 +349,7 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
     expect(await cluster.nodes[1].command('INFO')).toContain('redis_mode:standalone');
   });
 
-  withSameSlots('keyspace events come from one master, and messages from all', async () => {
+  withSameSlots('keyspace events come from one master and its replicas, and messages from all', async () => {
     const heard = await expectSame(async (masters) => {
       const listeners = await Promise.all(masters.map(opened));
       for (const listener of listeners)
@@ -278,6 +359,7 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
         ]);
       await masters[0].command('SET', keysOf[0][0], 'v', 'PX', '50');
       const events = [await listeners[0].next(), await listeners[0].next()];
+      if (masters === theirs && sharding === 'no') await replicasCatchUp(theirs);
       await masters[0].command('PUBLISH', 'the', 'end');
       return [...events, ...(await Promise.all(listeners.map((listener) => listener.next())))];
     });
@@ -310,6 +392,17 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
         differences.push(await report({ ...made, commands }, servers));
     }
     expect(differences).toEqual([]);
+  });
+
+  it.skipIf(!process.env['NEWEST_REDIS'])('SUNSUBSCRIBE takes any channel, as in Redis 8', async () => {
+    const [bus] = await freePorts(1);
+    const redis = await RedisServer.startNewest('--cluster-enabled', 'yes', '--cluster-port', String(bus));
+    onTestFinished(() => redis.stop());
+    const repliesOf = async (server: Master): Promise<string[]> => {
+      const connection = await opened(server);
+      return [await connection.command('SUNSUBSCRIBE', 'a', 'b'), await connection.next()];
+    };
+    for (const master of ours) expect(await repliesOf(master)).toEqual(await repliesOf(redis));
   });
 
   it('copying tools are told to use the ordinary port', async () => {

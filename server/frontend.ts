@@ -360,7 +360,7 @@ export class Frontend {
       followed: this.makeFollowed(),
       sharedEvents: this.makeSharedEvents(),
       availability: cluster.availability,
-      roles: new Roles(cluster.availability, this.replicas),
+      roles: new Roles(cluster.availability, this.replicas, (client) => this.masters.roleFor(client)),
       masters: this.masters,
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),

@@ -295,6 +295,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
       ...(Number.isInteger(said.clusterClientPort) && { clusterClientPort: said.clusterClientPort }),
+      ...(said.servesAsReplica === true && { servesAsReplica: true }),
       ...(said.copy && { copy: copyOf(said.copy) }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),

@@ -12,7 +12,7 @@ const known = new WeakMap<Topology, { readonly version: number; readonly masters
  * is `Topology.masters`. An unsharded cluster has one coordinator, but every node serves every key, and
  * `redis-benchmark --cluster` needs several masters. So each replica is reported as the master of one slot
  * range. While it is down or slow, the next replica takes that range. A map that `namesPorts` for cluster
- * clients shows the leader alone, because those ports forward nothing.
+ * clients shows the leader as the only master, which saves its clients a hop.
  */
 export function mastersOf(topology: Topology, namesPorts = false): Uint16Array {
   if (namesPorts || !topology.unsharded) return topology.masters;

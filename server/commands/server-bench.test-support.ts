@@ -67,7 +67,9 @@ export class TestDesk {
     this.table = new CommandTable(specs);
     this.server = {
       settings: this.settings,
-      roles: new Roles({ isOutOfService: () => false }, { connected: [] }),
+      roles: new Roles({ isOutOfService: () => false }, { connected: [] }, (client) =>
+        this.server.masters.roleFor(client),
+      ),
       clients: this.clients,
       table: this.table,
       users: usersOf(this.settings, this.table),

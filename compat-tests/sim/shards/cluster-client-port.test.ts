@@ -21,12 +21,22 @@ class Client extends ClientLink {
   }
 
   ask(...argv: string[]): Reply {
-    let reply: Reply | undefined;
-    this.send([argv], ([one]) => {
-      reply = one instanceof Error ? one.message : one;
+    return this.pipeline(argv)[0];
+  }
+
+  pipeline(...commands: string[][]): Reply[] {
+    let replies: Reply[] | undefined;
+    this.send(commands, (all) => {
+      replies = all.map((one) => (one instanceof Error ? one.message : one));
     });
-    current.world.runUntil(() => reply !== undefined);
-    return reply!;
+    current.world.runUntil(() => replies !== undefined);
+    return replies!;
+  }
+
+  /** Returns once the node has seen the connection, and has answered all of its greeting. */
+  connected(): this {
+    this.ask('PING');
+    return this;
   }
 
   page(cursor: string): [cursor: string, keys: string[]] {
@@ -61,6 +71,10 @@ class Scene extends ThreeNodes {
     return KEYS.filter((key) => masters[slotOf(key)] === self);
   }
 
+  masterOf(key: string): SimNode {
+    return this.world.nodes.find((node) => node.instance && this.keysOf(node).includes(key))!;
+  }
+
   after(change: () => void): void {
     change();
     this.world.runFor(2 * NOTICED_MS);
@@ -69,6 +83,8 @@ class Scene extends ThreeNodes {
 
 const movedTo = ({ address }: SimNode, key: string): string =>
   `MOVED ${slotOf(key)} ${address.split(':')[0]}:${PORT}`;
+/** The first command of a `Client` arrives with its greeting, which would make it part of a pipeline. */
+const askAlone = (node: SimNode, ...argv: string[]): Reply => new Client(node).connected().ask(...argv);
 const distinct = (keys: string[]): string[] => [...new Set(keys)].sort();
 
 describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (sharding) => {
@@ -76,7 +92,8 @@ describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (shardi
     const scene = new Scene(sharding);
     const check = (): void => {
       for (const client of scene.clients()) {
-        const own = scene.keysOf(client.node);
+        // The followers of an unsharded cluster are replicas of all keys.
+        const own = sharding === 'auto' ? KEYS : scene.keysOf(client.node);
         expect(client.scan().sort()).toEqual(own);
         expect([...(client.ask('KEYS', '*') as string[])].sort()).toEqual(own);
         expect(client.ask('DBSIZE')).toBe(own.length);
@@ -95,7 +112,7 @@ describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (shardi
     expect([left, scene.ask(scene.second, 'GET begun')]).toEqual([0, 'nil']);
   });
 
-  it('an event comes once, from its master, wherever the write runs', () => {
+  it('an event comes once from its master and each replica, wherever the write runs', () => {
     const scene = new Scene(sharding);
     scene.ask(scene.first, 'CONFIG SET notify-keyspace-events E$');
     const [plain, masters] = [new Client(scene.third, false), scene.clients()];
@@ -108,7 +125,8 @@ describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (shardi
     const check = (): void => {
       scene.fill();
       expect(heardBy(plain)).toEqual(KEYS);
-      for (const master of masters) expect(heardBy(master)).toEqual(scene.keysOf(master.node));
+      for (const master of masters)
+        expect(heardBy(master)).toEqual(sharding === 'auto' ? KEYS : scene.keysOf(master.node));
     };
     check();
     if (sharding === 'auto') scene.after(() => scene.putFirst(scene.second));
@@ -190,26 +208,21 @@ describe('scans of all masters miss no key', () => {
     const [cursor, keys] = new Client(scene.first).page('0');
     scene.after(() => scene.first.crash());
     scene.after(() => scene.first.start());
-    expect(new Client(scene.first).scan()).toEqual([]);
+    expect(scene.keysOf(scene.first)).toEqual([]);
     expect([...keys, ...new Client(scene.first).scan(cursor)].sort()).toEqual(KEYS);
   });
 });
 
 describe('when the lead moves', () => {
-  it('blocked clients and subscribers of shard channels are told, except on the ordinary port', () => {
+  it('blocked clients and subscribers of shard channels stay with the former leader', () => {
     const scene = new Scene('auto');
-    const [subscribers, popped] = [[true, false].map((is) => new Client(scene.first, is)), [] as Reply[]];
-    for (const subscriber of subscribers) subscriber.ask('SSUBSCRIBE', 'news');
-    for (const is of [true, false])
-      new Client(scene.first, is).send([['BLPOP', 'jobs', '0']], ([reply]) => popped.push(String(reply)));
+    const [subscriber, popped] = [new Client(scene.first), [] as Reply[]];
+    subscriber.ask('SSUBSCRIBE', 'news');
+    new Client(scene.first).send([['BLPOP', 'jobs', '0']], ([reply]) => popped.push(String(reply)));
     scene.world.runFor(100);
     scene.after(() => scene.putFirst(scene.second));
-    scene.after(() => scene.ask(scene.third, 'SPUBLISH news hello', 'RPUSH jobs one'));
-    expect(subscribers.map(({ heard }) => heard)).toEqual([
-      [['sunsubscribe', 'news', 0]],
-      [['smessage', 'news', 'hello']],
-    ]);
-    expect(popped).toEqual([`ReplyError: ${movedTo(scene.second, 'jobs')}`, 'jobs,one']);
+    scene.after(() => scene.ask(scene.third, 'SPUBLISH news hello', 'SELECT 0', 'RPUSH jobs one'));
+    expect([subscriber.heard, popped]).toEqual([[['smessage', 'news', 'hello']], ['jobs,one']]);
   });
 
   it('a flush on an older connection still deletes the keys that have moved', () => {
@@ -226,11 +239,133 @@ describe('when the lead moves', () => {
     const scene = new Scene('auto');
     scene.putFirst(scene.second);
     scene.world.runFor(100);
-    expect(new Client(scene.first).ask('GET', KEYS[0])).toBe('v');
+    expect(askAlone(scene.first, 'GET', KEYS[0])).toBe('v');
     expect(new Client(scene.third).ask('GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
     scene.world.runFor(1000);
-    expect(new Client(scene.first).ask('GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
+    expect(askAlone(scene.first, 'GET', KEYS[0])).toBe(movedTo(scene.second, KEYS[0]));
   });
+});
+
+describe('when a node joins', () => {
+  it('every client of a moved slot is told, except on the ordinary port', () => {
+    const scene = new Scene();
+    const keys = scene.keysOf(scene.first);
+    const [client, subscriber, plain] = [true, true, false].map((is) => new Client(scene.first, is));
+    const popped: Reply[] = [];
+    for (const key of keys) {
+      for (const one of [subscriber, plain]) one.ask('SSUBSCRIBE', key);
+      new Client(scene.first).send([['BLPOP', `{${key}}`, '0']], ([reply]) => popped.push(String(reply)));
+    }
+    scene.after(() => grow(scene.world, 1));
+    const moved = keys.filter((key) => !scene.keysOf(scene.first).includes(key));
+    const redirects = moved.map((key) => movedTo(scene.masterOf(key), key));
+    expect(moved.length).toBeGreaterThan(0);
+    expect(client.pipeline(...moved.map((key) => ['GET', key]))).toEqual(redirects);
+    expect(popped.sort()).toEqual(redirects.map((line) => `ReplyError: ${line}`).sort());
+    expect(subscriber.heard.map(([kind, key]) => `${kind} ${key}`).sort()).toEqual(
+      moved.map((key) => `sunsubscribe ${key}`).sort(),
+    );
+    expect(plain.heard).toEqual([]);
+  });
+});
+
+describe.each(['auto', 'consensus', 'yes'] as const)('a former master with sharding %s', (sharding) => {
+  interface Change {
+    readonly scene: Scene;
+    readonly former: SimNode;
+    /** A key whose master was `former`. */
+    readonly key: string;
+    readonly old: Client;
+  }
+
+  /** The lead goes elsewhere with a handover, or with shards back to a node that returns. */
+  function changed(): Change {
+    const scene = new Scene(sharding);
+    const [key] = scene.keysOf(scene.first);
+    scene.after(() => scene.first.crash());
+    const former = scene.masterOf(key);
+    const old = new Client(former).connected();
+    scene.after(() => scene.first.start());
+    scene.after(() => sharding === 'auto' && scene.putFirst(scene.first));
+    expect(scene.masterOf(key)).toBe(scene.first);
+    return { scene, former, key, old };
+  }
+
+  function expectBatchesServed(node: SimNode, key: string): void {
+    const pipeline = [
+      ['SET', key, 'a'],
+      ['APPEND', key, 'b'],
+      ['GET', key],
+    ];
+    expect(new Client(node).connected().pipeline(...pipeline)).toEqual(['OK', 2, 'ab']);
+    const client = new Client(node).connected();
+    const steps = [['WATCH', key], ['GET', key], ['MULTI'], ['APPEND', key, 'c'], ['EXEC']];
+    expect(steps.map((argv) => client.ask(...argv))).toEqual(['OK', 'ab', 'OK', 'QUEUED', [3]]);
+  }
+
+  it('serves its connections until they ask for the slots, and lists the keys for them', () => {
+    const { scene, key, old } = changed();
+    expect(old.ask('APPEND', key, '1')).toBe(2);
+    expect(old.ask('EVAL', `return redis.call('get', '${key}')`, '0')).toBe('v1');
+    expect(old.ask('KEYS', '*')).toContain(key);
+    for (let i = 0; i < 2; i++) expect(old.scan()).toContain(key);
+    old.ask('CLUSTER', 'SLOTS');
+    expect(old.ask('APPEND', key, '2')).toBe(movedTo(scene.first, key));
+  });
+
+  it('serves the batches of a new connection, unless they would overtake a redirected command', () => {
+    const { scene, former, key } = changed();
+    expectBatchesServed(former, key);
+    const [client, moved] = [new Client(former).connected(), movedTo(scene.first, key)];
+    expect(client.ask('SET', key, 'old')).toBe(moved);
+    expect(client.pipeline(['SET', key, 'new'], ['GET', key])).toEqual([moved, moved]);
+  });
+
+  it('serves batches after its own restart', () => {
+    const { scene, former, key } = changed();
+    former.crash();
+    scene.after(() => former.start());
+    expectBatchesServed(former, key);
+    expect(askAlone(former, 'GET', key)).toBe(movedTo(scene.first, key));
+  });
+});
+
+it('the masters have their own slots again after a rolling restart', () => {
+  const scene = new Scene();
+  const shares = (): string[][] => scene.world.nodes.map((node) => scene.keysOf(node));
+  const before = shares();
+  for (const node of scene.world.nodes) {
+    scene.after(() => node.crash());
+    for (const client of scene.clients()) client.ask('GET', scene.keysOf(client.node)[0]);
+    scene.after(() => node.start());
+  }
+  expect(shares()).toEqual(before);
+  expect(before).not.toContainEqual([]);
+});
+
+it('a client that cannot reach a master is served after some futile redirects', () => {
+  const scene = new Scene();
+  const [client, [key]] = [new Client(scene.second).connected(), scene.keysOf(scene.first)];
+  const replies = Array.from({ length: 5 }, () => client.ask('APPEND', key, '1'));
+  expect(replies).toEqual([...Array(4).fill(movedTo(scene.first, key)), 2]);
+});
+
+it('a follower that is cut off still names the other nodes, and gives no old value', () => {
+  const scene = new Scene('auto');
+  const client = new Client(scene.third);
+  expect(client.pipeline(['READONLY'], ['GET', KEYS[0]])).toEqual(['OK', 'v']);
+  scene.after(() => scene.isolate(scene.third));
+  expect(client.ask('GET', KEYS[0])).toMatch(/^CLUSTERDOWN /);
+  expect((client.ask('CLUSTER', 'SLOTS') as Reply[][])[0].slice(2)).toHaveLength(3);
+});
+
+it('a script that touches another slot of its master is told why it may not', () => {
+  const scene = new Scene();
+  const [key, other] = scene.keysOf(scene.first);
+  const script = `#!lua flags=allow-cross-slot-keys\nreturn redis.call('del', '${other}')`;
+  expect(askAlone(scene.first, 'EVAL', script, '1', key)).toMatch(
+    /must share one slot, even with allow-cross/,
+  );
 });
 
 it('a starting node names no ports before it knows those of the others', () => {

@@ -26,7 +26,7 @@ function elsewhere(
 
 const RING =
   'slots are assigned automatically, in proportion to the weight of each node. KV.RING shows them, and KV.WEIGHT changes a weight';
-const NO_FOLLOWERS = 'every node is a master, and another replica of a slot takes over automatically';
+const NO_FOLLOWERS = 'the nodes choose their roles, and another replica of a slot takes over automatically';
 const EPOCH = 'the nodes agree on epochs automatically';
 
 const PER_SLOT = 'O(1)';

@@ -3,7 +3,7 @@ import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import { isStackExchange } from '../../services/client/index.js';
 import { serverMode } from '../../settings/config/index.js';
-import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
+import { type Cluster, nodeRow, replicasOf, topologyRow } from './cluster-row.js';
 
 /**
  * Redis's flags for each member state. `fail?` means that this node suspects the member, and `fail` that the
@@ -11,16 +11,19 @@ import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
  */
 const FLAGS: Readonly<Record<State, string>> = { up: '', suspect: ',fail?', down: ',fail' };
 
-function nodeLines({ topology, members, views, nodes, slotMap }: Cluster): string {
+function nodeLines(
+  { topology, masterOf, views, nodes, slotMap }: Cluster,
+  members: readonly number[],
+): string[] {
   const { spanTexts } = slotMap();
-  const lines = members.map((i) => {
+  return members.map((i) => {
+    const [role, master] = masterOf(i) === i ? ['master', '-'] : ['slave', nodes[masterOf(i)].id];
     const { id, host, port, busPort } = nodes[i];
-    const flags = `${i === topology.self ? 'myself,' : ''}master${FLAGS[views[i].state]}`;
+    const flags = `${i === topology.self ? 'myself,' : ''}${role}${FLAGS[views[i].state]}`;
     const link = topology.alive[i] === 1 ? 'connected' : 'disconnected';
     const slots = spanTexts[i] === '' ? '' : ` ${spanTexts[i]}`;
-    return `${id} ${host}:${port}@${busPort} ${flags} - 0 0 ${topology.epoch} ${link}${slots}\n`;
+    return `${id} ${host}:${port}@${busPort} ${flags} ${master} 0 0 ${topology.epoch} ${link}${slots}`;
   });
-  return lines.join('');
 }
 
 /**
@@ -34,7 +37,7 @@ function wouldBeMisled({ client, server: { settings } }: ServerCall, { topology 
   return topology.allowsCrossSlot || settings.values.singleMaster;
 }
 
-/** CLUSTER NODES. Every member is shown as a master, of the slots whose writes it coordinates. */
+/** CLUSTER NODES. A master is shown with the slots whose writes it coordinates. */
 export const clusterNodes = topologyRow(
   {
     name: 'cluster|nodes',
@@ -44,7 +47,7 @@ export const clusterNodes = topologyRow(
   },
   (call, cluster) => {
     if (wouldBeMisled(call, cluster)) call.reply.error(Errors.notCluster);
-    else call.reply.verbatim('txt', nodeLines(cluster));
+    else call.reply.verbatim('txt', `${nodeLines(cluster, cluster.members).join('\n')}\n`);
   },
 );
 
@@ -56,17 +59,22 @@ export const clusterMyId = topologyRow(
 const REPLICAS = { summary: 'Asks for the replicas of a node', complexity: 'O(1)' };
 
 /**
- * CLUSTER REPLICAS always returns an empty list, because no node replicates another node as a whole. The
- * replicas of a node's slots are other masters, which CLUSTER SLOTS lists.
+ * In a sharded cluster the list is empty, because no node replicates another node as a whole. The replicas of
+ * a node's slots are other masters there.
  */
+function listReplicas({ reply }: ServerCall, cluster: Cluster, node: number): void {
+  if (cluster.masterOf(node) !== node) return reply.error('ERR The specified node is not a master');
+  const lines = nodeLines(cluster, replicasOf(cluster, node));
+  reply.array(lines.length);
+  for (const line of lines) reply.bulk(line);
+}
+
 export const clusterReplicas = nodeRow(
   { name: 'cluster|replicas', since: '5.0.0', ...REPLICAS },
-  ({ reply }) => reply.array(0),
+  listReplicas,
 );
 
-export const clusterSlaves = nodeRow({ name: 'cluster|slaves', since: '3.0.0', ...REPLICAS }, ({ reply }) =>
-  reply.array(0),
-);
+export const clusterSlaves = nodeRow({ name: 'cluster|slaves', since: '3.0.0', ...REPLICAS }, listReplicas);
 
 /**
  * Replies 1 if the node is down, and 0 otherwise. Gossip spreads a failure as a single report, however many
@@ -88,8 +96,12 @@ export const clusterMyShardId = topologyRow(
     flags: ['loading', 'stale'],
     since: '7.2.0',
     summary: 'Names the shard of this node',
-    note: 'Every node is a shard of its own, with the id of the node',
+    note: 'A master and its replicas share the id of one of them',
     complexity: 'O(1)',
   },
-  ({ reply }, { topology, nodes }) => reply.bulk(nodes[topology.self].id),
+  ({ reply }, { topology: { self }, members, masterOf, nodes }) => {
+    const ids = members.filter((member) => masterOf(member) === masterOf(self)).map((i) => nodes[i].id);
+    // The least id stays the same when the lead moves.
+    reply.bulk(ids.sort()[0] ?? nodes[self].id);
+  },
 );

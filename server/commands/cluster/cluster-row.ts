@@ -1,5 +1,5 @@
 import { type MemberView, redisId } from '../../../cluster/membership/index.js';
-import type { Topology } from '../../../cluster/ring/index.js';
+import { NOBODY, type Topology } from '../../../cluster/ring/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import type { ClusterNode, ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
@@ -34,6 +34,8 @@ export interface Cluster {
   slotMap(): SlotMap;
   /** The member numbers of the nodes that are in the ring. */
   readonly members: readonly number[];
+  /** Returns the member of which this one is shown as a replica, or the member itself if it is a master. */
+  masterOf(member: number): number;
   /** Each node's ID and address, indexed by member number. This includes nodes that are not in the ring. */
   readonly nodes: readonly ClusterNode[];
   readonly views: readonly MemberView[];
@@ -55,10 +57,17 @@ export function topologyRow(
     const nodes = topology.members.map((_, i) => masters.nodeOf(i, views[i], call.client.via));
     const slotMap = (): SlotMap => {
       call.client.knewSlotsAt = call.server.preciseNow();
-      return slotMapOf(topology, masters.namesPorts);
+      return slotMapOf(topology, masters.layout);
     };
-    show(call, { topology, slotMap, members, views, nodes });
+    const { onlyMaster } = masters;
+    const masterOf = (member: number): number => (onlyMaster === NOBODY ? member : onlyMaster);
+    show(call, { topology, slotMap, members, masterOf, views, nodes });
   });
+}
+
+/** Returns the members that are shown as replicas of this one. */
+export function replicasOf({ members, masterOf }: Cluster, master: number): number[] {
+  return members.filter((member) => member !== master && masterOf(member) === master);
 }
 
 /** Builds a CLUSTER subcommand whose argument is a node ID. `show` receives that node's member number. */

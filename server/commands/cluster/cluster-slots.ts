@@ -1,13 +1,13 @@
 import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
 import type { ClusterNode } from '../../services/call/index.js';
-import { type Cluster, topologyRow } from './cluster-row.js';
+import { type Cluster, replicasOf, topologyRow } from './cluster-row.js';
 
 export const clusterSlots = topologyRow(
   {
     name: 'cluster|slots',
     since: '3.0.0',
     summary: 'Lists ranges of slots with their nodes',
-    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In Dynamo mode the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range. With `cluster-client-port` it shows only its leader, and no cluster lists replicas",
+    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In Dynamo mode the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range. With `cluster-client-port` it shows its leader as the master and the followers as replicas, and a sharded cluster lists no replicas",
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {
@@ -42,15 +42,13 @@ function encodedNode({ id, host, port }: ClusterNode, resp: RespVersion): ReplyB
   return flat(writer.take());
 }
 
-/**
- * CLUSTER SHARDS. Each node is shown as its own shard, and as the master of the slots that it coordinates.
- */
+/** CLUSTER SHARDS. Each master is shown as one shard, with the slots that it coordinates. */
 export const clusterShards = topologyRow(
   {
     name: 'cluster|shards',
     since: '7.0.0',
     summary: 'Lists shards with their slots and nodes',
-    note: 'Each node is listed as one shard, with all slots of which it is the master',
+    note: 'Each master is listed as one shard, with all its slots',
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {
@@ -60,31 +58,44 @@ export const clusterShards = topologyRow(
   },
 );
 
-function shardsReply({ topology, members, nodes, slotMap }: Cluster, resp: RespVersion): ReplyBytes {
+function shardsReply(cluster: Cluster, resp: RespVersion): ReplyBytes {
+  const { topology, members, masterOf, nodes, slotMap } = cluster;
+  const masters = members.filter((member) => masterOf(member) === member);
   const { spans } = slotMap();
   const writer = new ReplyWriter(resp);
-  writer.array(members.length);
-  for (const i of members) {
+  writer.array(masters.length);
+  for (const i of masters) {
     writer.map(2);
     writer.bulk('slots');
     writer.array(spans[i].length);
     for (const slot of spans[i]) writer.integer(slot);
     writer.bulk('nodes');
-    writer.array(1);
-    writeShardNode(writer, nodes[i], topology.alive[i] === 1);
+    const shard = [i, ...replicasOf(cluster, i)];
+    writer.array(shard.length);
+    for (const member of shard)
+      writeShardNode(
+        writer,
+        nodes[member],
+        member === i ? 'master' : 'replica',
+        topology.alive[member] === 1,
+      );
   }
   return flat(writer.take());
 }
 
-function writeShardNode(writer: ReplyWriter, { id, host, port }: ClusterNode, alive: boolean): void {
+function writeShardNode(
+  writer: ReplyWriter,
+  { id, host, port }: ClusterNode,
+  role: 'master' | 'replica',
+  alive: boolean,
+): void {
   writer.map(7);
   writer.bulk('id');
   writer.bulk(id);
   writer.bulk('port');
   writer.integer(port);
-  for (const text of ['ip', host, 'endpoint', host, 'role', 'master', 'replication-offset'])
-    writer.bulk(text);
-  // Clients use the offset to compare a master's replicas, and none are listed.
+  for (const text of ['ip', host, 'endpoint', host, 'role', role, 'replication-offset']) writer.bulk(text);
+  // Members replicate records, and not a stream of bytes.
   writer.integer(0);
   for (const text of ['health', alive ? 'online' : 'fail']) writer.bulk(text);
 }

@@ -34,8 +34,7 @@ const readonly = modeRow(
   ['loading', 'stale', 'fast'],
   'Says that this connection reads from replicas too',
   ({ client }) => {
-    // A master's reads are never stale, and libraries send READONLY to masters too.
-    client.readonlyMode = !client.isOnClusterPort;
+    client.readonlyMode = true;
   },
 );
 

@@ -1,6 +1,6 @@
-import { mastersOf, NOBODY, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { mastersOf, NOBODY, ONLY_GROUP, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
-import type { ClusterNode } from '../../services/call/index.js';
+import type { ClusterNode, Layout } from '../../services/call/index.js';
 
 /** Adjacent slots with the same master and the same replicas. */
 export interface SlotRange {
@@ -34,10 +34,10 @@ export class SlotMap {
 
   constructor(
     topology: Topology,
-    readonly namesPorts: boolean,
+    readonly layout: Layout,
   ) {
     this.epoch = topology.membershipVersion;
-    this.ranges = rangesOf(topology, namesPorts);
+    this.ranges = rangesOf(topology, layout);
     const spans: number[][] = topology.members.map(() => []);
     for (const { start, end, nodes } of this.ranges) {
       const own = spans[nodes[0]];
@@ -68,18 +68,20 @@ export class SlotMap {
  */
 const maps = new WeakMap<Topology, SlotMap>();
 
-/** A map that `namesPorts` for cluster clients lists no replicas, because each node is a master there. */
-export function slotMapOf(topology: Topology, namesPorts = false): SlotMap {
+export function slotMapOf(topology: Topology, layout: Layout = 'ordinary ports'): SlotMap {
   const known = maps.get(topology);
-  if (known?.epoch === topology.membershipVersion && known.namesPorts === namesPorts) return known;
-  const map = new SlotMap(topology, namesPorts);
+  if (known?.epoch === topology.membershipVersion && known.layout === layout) return known;
+  const map = new SlotMap(topology, layout);
   maps.set(topology, map);
   return map;
 }
 
-function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
+function rangesOf(topology: Topology, layout: Layout): SlotRange[] {
   const ranges: SlotRange[] = [];
-  const masters = mastersOf(topology, namesPorts);
+  const masters = mastersOf(topology, layout !== 'ordinary ports');
+  // Clients keep only the addresses of the map. Those of a node that is cut off must still find the others.
+  const listsAll =
+    layout === 'replicas' && topology.liveReplicas(ONLY_GROUP) < topology.majorityOf(ONLY_GROUP);
   const lists: (readonly number[])[] = [];
   // Many slots have the same replicas, so cache the node lists by replica list and master.
   const byReplicas = new Map<Uint16Array, number[][]>();
@@ -89,7 +91,7 @@ function rangesOf(topology: Topology, namesPorts: boolean): SlotRange[] {
     const master = first === NOBODY ? topology.replicas(slot)[0] : first;
     const byMaster = byReplicas.get(sources) ?? [];
     if (byMaster.length === 0) byReplicas.set(sources, byMaster);
-    byMaster[master] ??= namesPorts ? [master] : nodesOf(topology, master, sources);
+    byMaster[master] ??= layout === 'masters' ? [master] : nodesOf(topology, master, sources, listsAll);
     lists.push(byMaster[master]);
   }
   equalise([...byReplicas.values()].flat());
@@ -116,15 +118,16 @@ function equalise(lists: readonly number[][]): void {
 }
 
 /**
- * Returns the master, and then the live replicas among `sources` by member number. The order is fixed because
+ * Returns the master, and then the live replicas among `sources` by name. The order is fixed because
  * clients batch the keys of slots with equal lists into one pipeline. As in Redis, replicas that are down are
- * left out. The master is included even if it is down, so that every slot has a node. While slots move,
- * `sources` holds only the replicas that have all the data.
+ * left out, unless it `listsAll`. The master is included even if it is down, so that every slot has a node.
+ * While slots move, `sources` holds only the replicas that have all the data.
  */
-function nodesOf(topology: Topology, master: number, sources: Uint16Array): number[] {
+function nodesOf(topology: Topology, master: number, sources: Uint16Array, listsAll: boolean): number[] {
   const nodes: number[] = [];
-  for (const replica of sources) if (replica !== master && topology.alive[replica] === 1) nodes.push(replica);
-  nodes.sort((a, b) => a - b);
+  for (const replica of sources)
+    if (replica !== master && (listsAll || topology.alive[replica] === 1)) nodes.push(replica);
+  nodes.sort((a, b) => (topology.members[a].name < topology.members[b].name ? -1 : 1));
   nodes.unshift(master);
   return nodes;
 }

@@ -18,9 +18,9 @@ export function sectionOfMaster(
 
 /** `line` counts all keys on this node's disk. Expiries are not counted by slot, so they keep their share. */
 function ownKeyspace(server: ServerContext, line: string): InfoFields {
-  const { own } = server.masters;
+  const { listed } = server.masters;
   let keys = 0;
-  for (let slot = 0; slot < SLOTS; slot++) if (own[slot] === 1) keys += server.keysHere(0, slot);
+  for (let slot = 0; slot < SLOTS; slot++) if (listed[slot] === 1) keys += server.keysHere(0, slot);
   const [all, expires, ttl] = line.match(/\d+/g)?.map(Number) ?? [0];
   if (keys === 0 || all === 0) return {};
   return { db0: `keys=${keys},expires=${Math.round((expires * keys) / all)},avg_ttl=${ttl}` };

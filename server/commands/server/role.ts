@@ -10,7 +10,7 @@ export const roleCommand: ServerCommandSpec = {
   since: '2.8.12',
   group: 'server',
   summary: 'Tells whether this node is a master or a replica',
-  note: 'Every node that can serve is a master, unless [`single-master`](failover.md#one-master) is on',
+  note: 'Every node that can serve is a master, unless [`single-master`](failover.md#one-master) is on, or it is a follower on `cluster-client-port`',
   complexity: 'O(1)',
   syntax: 'ROLE',
   extraCategories: ['@admin', '@dangerous'],

@@ -290,6 +290,6 @@ export class ShortWay implements CallOwner {
 }
 
 /** After READONLY a replica answers from its own copy, unless the client has chosen a level. */
-function levelOf({ readonlyMode, readLevel }: ClientState): Level {
-  return readonlyMode && readLevel === DEFAULT ? ONE : readLevel;
+function levelOf({ acceptsStaleReads, readLevel }: ClientState): Level {
+  return acceptsStaleReads && readLevel === DEFAULT ? ONE : readLevel;
 }

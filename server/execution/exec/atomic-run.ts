@@ -23,6 +23,8 @@ import { WorkingSet } from './working-set.js';
 const NO_OWNER = { finished: (): void => {} };
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
+/** Redis serves another slot of the same master, so its words alone would not explain the refusal. */
+const OTHER_SLOT = `${NOT_LOCAL}: in a sharded cluster all keys of a script must share one slot, even with allow-cross-slot-keys; give them the same {hash tag}`;
 /** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
 const READ_IN_PLACE = 16;
 const NO_KEYS: readonly KeyRef[] = [];
@@ -99,7 +101,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     const refs = command.row.keysOf(command.argv, command.db);
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).command.reply.take();
     const places = this.placesOf(refs);
-    if (places === null) throw new CommandError(NOT_LOCAL);
+    if (places === null) throw new CommandError(OTHER_SLOT);
     const now = this.keyTimes === undefined ? this.now : this.timeOf(places, this.keyTimes);
     const frame = this.executor.frames.pop() ?? this.executor.newFrame();
     frame.load(command.argv, command.row, this.input.client);

@@ -128,7 +128,7 @@ export class Executor extends ExecHost {
     if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
     if (!this.node.topology.allowsCrossSlot && !suitsOneSlot(this.node.topology, call)) return false;
     if (call.serial) return true;
-    if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
+    if (!call.isWrite && client.acceptsStaleReads && call.readLevel === DEFAULT) return false;
     // A command with too many keys for one step is split into pieces instead, if it can be.
     if (isLong(call) && new WorkingSet(this.server).keysRefusal((argv.length - 1) / row.spec.keys.step))
       return false;

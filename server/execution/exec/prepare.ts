@@ -26,7 +26,7 @@ export function prepareCommand(host: ExecHost, call: CommandCall): void {
     if (!haveDatabases(refs, command.physical)) return;
     command.takeKeys(refs);
   }
-  if (command.client.readonlyMode) readHere(host, call);
+  if (command.client.acceptsStaleReads) readHere(host, call);
   promoteIfJoint(host.node, call);
 }
 

@@ -8,7 +8,8 @@ const IOREDIS_SUBSCRIBER = 'ioredis-cluster(ssubscriber)';
 
 /**
  * Tells waiting cluster clients that their slot has another master, as Redis Cluster does: a blocked client
- * gets MOVED, and a subscriber of a shard channel gets `sunsubscribe`.
+ * gets MOVED, and a subscriber of a shard channel gets `sunsubscribe`. A client that is blocked on a yielded
+ * slot goes on waiting here.
  *
  * They are told once all nodes know the new master, because a library asks some node for the slots only once.
  * Elements and messages still reach them until then.
@@ -45,16 +46,18 @@ export class LostSlots implements NodePart {
     const { server } = this;
     const { masters, subscribers } = server;
     const { blocked, subscriptions } = client;
-    if (client.isOnClusterPort && blocked?.firstSlot !== undefined && !masters.serves(blocked.firstSlot))
+    const isServed = (slot: number): boolean => masters.serves(slot) || masters.keepsFor(client, slot);
+    if (client.isOnClusterPort && blocked?.firstSlot !== undefined && !isServed(blocked.firstSlot))
       blocked.end({ error: movedLine(server, blocked.firstSlot, client) });
     if (subscriptions === null || !this.followsSlots(client)) return;
+    if (client.isOnClusterPort && masters.isReplica) return;
     // Before version 6, ioredis takes an unasked `sunsubscribe` for an error, which can end its process. It
     // asks for the slots only when the connection ends.
     const mustClose =
       client.name.startsWith(IOREDIS_SUBSCRIBER) && !(Number.parseInt(client.libVersion, 10) >= 6);
     for (const channel of subscriptions.of(Kind.ShardChannel)) {
       const slot = slotOf(channel);
-      if (masters.serves(slot) || (client.readonlyMode && server.topology()!.isSource(slot))) continue;
+      if (masters.serves(slot) || (client.acceptsStaleReads && server.topology()!.isSource(slot))) continue;
       if (mustClose) client.closeAfterReply = true;
       else subscribers.endShardChannel(client, channel);
     }

@@ -20,7 +20,8 @@ const FUTILE_REDIRECTS = 4;
  * A MOVED names a live node that, in this node's view, comes earlier in the slot's preference list. Each node
  * counts itself as alive, so a chain of redirects moves up the list and ends, even while nodes disagree about
  * which are alive. Only a slow node redirects down the list, so redirects pause until all nodes have learned
- * which members are slow. On `cluster-client-port`, only a slot's former master pauses them.
+ * which members are slow. On `cluster-client-port`, only a slot's former master pauses them. If it has
+ * yielded the slot (`SlotMasters.yieldedAt`), it redirects only commands that a library is sure to resend.
  */
 export class Redirects {
   /** Called when the keys of a client on an ordinary port show that it routes by slot. */
@@ -54,7 +55,9 @@ export class Redirects {
       return Errors.crossSlot;
     const slot = named === 'several' ? this.redirectedSlotOf(client, row, argv) : named;
     if (slot === null || this.server.masters.isStarting) return null;
-    const isHere = this.isHere(topology, slot, client, row);
+    const isHere = client.isOnClusterPort
+      ? this.isServedOnPort(slot, client, row, isLone)
+      : this.isHere(topology, slot, client, row);
     if (isHere && client.redirected === null) return null;
     const now = this.server.preciseNow();
     const master = this.server.masters.bySlot[slot];
@@ -74,7 +77,7 @@ export class Redirects {
     if (earlier === undefined || (earlier.isEmpty && client.libName === '')) {
       if (!isForAll && !(isLone && canFollow(client) && !topology.allowsCrossSlot)) return null;
       if (!client.isOnClusterPort && this.isNews(topology)) return null;
-    } else if (!isForAll && isLone && hasComeBack(earlier, client, row, argv)) {
+    } else if ((!isForAll || client.isOnClusterPort) && isLone && hasComeBack(earlier, client, row, argv)) {
       earlier.forgetCommands();
       return null;
     }
@@ -99,9 +102,10 @@ export class Redirects {
   admits(client: ClientState, row: CommandRow, argv: readonly string[]): boolean {
     const slot = slotsOf(client, row, argv);
     if (slot === null) return true;
-    if (slot === 'several' || this.server.masters.own[slot] === 0) return false;
+    if (slot === 'several') return false;
     if (client.redirected?.find(slot, this.server.preciseNow()) !== undefined) return false;
-    return this.isHere(this.server.topology()!, slot, client, row);
+    if (client.isOnClusterPort) return this.isServedOnPort(slot, client, row, true);
+    return this.server.masters.own[slot] === 1 && this.isHere(this.server.topology()!, slot, client, row);
   }
 
   /** A command of several slots must not overtake a redirected command of its first slot. */
@@ -121,13 +125,36 @@ export class Redirects {
     return isOnClusterPort ? 'yes' : this.server.settings.values.clusterRedirects;
   }
 
+  /** Whether `cluster-client-port` serves the command: as the slot's master, replica or former master. */
+  private isServedOnPort(slot: number, client: ClientState, row: CommandRow, isLone: boolean): boolean {
+    const { masters } = this.server;
+    if (masters.own[slot] === 1) return true;
+    const { name, group } = row.spec;
+    const suitsReplica = client.readonlyMode && (group === 'scripting' || !isWrite(client, row));
+    if (masters.isReplica && (suitsReplica || group === 'pubsub')) return true;
+    // ioredis subscribes again when it learns of the new master, and would then get each message twice.
+    const isKept =
+      name !== 'ssubscribe' && this.servesAsFormerMaster(slot, client, isLone && name !== 'watch');
+    return isKept || masters.serves(slot);
+  }
+
+  private servesAsFormerMaster(slot: number, client: ClientState, isLone: boolean): boolean {
+    const { masters } = this.server;
+    const [now, yieldedAt] = [this.server.preciseNow(), masters.yieldedAt(slot)];
+    if (!Number.isFinite(yieldedAt)) return false;
+    // The command must not overtake one that the client was told to send to the new master.
+    if ((client.redirected?.find(slot, now)?.atMs ?? yieldedAt) > yieldedAt) return false;
+    // Some libraries connect only for their first command, so a map can be older than its connection.
+    if (!isLone || isInTransaction(client)) client.knewSlotsAt = Math.min(client.knewSlotsAt, yieldedAt);
+    if (!masters.keepsFor(client, slot)) return false;
+    client.usedOldMapAt = now;
+    return true;
+  }
+
   /** Whether a cluster client would send the command to this node. The client's detector sees the answer. */
   private isHere(topology: Topology, slot: number, client: ClientState, row: CommandRow): boolean {
     const { masters } = this.server;
-    if (client.isOnClusterPort) return masters.serves(slot);
-    const isWrite =
-      row.spec.name === 'exec' ? client.transaction.commands.some((one) => one.row.isWrite) : row.isWrite;
-    const readsReplica = client.readonlyMode && !isWrite;
+    const readsReplica = client.readonlyMode && !isWrite(client, row);
     const isHere = masters.own[slot] === 1 || (readsReplica && topology.isSource(slot));
     if (topology.allowsCrossSlot || client.routing.judged) return isHere;
     const { commands, replicaReads } = this.sharesOf(topology);
@@ -178,7 +205,8 @@ export function movedLine(
 /**
  * Whether the client has returned with a command because it could not follow the redirect. phpredis never
  * reconnects to a node that has once refused a connection, and would come back for ever. But an equal command
- * may also be a later one, so it is served at once only if the order of the two cannot matter.
+ * may also be a later one, so it is served at once only if the order of the two cannot matter, and never at
+ * once on `cluster-client-port`, where a repeated command gets the same redirect as in Redis.
  */
 function hasComeBack(
   earlier: Redirected,
@@ -187,7 +215,8 @@ function hasComeBack(
   argv: readonly string[],
 ): boolean {
   const repeats = earlier.repeatsOf(argv);
-  if (earlier.isUniform && (row.isRead || row.spec.overwrites?.(argv))) return repeats > 0;
+  if (!client.isOnClusterPort && earlier.isUniform && (row.isRead || row.spec.overwrites?.(argv)))
+    return repeats > 0;
   return client.libName === '' && repeats >= FUTILE_REDIRECTS;
 }
 
@@ -196,8 +225,16 @@ function hasComeBack(
  * resends a single command by itself, but not all resend a transaction or pipeline. For example, ioredis
  * passes the errors of a pipeline over several slots to its caller.
  */
-function canFollow({ routing, transaction, watching }: ClientState): boolean {
-  return routing.bySlot && !transaction.active && watching === 0;
+function canFollow(client: ClientState): boolean {
+  return client.routing.bySlot && !isInTransaction(client);
+}
+
+function isInTransaction({ transaction, watching }: ClientState): boolean {
+  return transaction.active || watching > 0;
+}
+
+function isWrite({ transaction }: ClientState, row: CommandRow): boolean {
+  return row.spec.name === 'exec' ? transaction.commands.some((one) => one.row.isWrite) : row.isWrite;
 }
 
 /** This node's share of all slots, given as minus its binary logarithm. See `RoutingDetector`. */
@@ -219,10 +256,11 @@ function sharesIn(topology: Topology): Shares {
 
 /**
  * Returns the slot of a command's keys, `several` if they are in different slots, or null if it has no keys.
- * For EXEC, the keys are those of the queued commands.
+ * For EXEC, the keys are those of the queued commands. SUNSUBSCRIBE concerns only its connection.
  */
 function slotsOf(client: ClientState, row: CommandRow, argv: readonly string[]): number | 'several' | null {
   if (row.oneKey) return slotOf(argv[1]);
+  if (row.spec.name === 'sunsubscribe') return null;
   let slot: number | null = null;
   const refs = row.spec.name === 'exec' ? client.transaction.keys : row.keysOf(argv, client.db);
   for (const { key } of refs) {

@@ -38,6 +38,6 @@ export {
   type WholeRequest,
 } from './server-call.js';
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
-export { NEWS_MS, SlotMasters } from './slot-masters.js';
+export { type Layout, NEWS_MS, SlotMasters } from './slot-masters.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';
 export { walksOf } from './walk-quorum.js';

@@ -7,13 +7,13 @@ const TAGS = 63;
 const BEGUN_AGAIN = 64;
 /** Each start of a node begins this many tags further, so that it does not know the cursors of the last. */
 const TAGS_PER_START = 27;
-/** A new scan covers no slot that its node lost longer ago than this, in ms. */
+/** How long a client is taken to have an old list of masters after the last sign of that, in ms. */
 const STALE_LIST_MS = 300_000;
 
-/** Returns the walks of a client on `cluster-client-port`. They cover the slots of this master. */
+/** Returns the walks of a client on `cluster-client-port`. They cover the slots of this node. */
 export function masterWalks(call: ServerCall): Walks {
-  const { keyspace, masters } = call.server;
-  const slots = call.row.isFlush ? slotsToFlush(call) : masters.own;
+  const { keyspace } = call.server;
+  const slots = call.row.isFlush ? slotsToFlush(call) : slotsToList(call);
   return {
     scan(db, cursor, count, done, filter) {
       // Lua prints only 14 digits of a number, and a script's pages are cut at plain positions.
@@ -22,7 +22,7 @@ export function masterWalks(call: ServerCall): Walks {
       const { tag, covered, from } = scopeOf(call, cursor);
       const tagged: typeof done = (error, next, items) =>
         done(error, next && tag * LAST_CURSOR + next, items);
-      keyspace.scan(db, from, count, tagged, { ...filter, slots: covered });
+      keyspace.scan(db, from, count, tagged, { ...filter, slots: covered && slotsToScan(call, covered) });
     },
     size: (db, done) => keyspace.size(db, done, slots),
     randomKey: (db, done) => keyspace.randomKey(db, done, slots),
@@ -30,6 +30,19 @@ export function masterWalks(call: ServerCall): Walks {
     slotKeys: (db, slot, count, done) =>
       slots[slot] === 1 ? keyspace.slotKeys(db, slot, count, done) : done(null, []),
   };
+}
+
+/** A client that still sends this node the commands of yielded slots asks no other master for their keys. */
+function slotsToList({ server, client }: ServerCall): Uint8Array {
+  const { masters } = server;
+  const hasOldList = server.preciseNow() - client.usedOldMapAt < STALE_LIST_MS;
+  return hasOldList ? masters.withKept(masters.listed, client) : masters.listed;
+}
+
+/** A scan may repeat keys and must miss none, so a sign of an old list of masters never expires for it. */
+function slotsToScan({ server: { masters }, client }: ServerCall, covered: Uint8Array): Uint8Array {
+  if (masters.isReplica) return masters.listed;
+  return Number.isFinite(client.usedOldMapAt) ? masters.withKept(covered, client) : covered;
 }
 
 /**
@@ -58,9 +71,9 @@ function scopeOf({ server, client }: ServerCall, cursor: number): Scope {
   const { masters } = server;
   const now = server.preciseNow();
   // A program scans the masters of its list one after the other, and that list may be older than this scan.
-  const listedAt = Math.max(client.knewSlotsAt, now - STALE_LIST_MS, masters.settledMs);
+  const listedAt = Math.max(client.knewSlotsAt, client.scannedAt, now - STALE_LIST_MS, masters.settledMs);
   const unnoticed = masters.lossesSince(listedAt);
-  client.knewSlotsAt = now;
+  client.scannedAt = now;
   const newest = masters.startNumber * TAGS_PER_START + masters.losses + TAGS;
   const told = cursor === 0 ? 1 + ((newest - unnoticed) % TAGS) : Math.floor(cursor / LAST_CURSOR);
   const [tag, from] = [told % BEGUN_AGAIN, cursor % LAST_CURSOR];

@@ -55,6 +55,7 @@ export class Roles {
   constructor(
     private readonly availability: Pick<Availability, 'isOutOfService'>,
     private readonly replicas: { readonly connected: readonly ListedReplica[] },
+    private readonly roleOnClusterPort: (client: ClientState) => Role,
   ) {}
 
   expectReplicaClient(host: string, nowMs: number): void {
@@ -68,7 +69,7 @@ export class Roles {
    * may share its host with a client that wants a replica, and must still find a master.
    */
   tell(client: ClientState, mayBeBalancer = false): Role {
-    if (client.isOnClusterPort) return { name: 'master', replicas: [] };
+    if (client.isOnClusterPort) return this.roleOnClusterPort(client);
     if (this.singleMaster !== undefined) return this.singleMaster.tell(client, mayBeBalancer);
     if (this.availability.isOutOfService(client)) return STRANDED;
     const master: Role = { name: 'master', replicas: this.replicas.connected };

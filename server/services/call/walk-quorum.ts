@@ -31,7 +31,7 @@ function refusalOf({ server, client, whole }: ServerCall, onlySlot?: number): st
   const topology = server.topology();
   if (topology === null || !writesThroughRegisters(topology)) return null;
   if (topology.peers.every((peer) => topology.alive[peer] === 1)) return null;
-  if (client.readonlyMode && whole.readLevel === DEFAULT) return null;
+  if (client.acceptsStaleReads && whole.readLevel === DEFAULT) return null;
   const byDefault = parseLevel(server.settings.values.readQuorum)!;
   for (const { slot } of onlySlot === undefined ? topology.samples : [{ slot: onlySlot }]) {
     if (client.isOnClusterPort && !topology.unsharded && server.masters.own[slot] === 0) continue;

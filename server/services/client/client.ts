@@ -44,8 +44,12 @@ export class ClientState {
   via: 'port' | 'tls-port' | 'unixsocket' | 'process' = 'port';
   /** True on `cluster-client-port`. `via` then names the ordinary port with the same encryption. */
   isOnClusterPort = false;
-  /** When the client connected, last asked for the slots or last scanned, by `preciseNow`. */
+  /** When the client connected or last asked for the slots, by `preciseNow`. Its map is no newer. */
   knewSlotsAt = 0;
+  /** When it last scanned on `cluster-client-port`, by `preciseNow`. */
+  scannedAt = 0;
+  /** When it last used a slot there that this node serves only as the former master, by `preciseNow`. */
+  usedOldMapAt = Number.NEGATIVE_INFINITY;
   name = '';
   libName = '';
   libVersion = '';
@@ -187,6 +191,14 @@ export class ClientState {
    */
   get countsAsBlocked(): boolean {
     return this.blocked?.isBlocked === true || this.isPaused();
+  }
+
+  /**
+   * Whether READONLY lets a replica answer from its own copy. Reads on `cluster-client-port` stay fresh,
+   * because libraries send READONLY to masters too.
+   */
+  get acceptsStaleReads(): boolean {
+    return this.readonlyMode && !this.isOnClusterPort;
   }
 
   /** Whether the client has at least one subscription. In RESP2 such a client may run only a few commands. */

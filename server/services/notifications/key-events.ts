@@ -94,7 +94,8 @@ export class KeyEvents implements CallWatcher {
     keyspace: { numberOf(stored: number): number },
   ): KeyEvents {
     const events = new KeyEvents(subscribers, settings, (key) =>
-      node.ready && node.topology.clusterLevel >= ClusterLevel.ForeignEvents
+      // Replicas report their master's events too, and a library may subscribe on any node.
+      node.ready && node.topology.clusterLevel >= ClusterLevel.ForeignEvents && masters.layout !== 'replicas'
         ? masters.bySlot[slotOf(key)]
         : undefined,
     );

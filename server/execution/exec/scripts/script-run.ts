@@ -285,7 +285,10 @@ export class ScriptRun implements ScriptCalls {
     const { keys } = this.atomic;
     // A script that has begun must be able to end, even if its master changes meanwhile.
     if (keys.count > 0 && (slot === keys.slot || this.server.topology()!.allowsCrossSlot)) return true;
-    return this.server.masters.serves(slot);
+    const { masters } = this.server;
+    const { client } = this.atomic.input;
+    if (masters.serves(slot) || masters.keepsFor(client, slot)) return true;
+    return masters.isReplica && client.readonlyMode && !row.isWrite;
   }
 
   /**

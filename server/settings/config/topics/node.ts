@@ -37,7 +37,7 @@ export const NODE = {
   'cluster-client-port': row(
     integer(-1, 65535),
     '-1',
-    'Port that answers as a [master of a Redis Cluster](clients.md#the-port-for-cluster-clients); -1 = none, 0 = any free port.',
+    'Port that answers as a [node of a Redis Cluster](clients.md#the-port-for-cluster-clients); -1 = none, 0 = any free port.',
   ),
   'sentinel-port': row(
     integer(-1, 65535),
