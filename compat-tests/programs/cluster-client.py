@@ -5,6 +5,7 @@ Arguments: the ports of nodes. Each line of input is a call in JSON, and gets on
 import json
 import logging
 import sys
+import warnings
 from collections.abc import Iterator
 from itertools import islice
 
@@ -12,13 +13,25 @@ import redis
 from redis.cluster import ClusterNode, RedisCluster
 
 logging.disable(logging.CRITICAL)
+warnings.simplefilter('ignore', DeprecationWarning)
+# redis-py 4.3 raises errors in destructors after it has failed to load the slots.
+sys.unraisablehook = lambda _: None
 client: RedisCluster
 scanned: Iterator[bytes]
 
 
-def connect() -> None:
+def connect(reads_replicas: bool = False) -> None:
     global client
-    client = RedisCluster(startup_nodes=[ClusterNode('127.0.0.1', int(port)) for port in sys.argv[1:]])
+    nodes = [ClusterNode('127.0.0.1', int(port)) for port in sys.argv[1:]]
+    client = RedisCluster(startup_nodes=nodes, read_from_replicas=reads_replicas)
+
+
+def push_one(key: str, value: str) -> None:
+    client.rpush(key, value)
+
+
+def read(key: str) -> list[str]:
+    return [value.decode() for value in client.lrange(key, 0, -1)]
 
 
 def push(key: str, values: list[str]) -> None:
@@ -43,7 +56,7 @@ def next_keys() -> list[str]:
     return [key.decode() for key in islice(scanned, 10)]
 
 
-CALLS = {call.__name__: call for call in (connect, push, begin_scan, next_keys)}
+CALLS = {call.__name__: call for call in (connect, push_one, read, push, begin_scan, next_keys)}
 for line in sys.stdin:
     name, *args = json.loads(line)
     try:

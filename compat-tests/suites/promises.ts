@@ -17,7 +17,7 @@ export const PROMISES: Readonly<Record<string, string>> = {
   'Every node shows the cluster in a browser': 'http page',
   'a script or `MULTI` takes any keys': 'faults/unsharded',
   'acknowledged when two nodes have synced it': 'power-loss',
-  'If any node dies, the other two go on': 'faults/node-death faults/rolling-restart',
+  'If any node dies, the other two go on': 'faults/node-death faults/rolling-restart faults/master-death',
   'holds more, but the keys of a script must then share a slot': 'faults/sharding faults/growing',
   'what each fault can lose': 'faults/grown-cluster',
   'both sides of a partition take writes': 'siblings faults/merges',

@@ -35,7 +35,7 @@ export class Bursts {
   private isStopped = false;
 
   constructor(
-    private readonly client: ClusterClient,
+    private readonly client: Pick<ClusterClient, 'push'>,
     prefix: string,
   ) {
     this.lists = keysOfAllShards(prefix).map((key) => ({ key, acknowledged: [], reachedMs: 0 }));

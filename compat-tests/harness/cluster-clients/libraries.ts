@@ -1,6 +1,7 @@
 // Client libraries in cluster mode. They are given addresses, and no other setting.
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import { FOLDER, library } from '../../programs/list.js';
@@ -107,17 +108,34 @@ export async function openGlide(ports: readonly number[]): Promise<ClusterClient
   };
 }
 
-export async function openRedisPy(python: string, ports: readonly number[]): Promise<ClusterClient> {
-  const args = [`${FOLDER}/cluster-client.py`, ...ports.map(String)];
-  const child = spawn(python, args, { stdio: ['pipe', 'pipe', 'inherit'] });
-  child.stdin.on('error', () => {});
-  const answers = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const call = async (...words: unknown[]): Promise<string[]> => {
-    child.stdin.write(`${JSON.stringify(words)}\n`);
-    const { result, error } = JSON.parse((await answers.next()).value ?? '{"error": "Python has ended"}');
+/** A library of another language, in a process that answers each call in JSON with one line. */
+export class ClientProcess {
+  private readonly child: ChildProcessByStdio<Writable, Readable, null>;
+  private readonly answers: AsyncIterator<string>;
+
+  constructor(program: string, file: string, ports: readonly number[]) {
+    this.child = spawn(program, [`${FOLDER}/${file}`, ...ports.map(String)], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    this.child.stdin.on('error', () => {});
+    this.answers = createInterface(this.child.stdout)[Symbol.asyncIterator]();
+  }
+
+  async call(...words: unknown[]): Promise<string[]> {
+    this.child.stdin.write(`${JSON.stringify(words)}\n`);
+    const { result, error } = JSON.parse((await this.answers.next()).value ?? '{"error": "it has ended"}');
     if (error !== undefined) throw new Error(error);
     return result;
-  };
+  }
+
+  close(): void {
+    this.child.kill('SIGKILL');
+  }
+}
+
+export async function openRedisPy(python: string, ports: readonly number[]): Promise<ClusterClient> {
+  const child = new ClientProcess(python, 'cluster-client.py', ports);
+  const call = child.call.bind(child);
   await call('connect');
   return {
     push: (key, values) => Array(values.length).fill(call('push', key, values)),
@@ -125,6 +143,6 @@ export async function openRedisPy(python: string, ports: readonly number[]): Pro
       await call('begin_scan', pattern);
       for (let keys = await call('next_keys'); keys.length > 0; keys = await call('next_keys')) yield keys;
     },
-    close: () => child.kill('SIGKILL'),
+    close: () => child.close(),
   };
 }
