@@ -59,6 +59,8 @@ interface Options {
   readonly expiries?: true;
   readonly leases?: true;
   readonly growth?: true;
+  readonly perSlot?: true;
+  readonly flushes?: true;
   readonly shards?: true;
   readonly power?: true;
   readonly refills?: true;
@@ -103,6 +105,7 @@ const options = new Command('simulate')
   .option('--backups', 'nothing but a bank, whose sum has to be right in every snapshot')
   .option('--pages', 'nothing but clients of collections, with tiny pages and a tight cache')
   .option('--chunks', 'with any clients: every string has several chunks')
+  .option('--flushes', 'with plain clients or those of steps: databases are flushed, and the judges know it')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
@@ -111,6 +114,7 @@ const options = new Command('simulate')
   .option('--expiries', 'only keys that expire in waves, in each kind of cluster, while replicas are absent')
   .option('--leases', 'only readers on three nodes with wrong clocks, while the lead is taken: cheap seeds')
   .option('--growth', 'only steps within one slot at default levels, while three nodes grow to up to six')
+  .option('--per-slot', 'with --growth: each slot always has a register of its own')
   .option(
     '--shards',
     'the same, while three nodes grow to twelve and shrink again: dear seeds; with --service, that check on shards',
@@ -215,7 +219,7 @@ function* jobs(seeds: Iterable<number>): Generator<RunOptions> {
 function failure({ seed, violations, timeline }: SeedResult): string {
   const { nodes, minutes } = options;
   const modes = Object.entries(options).filter(([, is]) => is === true);
-  const mode = modes.map(([name]) => ` --${name}`).join('');
+  const mode = modes.map(([name]) => ` --${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`).join('');
   return [
     `\nseed ${seed} failed: npm run simulate -- --seed ${seed} --nodes ${nodes} --minutes ${minutes}${mode}`,
     ...violations.slice(0, 10).map((text) => `  ${text}`),

@@ -1,4 +1,5 @@
 import { Waves } from './expiry/waves.js';
+import { withFlushes } from './flushes/flush-plan.js';
 import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
@@ -45,6 +46,10 @@ export interface RunOptions extends SwarmOptions {
   readonly refills?: true;
   /** The same for `Waves`. */
   readonly expiries?: true;
+  /** With `growth`: the cluster always has a register for each slot. */
+  readonly perSlot?: true;
+  /** Adds flushes to the plan. See `withFlushes`. */
+  readonly flushes?: true;
   /** The key whose timeline is recorded. */
   readonly key?: string;
   /** Most lines of the timeline to return. 0 disables it. */
@@ -127,10 +132,11 @@ function runWaves(seed: number): SeedResult {
   };
 }
 
-function planOf(options: RunOptions): Plan {
+export function planOf(options: RunOptions): Plan {
+  if (options.flushes) return withFlushes(planOf({ ...options, flushes: undefined }));
   if (options.power) return powerPlan(options.seed);
   if (options.shards) return options.service ? shardServicePlan(options) : swingingPlan(options.seed);
-  return options.growth ? grownPlan(options.seed) : swarmPlan(options);
+  return options.growth ? grownPlan(options.seed, options.perSlot) : swarmPlan(options);
 }
 
 function run(options: RunOptions, traced: string | undefined): { report: Report } | { error: Error } {

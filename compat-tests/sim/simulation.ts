@@ -441,16 +441,19 @@ function reportOf(
 }
 
 /**
- * Checks the final counters. An acknowledged increment counts exactly once, unless there was a flush. An
- * increment in doubt counts at most once, and a refused one never.
+ * Checks the final counters. An acknowledged increment counts exactly once, unless it may be flushed. An
+ * increment in doubt counts at most once, and a refused or flushed one never.
  */
 function checkCounters(world: SimWorld, clients: readonly SimClient[]): void {
-  const { checker, flushes } = world;
+  const { checker } = world;
+  const { flushes } = checker;
+  const increments = clients.flatMap((client) => client.increments);
   for (const key of checker.keys.filter(isCounter)) {
-    const sum = (of: (client: SimClient) => ReadonlyMap<string, number>): number =>
-      clients.reduce((total, client) => total + (of(client).get(key) ?? 0), 0);
-    const least = flushes.lastEnd < 0 ? sum(({ increments }) => increments.acknowledged) : 0;
-    const most = sum(({ increments }) => increments.possible);
+    const possible = increments.filter((one) => one.key === key && !flushes.mustErase(one.doneAt));
+    const sure = possible.filter(
+      ({ sentAt, doneAt }) => doneAt < Infinity && !flushes.mayEraseChange(sentAt),
+    );
+    const [least, most] = [sure.length, possible.length];
     const { failure, answer } = world.askAnybody({ kind: 'step', keys: [key], step: { do: 'get' } });
     if (failure !== null) checker.violation(`${key} could not be read at the end: ${failure}`, key);
     const value = Number(answer?.saw[0] ?? 0);

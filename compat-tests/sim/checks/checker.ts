@@ -1,3 +1,4 @@
+import { FlushWatch } from './flush-watch.js';
 import { compareWriters, dotOf, goesWithItsBase, isSerialName, join, raise, type Sight } from './sight.js';
 
 /** A version that a coordinator created, and what happened to it afterwards. */
@@ -24,6 +25,8 @@ interface Issued {
    */
   readonly bare: boolean;
   acknowledged: boolean;
+  /** Simulated time of the acknowledgement in ms, or Infinity. */
+  acknowledgedAt: number;
 }
 
 /** A broken invariant. `key` is undefined if the violation concerns no single key. */
@@ -38,8 +41,6 @@ export interface CheckerFacts {
   now(): number;
   /** Returns true if any node knows of a flush that removes versions with this hybrid clock reading. */
   flushed(hlc: number): boolean;
-  /** Returns the simulated time at which the last flush ended, successful or not, or -1 if there was none. */
-  lastFlush(): number;
   /** Returns true if a version with this expiry time may have been removed as expired. */
   hasExpired(expireAt: number): boolean;
   /** Converts a hybrid clock reading to simulated time, in ms. */
@@ -68,7 +69,7 @@ export class Checker {
   freshReads = 0;
   /** When the hybrid clock readings of slews were issued, in Unix ms. */
   readonly slewedTimes = new Map<number, number>();
-  private flushedBefore = -1;
+  readonly flushes: FlushWatch;
   private readonly issued = new Map<string, Issued>();
   private readonly versionsOf = new Map<string, Issued[]>();
   /** For each key and writer, the hybrid clock reading of the newest acknowledged write. */
@@ -76,7 +77,9 @@ export class Checker {
   /** Writes that were reported as not applied, each as "key value". */
   private readonly denied = new Set<string>();
 
-  constructor(private readonly facts: CheckerFacts) {}
+  constructor(private readonly facts: CheckerFacts) {
+    this.flushes = new FlushWatch(facts.now, facts.clocksOffMs);
+  }
 
   get violations(): readonly string[] {
     return this.found.map(({ text }) => text);
@@ -151,6 +154,7 @@ export class Checker {
       replacedBy: [],
       bare,
       acknowledged: false,
+      acknowledgedAt: Number.POSITIVE_INFINITY,
     };
     this.issued.set(dot, issued);
     versions.push(issued);
@@ -164,6 +168,7 @@ export class Checker {
     const issued = this.issued.get(dot);
     if (issued === undefined) return this.violation(`${key}: ${dot} was acknowledged and never made`, key);
     issued.acknowledged = true;
+    issued.acknowledgedAt = this.facts.now();
     raise(this.floorOf(key), writerOf(issued), issued.hlc);
   }
 
@@ -208,9 +213,13 @@ export class Checker {
     }
   }
 
-  /** Records that a flush which started at `beganAt` was acknowledged. Earlier versions must not reappear. */
-  flushed(beganAt: number): void {
-    this.flushedBefore = Math.max(this.flushedBefore, beganAt);
+  /** Checks that a read shows no value that was acknowledged before `goneBefore`, in simulated ms. */
+  sawNoneOlder(key: string, sight: Sight, goneBefore: number): void {
+    for (const version of sight.siblings) {
+      const issued = this.issued.get(dotOf(version));
+      if (issued !== undefined && version.value !== null && issued.acknowledgedAt < goneBefore)
+        this.violation(`${key}: ${issued.dot} was read, although it was flushed`, key);
+    }
   }
 
   /** Checks that every key found by a scan was written at some time. */
@@ -238,7 +247,10 @@ export class Checker {
     }
     for (const dot of left) {
       const version = this.issued.get(dot);
-      if (version?.acknowledged && version.madeAt < this.flushedBefore - this.facts.clocksOffMs)
+      if (
+        version?.acknowledged &&
+        (this.flushes.mustErase(version.acknowledgedAt) || this.flushes.mustEraseMade(version.madeAt))
+      )
         this.violation(`${key}: ${dot} has come back, although it was flushed`, key);
       const successor = this.acknowledgedAfter(dot);
       if (successor === undefined) continue;
@@ -264,7 +276,7 @@ export class Checker {
 
   private mayBeForgotten({ value, hlc, baseHlc, madeAt, expireAt }: Issued): boolean {
     const { facts } = this;
-    if (madeAt <= facts.lastFlush() + facts.clocksOffMs && facts.flushed(baseHlc)) return true;
+    if (this.flushes.mayErase(madeAt) && facts.flushed(baseHlc)) return true;
     if (value !== null && !(expireAt !== 0 && facts.hasExpired(expireAt))) return false;
     // The node that starts a purge uses its own clock, which may be ahead. That is safe, because all replicas
     // must agree to the purge.

@@ -155,7 +155,7 @@ export class Games {
   }
 
   check(): void {
-    const { checker, flushes, nodes } = this.world;
+    const { checker, nodes } = this.world;
     for (const game of this.games) {
       let found: Elements | undefined;
       const read = (): void =>
@@ -166,7 +166,7 @@ export class Games {
       read();
       if (!this.world.runUntil(() => found !== undefined))
         checker.violation(`${game.key} could not be read at the end`, game.key);
-      for (const fault of game.faults(found ?? NOTHING, flushes.lastEnd >= 0))
+      for (const fault of game.faults(found ?? NOTHING, checker.flushes.hasAny))
         checker.violation(`${game.key} ${fault}`, game.key);
     }
   }

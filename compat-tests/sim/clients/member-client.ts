@@ -24,6 +24,8 @@ class Members {
   readonly joined = new Set<string>();
   readonly mayHaveJoined = new Set<string>();
   readonly left = new Set<string>();
+  /** For each member that has joined, when that was sent and acknowledged, in simulated ms. */
+  readonly times = new Map<string, { readonly sentAt: number; readonly doneAt: number }>();
   /** For each member, the number of requests that may have removed it. */
   private readonly removals = new Map<string, number>();
 
@@ -87,13 +89,15 @@ class MemberClient extends BusyClient {
     const { kind, keys, value } = request;
     const before = kind === 'get' && this.habits.isStrict ? [...this.teams.get(keys[0])!.joined] : [];
     world.tell(`${name} asks ${this.node.address}: ${kind} ${keys} ${value}`, keys);
-    this.open = { what: () => `${kind} ${keys} ${value}`, node: this.node.address, at: queue.now };
+    const sentAt = queue.now;
+    this.open = { what: () => `${kind} ${keys} ${value}`, node: this.node.address, at: sentAt };
     this.node.ask(request, (outcome: Outcome) => {
       const { failure, dots, members = [] } = outcome;
       if (failure === null) {
         for (const dot of dots) checker.told(keys[0], dot);
         // A removal that wrote no version did not find the member, so it does not count.
         if (kind !== 'leave' || dots.length > 0) done?.add(value);
+        if (kind === 'join') this.teams.get(keys[0])!.times.set(value, { sentAt, doneAt: queue.now });
         this.shown = members;
         this.compare(keys[0], before, members);
       } else {
@@ -130,14 +134,12 @@ export class Teams {
     );
   }
 
-  /**
-   * Checks the final sets. Members that were never added, or were removed, are always violations. Missing
-   * members are violations only if the run had no flush.
-   */
+  /** Checks that the final sets have the members that were added, and neither removed nor flushed. */
   check(): void {
-    const { checker, flushes } = this.world;
+    const { checker } = this.world;
+    const { flushes } = checker;
     for (const [key, team] of this.teams) {
-      const { joined, mayHaveJoined, left } = team;
+      const { times, mayHaveJoined, left } = team;
       const { failure, members = [] } = this.world.askAnybody({ kind: 'get', keys: [key] });
       if (failure !== null) checker.violation(`${key} could not be read at the end: ${failure}`, key);
       const there = new Set(members);
@@ -145,10 +147,12 @@ export class Teams {
         if (!mayHaveJoined.has(member)) checker.violation(`${key} has ${member}, who never joined`, key);
         if (left.has(member)) checker.violation(`${key} has ${member} again, who had left`, key);
       }
-      if (flushes.lastEnd >= 0) continue;
-      for (const member of joined)
-        if (!there.has(member) && !team.mayHaveLeft(member))
+      for (const [member, { sentAt, doneAt }] of times) {
+        if (there.has(member) && flushes.mustErase(doneAt))
+          checker.violation(`${key} has ${member} again, who was flushed`, key);
+        if (!there.has(member) && !team.mayHaveLeft(member) && !flushes.mayEraseChange(sentAt))
           checker.violation(`${key} has lost ${member}`, key);
+      }
     }
   }
 }

@@ -40,8 +40,10 @@ export interface ClientOptions {
  */
 export class SimClient extends BusyClient {
   readonly counts = { succeeded: 0, reads: 0 };
-  /** Counts of increments by key. `possible` includes the acknowledged ones and those in doubt. */
-  readonly increments = { acknowledged: new Map<string, number>(), possible: new Map<string, number>() };
+  /**
+   * The increments that were not refused, with their simulated times. `doneAt` is Infinity for one in doubt.
+   */
+  readonly increments: { readonly key: string; readonly sentAt: number; readonly doneAt: number }[] = [];
   /** For each key and writer, the newest clock reading that this client has read. */
   private readonly read = new Map<string, Map<string, number>>();
   /** The latest read of each key. `put` and `forget` requests pass it as their causal context. */
@@ -90,7 +92,8 @@ export class SimClient extends BusyClient {
     const request = this.choose();
     const floors = request.keys.map((key) => this.floor(key));
     world.tell(`${this.name} asks ${this.node.address}: ${said(request)}`, request.keys);
-    if (request.kind === 'flush') world.flushes.underWay++;
+    const { goneBefore } = world.checker.flushes;
+    const endFlush = request.kind === 'flush' ? this.beginFlush() : undefined;
     let answered = false;
     const askedAt = world.queue.now;
     this.open = { what: () => said(request), node: this.node.address, at: askedAt };
@@ -105,14 +108,35 @@ export class SimClient extends BusyClient {
           request.keys[0],
         );
       world.tell(`${this.name} gets ${heard(outcome)}`, request.keys);
-      if (request.kind === 'flush') {
-        world.flushes.underWay--;
-        world.flushes.lastEnd = queue.now;
-        if (outcome.failure === null) checker.flushed(askedAt);
-      }
+      endFlush?.(outcome.failure);
+      if (world.remembers)
+        for (const [i, sight] of outcome.sights.entries())
+          checker.sawNoneOlder(request.keys[i], sight, goneBefore);
       // Defer the next request: a real client's would arrive with a later read of the socket.
       queue.defer(() => this.answered(request, floors, outcome));
     });
+  }
+
+  /**
+   * Tells the checker that a flush begins. Returns the function that tells it the flush's failure, or null.
+   */
+  private beginFlush(): (failure: string | null) => void {
+    const { world } = this;
+    const end = world.checker.flushes.begin();
+    const wasWhole = world.settled;
+    return (failure) => {
+      const outcome = failure === null ? 'done' : SURELY_NOT.test(failure) ? 'refused' : 'in doubt';
+      const reachedAll = wasWhole && world.settled && !world.settings.mixedVersions;
+      count(
+        world.struck,
+        `plain flush: ${outcome}${outcome === 'done' && reachedAll ? ' on all nodes' : ''}`,
+      );
+      end({ outcome, reachedAll });
+    };
+  }
+
+  private noteIncrement({ kind, keys }: Request, doneAt: number): void {
+    if (kind === 'incr') this.increments.push({ key: keys[0], sentAt: this.open!.at, doneAt });
   }
 
   private answered(
@@ -132,10 +156,7 @@ export class SimClient extends BusyClient {
         raise(this.readOf(request.keys[i]), writer, hlc);
     });
     checker.scanned(scanned);
-    if (request.kind === 'incr') {
-      count(this.increments.acknowledged, request.keys[0]);
-      count(this.increments.possible, request.keys[0]);
-    }
+    this.noteIncrement(request, this.world.queue.now);
     this.next(this.options.thinkMs);
   }
 
@@ -160,8 +181,7 @@ export class SimClient extends BusyClient {
     const { checker, random, nodes } = this.world;
     const what = `${request.kind}: ${failure.replace(/\d+/g, '#').slice(0, 60)}`;
     count(this.failures, what);
-    if (request.kind === 'incr' && !SURELY_NOT.test(failure))
-      count(this.increments.possible, request.keys[0]);
+    if (!SURELY_NOT.test(failure)) this.noteIncrement(request, Number.POSITIVE_INFINITY);
     if ((request.kind === 'set' || request.kind === 'put') && SURELY_NOT.test(failure))
       for (const key of request.keys) checker.deny(key, request.value);
     if (this.options.reliable)

@@ -137,7 +137,7 @@ export class JobQueue {
       world.checker.violation(`the jobs could not be read at the end: ${failure}`, jobs.key);
     const lost = jobs.lost.filter((job) => !members.includes(job));
     // A flush excuses any missing job.
-    if (lost.length > jobs.inDoubt && world.flushes.lastEnd < 0)
+    if (lost.length > jobs.inDoubt && !world.checker.flushes.hasAny)
       world.checker.violation(
         `of the jobs ${lost.join(' ')} are lost, and ${jobs.inDoubt} in doubt`,
         jobs.key,

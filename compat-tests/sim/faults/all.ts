@@ -3,6 +3,7 @@ import { clockFaults, clocksJumpTogether } from './clock-faults.js';
 import { coordinatorFaults } from './coordinator-faults.js';
 import { diskFaults, logFaults } from './disk-faults.js';
 import type { Fault } from './fault.js';
+import { flushFaults } from './flush-faults.js';
 import { forwardFaults } from './forward-faults.js';
 import { handoverFaults } from './handover-faults.js';
 import { networkFaults, slotCuts } from './network-faults.js';
@@ -57,6 +58,9 @@ export const FORWARD_FAULTS: ReadonlyMap<string, Fault> = byName(forwardFaults);
 
 /** Faults that strike the coordinator of an unsharded cluster while all other nodes are healthy. */
 export const COORDINATOR_FAULTS: ReadonlyMap<string, Fault> = byName(coordinatorFaults);
+
+/** Faults that make a leader miss a flush. They need clients that flush. */
+export const FLUSH_FAULTS: ReadonlyMap<string, Fault> = byName(flushFaults);
 
 /** Faults that keep the main threads of nodes busy. */
 export const BUSY_FAULTS: ReadonlyMap<string, Fault> = byName(busyFaults);

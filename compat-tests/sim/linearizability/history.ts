@@ -19,6 +19,8 @@ export interface Answer {
    * in which they were sent.
    */
   readonly connection?: string | undefined;
+  /** If true, the operation took effect, but its result may be any. */
+  readonly isUnjudged?: boolean;
 }
 
 /** One operation of one client, from invocation to response. */
@@ -27,7 +29,7 @@ export interface Event {
   readonly step: Step;
   /** Indexes of the operation's keys in the history's key list. */
   readonly at: readonly number[];
-  /** Position of the invocation in the sequence of all invocations and responses of this history. */
+  /** Position of the invocation in the sequence of all invocations and responses. */
   readonly asked: number;
   /**
    * Position of the response in the sequence of invocations and responses. `Infinity` means that the outcome
@@ -44,12 +46,23 @@ export interface Open {
   notApplied(): void;
 }
 
-/** All client operations on one set of keys. Nothing but these operations may change the keys. */
+/** Numbers invocations and responses. Histories that share one can be merged. */
+export class Turns {
+  private taken = 0;
+
+  next(): number {
+    return this.taken++;
+  }
+}
+
+/** All client operations on one set of keys. Nothing else may change the keys, except `Flushes`. */
 export class History {
   private readonly all = new Set<Event>();
-  private turns = 0;
 
-  constructor(readonly keys: readonly string[]) {}
+  constructor(
+    readonly keys: readonly string[],
+    private readonly turns = new Turns(),
+  ) {}
 
   /** The operations in the order of their invocation. */
   get events(): readonly Event[] {
@@ -62,14 +75,14 @@ export class History {
       client,
       step,
       at,
-      asked: this.turns++,
+      asked: this.turns.next(),
       answered: Number.POSITIVE_INFINITY,
       answer: null,
     };
     this.all.add(event);
     return {
       answered: (answer) => {
-        event.answered = this.turns++;
+        event.answered = this.turns.next();
         event.answer = answer;
       },
       notApplied: () => void this.all.delete(event),

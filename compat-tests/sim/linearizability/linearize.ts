@@ -1,5 +1,5 @@
 import type { Event, History } from './history.js';
-import { type Held, NOTHING, type Step, takeStep, visibleAt } from './step.js';
+import { type Held, NOTHING, takeStep, visibleAt, words } from './step.js';
 
 /** The result of checking a history for linearizability. */
 export type Verdict =
@@ -18,7 +18,7 @@ const LAST_SHOWN = 8;
  * may take effect at any time after its invocation, or never.
  *
  * The search is Wing and Gong's, with Lowe's cache of failed configurations and three sound pruning rules:
- * - An operation that fits and changes nothing is placed at once.
+ * - An operation that fits, and whose result shows that it changed nothing, is placed at once.
  * - Among equal operations with unknown outcomes, the earliest is placed first.
  * - An operation with an unknown outcome that no client can have observed is left out.
  */
@@ -124,7 +124,8 @@ class Search {
    */
   private moves(): Move[] {
     const moves: Move[] = [];
-    const connections: string[] = [];
+    // The parts of a flush that is no single step share their invocation, and may come in any order.
+    const firstOf = new Map<string, number>();
     let before = Number.POSITIVE_INFINITY;
     for (let place = this.first; place !== undefined; place = place.after) {
       const { event } = place;
@@ -132,11 +133,11 @@ class Search {
       before = Math.min(before, event.answered);
       const { connection } = event.answer!;
       if (connection !== undefined) {
-        if (connections.includes(connection)) continue;
-        connections.push(connection);
+        if ((firstOf.get(connection) ?? event.asked) < event.asked) continue;
+        firstOf.set(connection, event.asked);
       }
       for (const state of this.after(event)) {
-        const move: Move = { event, of: place, state, idle: state === this.state };
+        const move: Move = { event, of: place, state, idle: state === this.state && !isBlind(event) };
         if (move.idle) return [move];
         moves.push(move);
       }
@@ -164,7 +165,7 @@ class Search {
       const shown = at.map((key) => visibleAt(state[key], now));
       if (answer?.saw?.some((value, i) => value !== shown[i])) continue;
       const { reply, writes } = takeStep(step, shown);
-      if (answer !== null && answer.reply !== reply) continue;
+      if (answer !== null && !answer.isUnjudged && answer.reply !== reply) continue;
       states.push(changed(state, at, writes));
     }
     return states;
@@ -224,6 +225,11 @@ class Search {
   }
 }
 
+/** Returns true if the operation's result does not show whether it changed anything. */
+function isBlind({ step, answer }: Event): boolean {
+  return step.do === 'flush' || step.do === 'all' || answer?.isUnjudged === true;
+}
+
 function gatherUnknowns(events: readonly Event[], from: number): Unknowns[] {
   const queues = new Map<string, Event[]>();
   const pending = events.filter(({ answer }) => answer === null);
@@ -277,7 +283,7 @@ function mayMatter({ step, at }: Event, events: readonly Event[]): boolean {
   return events.some(({ step: other, at: where, answer }) => {
     if (!where.some((key) => at.includes(key))) return false;
     // These operations write values that depend on what they read.
-    if (['incr', 'transfer', 'pay', 'copy', 'rename'].includes(other.do)) return true;
+    if (['incr', 'append', 'all', 'transfer', 'pay', 'copy', 'rename'].includes(other.do)) return true;
     if ('expected' in other && other.expected === step.value) return true;
     return answer !== null && (answer.saw === undefined || answer.saw.includes(step.value));
   });
@@ -309,11 +315,8 @@ function drawn(index: number): number {
 }
 
 function said({ client, step, at, asked, answered, answer }: Event, keys: readonly string[]): string {
-  const heard = answer === null ? 'unknown' : `${answer.reply} ${JSON.stringify(answer.saw ?? [])}`;
+  const result = answer && `${answer.reply} ${JSON.stringify(answer.saw ?? [])}`;
+  const heard = answer?.isUnjudged ? `unjudged ${result}` : (result ?? 'unknown');
   const until = answered === Number.POSITIVE_INFINITY ? '' : answered;
   return `[${asked}-${until} ${client}: ${words(step)} ${at.map((i) => keys[i]).join(' ')} -> ${heard}]`;
-}
-
-function words(step: Step): string {
-  return Object.values(step).join(' ');
 }

@@ -16,6 +16,11 @@ export type Step =
   | { readonly do: 'set'; readonly value: string; readonly expireAt?: number }
   | { readonly do: 'del' }
   | { readonly do: 'incr' }
+  | { readonly do: 'append'; readonly text: string }
+  /** Deletes all its keys. */
+  | { readonly do: 'flush' }
+  /** Runs the parts one after the other, as a transaction or script does. The reply has all their results. */
+  | { readonly do: 'all'; readonly parts: readonly Part[] }
   /**
    * Appends an element to a list; `pop` removes the first. The model stores a list as comma-separated
    * elements.
@@ -61,6 +66,12 @@ export type Step =
    */
   | { readonly do: 'limit'; readonly most: number };
 
+/** A step within another. `at` has the places of its keys among those of the whole step. */
+export interface Part {
+  readonly step: Step;
+  readonly at: readonly number[];
+}
+
 export interface Taken {
   readonly reply: string;
   /** The new state of each key, by index. An undefined or missing entry leaves the key unchanged. */
@@ -88,6 +99,14 @@ export function takeStep(step: Step, shown: readonly (string | null)[], isExpect
       const value = String(Number(shown[0] ?? '0') + 1);
       return { reply: value, writes: [{ value, expireAt: 0 }] };
     }
+    case 'append': {
+      const value = (shown[0] ?? '') + step.text;
+      return { reply: String(value.length), writes: [held({ value })] };
+    }
+    case 'flush':
+      return { reply: 'OK', writes: shown.map((value) => (value === null ? undefined : NOTHING)) };
+    case 'all':
+      return takeParts(step.parts, shown);
     case 'push': {
       const all = [...(shown[0]?.split(',') ?? []), step.element];
       return { reply: String(all.length), writes: [held({ value: all.join() })] };
@@ -136,6 +155,23 @@ export function takeStep(step: Step, shown: readonly (string | null)[], isExpect
       return { reply: isLet ? '1' : '0', writes: [counted(shown[0]), isLet ? counted(shown[1]) : undefined] };
     }
   }
+}
+
+function takeParts(parts: readonly Part[], before: readonly (string | null)[]): Taken {
+  const writes: (Held | undefined)[] = [];
+  const results = parts.map(({ step, at }) => {
+    const shown = at.map((key) => (writes[key] === undefined ? before[key] : writes[key].value));
+    const taken = takeStep(step, shown);
+    for (const [i, one] of taken.writes.entries()) if (one !== undefined) writes[at[i]] = one;
+    return step.do === 'get' ? shown : taken.reply;
+  });
+  return { reply: JSON.stringify(results), writes };
+}
+
+/** Describes a step for people. */
+export function words(step: Step): string {
+  if (step.do !== 'all') return Object.values(step).join(' ');
+  return `(${step.parts.map((part) => `${words(part.step)} @${part.at}`).join('; ')})`;
 }
 
 /** Returns the value incremented by one, without expiry. An absent key counts as 0. */

@@ -1,8 +1,9 @@
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
 import { BUSY_TAGS } from '../faults/network-faults.js';
+import type { Flushes } from '../linearizability/flushes.js';
 import { type Event, History } from '../linearizability/history.js';
 import { linearize } from '../linearizability/linearize.js';
-import type { Step } from '../linearizability/step.js';
+import type { Part, Step } from '../linearizability/step.js';
 import type { SimRandom } from '../world/sim-random.js';
 
 export interface Key {
@@ -67,6 +68,15 @@ const WRITES = {
     (keys) => ({ step: { do: 'rename' }, keys: ofOneDb(keys) }),
     (keys) => ({ step: { do: 'copy' }, keys: keys.slice(0, 2) }),
   ],
+  // Most of these writes carry an older value on, so they would bring back a flushed one.
+  texts: [
+    (keys, text) => ({ step: { do: 'append', text }, keys: keys.slice(0, 1) }),
+    (keys, text) => ({ step: { do: 'append', text }, keys: keys.slice(0, 1) }),
+    (keys, text) => ({ step: { do: 'append', text }, keys: keys.slice(0, 1) }),
+    (keys, value) => ({ step: { do: 'set', value }, keys: keys.slice(0, 1) }),
+    (keys) => ({ step: { do: 'rename' }, keys: ofOneDb(keys) }),
+    (keys) => ({ step: { do: 'copy' }, keys: keys.slice(0, 2) }),
+  ],
   // Overwrites meet increments and conditional commands on the same keys.
   numbers: [
     (keys, _, random) => ({ step: { do: 'set', value: roundNumber(random) }, keys: keys.slice(0, 1) }),
@@ -116,6 +126,7 @@ export class SharedKeys {
     readonly kind: Kind,
     readonly usage: Usage,
     number: number,
+    private readonly flushes?: Flushes,
   ) {
     const tag = usage === 'one slot' ? BUSY_TAGS[number % BUSY_TAGS.length] : '';
     const stem = usage === 'tagged' ? `{${kind}${number}}` : `${tag}${kind}${number}.`;
@@ -123,7 +134,10 @@ export class SharedKeys {
       name: `${stem}${i}`,
       db: i === KEYS - 1 ? SECOND_DB : COMMANDS_DB,
     }));
-    this.history = new History(this.keys.map(({ name }) => name));
+    this.history = new History(
+      this.keys.map(({ name }) => name),
+      flushes?.turns,
+    );
   }
 
   get hasTag(): boolean {
@@ -145,15 +159,31 @@ export class SharedKeys {
     return { step: { do: 'get' }, keys: random.pick([keys, keys.slice(0, 1), ofOneDb(keys)]) };
   }
 
+  /** Returns a flush of these databases, as a step on the keys that it deletes here. */
+  flush(dbs: readonly number[]): Choice {
+    return { step: { do: 'flush' }, keys: this.keys.filter(({ db }) => dbs.includes(db)) };
+  }
+
+  /** Returns one step that runs the given ones in their order. */
+  together(choices: readonly Choice[]): Choice {
+    const { keys } = this;
+    const parts = choices.map(
+      (one): Part => ({ step: one.step, at: one.keys.map((key) => keys.indexOf(key)) }),
+    );
+    return { step: { do: 'all', parts }, keys };
+  }
+
   /**
    * Returns the violations in the history: duplicate increment or pop results, or a failed linearizability
    * check.
    */
   faults(): string[] {
-    const [name] = this.history.keys;
-    const { events } = this.history;
+    const { keys } = this.history;
+    const [name] = keys;
+    const dbs = this.keys.map(({ db }) => db);
+    const events = this.flushes?.mergedWith(this.history, dbs) ?? this.history.events;
     const counted = givenTwice(events, 'incr', ({ at, answer }) => `${answer!.reply} of key ${at}`);
-    if (counted !== undefined && this.kind === 'counters')
+    if (counted !== undefined && this.kind === 'counters' && this.flushes === undefined)
       return [`${name}: two increments got the reply ${counted}`];
     const popped = givenTwice(events, 'pop', ({ answer }) => answer!.reply);
     if (popped !== undefined) return [`${name}: ${popped} was popped twice`];
@@ -163,8 +193,8 @@ export class SharedKeys {
       ...one,
       answer: one.answer && { ...one.answer, connection: one.client },
     }));
-    if (linearize({ keys: this.history.keys, events: ordered }).kind === 'linearizable') return [];
-    const verdict = linearize(this.history, MOST_TRIES);
+    if (linearize({ keys, events: ordered }).kind === 'linearizable') return [];
+    const verdict = linearize({ keys, events }, MOST_TRIES);
     if (verdict.kind === 'anomaly') return [`${name} is not linearizable: ${verdict.why}`];
     if (verdict.kind === 'linearizable') return [];
     return [`${name}: no order of its steps was found in time, nor that there is none`];

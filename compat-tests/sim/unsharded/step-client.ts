@@ -1,7 +1,10 @@
 import { BusyClient, count, RETRY_MS, SURELY_NOT } from '../clients/client-habits.js';
 import { ClientLink, type Command, errorIn, type Reply } from '../commands/client-link.js';
 import { RECOVERS_MS } from '../faults/coordinator-faults.js';
+import type { Flushes, OpenFlush } from '../linearizability/flushes.js';
 import type { Answer } from '../linearizability/history.js';
+import { words } from '../linearizability/step.js';
+import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { Choice, SharedKeys } from './shared-keys.js';
 import {
@@ -30,6 +33,13 @@ export interface StepHabits {
   readonly hasQueuedScripts?: boolean;
   /** If true, some scripts run as long scripts. */
   readonly hasLongScripts?: boolean;
+  /** Makes some steps flushes. No other client may use the databases that they empty. */
+  readonly flushes?: {
+    /** Share of the steps. */
+    readonly chance: number;
+    /** What a flush may empty: one database with `FLUSHDB`, or several with `FLUSHALL`. */
+    readonly targets: readonly (readonly number[])[];
+  };
 }
 
 /** The state that all step clients of a run share. */
@@ -45,6 +55,7 @@ export interface Workbench {
   readonly unshardedSince: number | undefined;
   /** Whether a connection at a quorum level may get keys of several slots. */
   readonly needsUnsharded: boolean;
+  readonly flushes: Flushes | undefined;
 }
 
 /** A step that has been sent and awaits its reply. */
@@ -67,6 +78,12 @@ const WATCH_CHANCE = 0.25;
 const MOVE_CHANCE = 0.05;
 const QUEUED_CHANCE = 0.2;
 const LONG_CHANCE = 0.25;
+/** Share of an unsharded cluster's flushes that stand in a transaction or script. */
+const ENCLOSED_CHANCE = 0.5;
+/** Most steps before an enclosed flush, and after it. */
+const MOST_AROUND = 2;
+/** Share of the steps that repeat a failed flush, as its error advises. */
+const REPEAT_CHANCE = 0.3;
 /**
  * Order is not checked for steps sent within this time after a message went astray, in ms. The message may
  * still arrive or time out.
@@ -83,41 +100,51 @@ export class StepClient extends BusyClient {
   /** Number of steps whose replies were recorded in a history. */
   steps = 0;
   private link: ClientLink | undefined;
-  private isSerial = false;
+  protected isSerial = false;
+  /** If true, a connection that replaces a useless one has the same level. */
+  protected readonly keepsLevel: boolean = false;
   private connections = 0;
   private number = 0;
   private awaited = 0;
-  private hasFailed = false;
+  protected hasFailed = false;
 
   constructor(
     world: SimWorld,
     name: string,
-    private readonly bench: Workbench,
-    private readonly habits: StepHabits,
+    protected readonly bench: Workbench,
+    protected readonly habits: StepHabits,
   ) {
     super(world, name);
   }
 
   protected ask(): void {
-    const { random, queue } = this.world;
+    const { random, missedFlush } = this.world;
     if (this.link?.isOpen !== true || random.chance(this.hasFailed ? 0.3 : MOVE_CHANCE)) this.connect();
+    if (missedFlush?.isQuiet) this.next(RETRY_MS);
+    else this.begin(() => this.sendChunks(1 + random.below(MOST_CHUNKS)));
+  }
+
+  /** Begins a pipeline, if the connection can be used. `send` sends its steps, and then calls `answered`. */
+  protected begin(send: (object: SharedKeys) => void): void {
+    const { queue } = this.world;
     this.hasFailed = false;
     const fitsMode = this.isSerial || !this.bench.needsUnsharded || this.modeCheck()();
     const usable = this.node.instance?.node.ready === true && fitsMode;
-    if (!usable || this.bench.pick(this.isSerial) === undefined) {
-      this.connect();
+    const object = usable ? this.bench.pick(this.isSerial) : undefined;
+    if (object === undefined) {
+      this.connect(undefined, this.keepsLevel ? this.isSerial : undefined);
       return this.next(RETRY_MS);
     }
     this.open = { what: () => 'a pipeline of steps', node: this.node.address, at: queue.now };
     this.awaited++;
-    this.sendChunks(1 + random.below(MOST_CHUNKS));
+    send(object);
   }
 
-  private connect(): void {
+  protected connect(node?: SimNode, isSerial?: boolean): void {
     const { random, nodes } = this.world;
     this.link?.close();
-    this.node = random.pick(nodes);
-    this.isSerial = this.bench.pick(false) === undefined || random.chance(SERIAL_CHANCE);
+    this.node = node ?? random.pick(nodes);
+    this.isSerial = isSerial ?? (this.bench.pick(false) === undefined || random.chance(SERIAL_CHANCE));
     const isAll = this.habits.replyWithinMs === undefined && random.chance(ALL_CHANCE);
     this.link = new ClientLink(this.node, this.isSerial ? 'SERIAL' : isAll ? 'ALL' : 'QUORUM');
     this.connections++;
@@ -130,7 +157,8 @@ export class StepClient extends BusyClient {
       void queue.after(this.habits.gapMs * random.next() ** 3, () => this.sendChunks(left - 1));
     let object = this.bench.pick(this.isSerial);
     for (let steps = 1 + random.below(this.habits.depth); steps > 0 && object !== undefined; steps--) {
-      const choice = object.choose(`${this.name}.${++this.number}`, random);
+      this.maybeFlush(object);
+      const choice = this.choose(object);
       if (choice.step.do === 'pay' && random.chance(WATCH_CHANCE))
         return this.watch(object, choice, choice.step.amount, goOn);
       this.take(object, choice);
@@ -139,7 +167,33 @@ export class StepClient extends BusyClient {
     goOn();
   }
 
-  private take(object: SharedKeys, choice: Choice): void {
+  protected choose(object: SharedKeys): Choice {
+    return object.choose(`${this.name}.${++this.number}`, this.world.random);
+  }
+
+  private maybeFlush(object: SharedKeys): void {
+    if (this.bench.flushes === undefined) return;
+    const { random } = this.world;
+    const { chance, targets } = this.habits.flushes!;
+    const { unsettled, isTooDoubtful } = this.bench.flushes;
+    if (unsettled === undefined ? !isTooDoubtful && random.chance(chance) : random.chance(REPEAT_CHANCE))
+      this.flush(object, unsettled ?? random.pick(targets));
+  }
+
+  /** Sends a flush. In an unsharded cluster it may be one step with reads and writes of `object`. */
+  protected flush(object: SharedKeys, dbs: readonly number[]): void {
+    const { random } = this.world;
+    const flushes = this.bench.flushes!;
+    const some = (): Choice[] =>
+      Array.from({ length: random.below(MOST_AROUND + 1) }, () => this.choose(object));
+    const isEnclosed = this.modeCheck()() && random.chance(ENCLOSED_CHANCE);
+    const choice = isEnclosed
+      ? object.together([...some(), object.flush(dbs), ...some()])
+      : object.flush(dbs);
+    this.take(object, choice, flushes.ask(this.name, dbs, isEnclosed ? object.history : undefined));
+  }
+
+  protected take(object: SharedKeys, choice: Choice, flush?: OpenFlush): void {
     const { random } = this.world;
     const { step, keys } = choice;
     const calls = callsOf(object, choice);
@@ -150,12 +204,14 @@ export class StepClient extends BusyClient {
     const isLong = isScript && this.habits.hasLongScripts && random.chance(LONG_CHANCE);
     const isQueued = isScript && this.habits.hasQueuedScripts && random.chance(QUEUED_CHANCE);
     const how = `${isQueued ? 'queued ' : ''}${isLong ? 'long ' : ''}${way}`;
-    this.send(object, choice, how, sendingOf(way, calls, keys, random, { isLong, isQueued }), (results) => {
+    const sending = sendingOf(way, calls, keys, random, { isLong, isQueued });
+    const answerTo = (results: readonly Reply[]): Answer | undefined => {
       // A blocking pop that timed out does not prove that the list was empty: it may have waited behind
       // another client, which then did not take its element.
       const isVain = way === 'blocking command' && results[0] === null;
       return isFresh() && !isVain ? answerOf(object, step, results) : undefined;
-    });
+    };
+    this.send(object, choice, how, sending, answerTo, flush);
   }
 
   /**
@@ -194,24 +250,29 @@ export class StepClient extends BusyClient {
     way: string,
     { commands, replyIn, resultsIn }: Sending,
     answerTo: (results: readonly Reply[]) => Answer | undefined,
+    flush?: OpenFlush,
   ): void {
     const { world, name } = this;
     const keys = choice.keys.map((key) => key.name);
-    const text = `${Object.values(choice.step).join(' ')} ${keys.join(' ')} by ${way}`;
+    const text = `${words(choice.step)} ${keys.join(' ')} by ${way}`;
     const sent: Sent = { object, choice, text, at: world.queue.now, isUnsharded: this.modeCheck() };
-    const open = object.history.ask(name, choice.step, keys);
-    world.tell(`${name} sends to ${this.node.address}: ${text}`, object.history.keys);
+    // A lone flush reaches every history through `Flushes`.
+    const open = choice.step.do === 'flush' ? undefined : object.history.ask(name, choice.step, keys);
+    const concerned = flush === undefined ? object.history.keys : undefined;
+    world.tell(`${name} sends to ${this.node.address}: ${text}`, concerned);
     this.awaited++;
     this.link!.send(commands, (replies) => {
       const reply = replyIn(replies);
-      world.tell(`${name} gets for ${text}: ${reply}`, object.history.keys);
+      world.tell(`${name} gets for ${text}: ${reply}`, concerned);
       const error = errorIn(reply);
       const failure = error === NO_SUCH_KEY ? undefined : error;
       this.checkPromptness(sent, failure);
-      if (failure !== undefined) {
-        if (this.isRefusal(sent, failure, reply)) open.notApplied();
-        else object.inDoubt++;
-      } else if (!object.isClosed) {
+      const isRefused = failure !== undefined && this.isRefusal(sent, failure, reply);
+      if (flush !== undefined) this.endFlush(flush, sent, failure, isRefused);
+      if (open === undefined) return this.answered();
+      if (isRefused) open.notApplied();
+      else if (failure !== undefined) object.inDoubt++;
+      else if (!object.isClosed) {
         const answer = reply === null && way === 'watch' ? undefined : answerTo(resultsIn(reply));
         if (answer === undefined) open.notApplied();
         else {
@@ -221,6 +282,18 @@ export class StepClient extends BusyClient {
       }
       this.answered();
     });
+  }
+
+  private endFlush(flush: OpenFlush, sent: Sent, failure: string | undefined, isRefused: boolean): void {
+    const isEnclosed = sent.choice.step.do === 'all';
+    const isStep = isEnclosed || sent.isUnsharded();
+    const outcome = isRefused ? 'refused' : failure === undefined ? 'done' : 'in doubt';
+    count(
+      this.world.struck,
+      `flush ${isEnclosed ? 'within a step' : isStep ? 'as a step' : 'by a cut'}: ${outcome}`,
+    );
+    if (isRefused) flush.notApplied();
+    else flush.ended({ isDone: failure === undefined, isStep, connection: this.connectionOf(sent) });
   }
 
   /**
@@ -254,9 +327,12 @@ export class StepClient extends BusyClient {
    * Returns the name of the connection whose order the step must keep, or undefined if no order is
    * guaranteed. Order requires messages in TCP order, and keys that share a register.
    */
-  private orderOf({ object, at, isUnsharded }: Sent): string | undefined {
-    if (this.world.network.strayedAt > at - STRAYS_MS) return undefined;
-    return object.hasTag || isUnsharded() ? `${this.name} ${this.connections}` : undefined;
+  private orderOf(sent: Sent): string | undefined {
+    return sent.object.hasTag || sent.isUnsharded() ? this.connectionOf(sent) : undefined;
+  }
+
+  private connectionOf({ at }: Sent): string | undefined {
+    return this.world.network.strayedAt > at - STRAYS_MS ? undefined : `${this.name} ${this.connections}`;
   }
 
   /**
@@ -295,7 +371,7 @@ export class StepClient extends BusyClient {
     );
   }
 
-  private answered(): void {
+  protected answered(): void {
     if (--this.awaited > 0) return;
     this.world.queue.defer(() => this.next(this.hasFailed ? RETRY_MS : this.habits.thinkMs));
   }

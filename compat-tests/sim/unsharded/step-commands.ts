@@ -2,7 +2,7 @@ import type { Command, Reply } from '../commands/client-link.js';
 import { LONG_SCRIPT, SCRIPT } from '../commands/long-scripts.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import type { Answer } from '../linearizability/history.js';
-import type { Step } from '../linearizability/step.js';
+import type { Part, Step } from '../linearizability/step.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { Choice, Key, SharedKeys } from './shared-keys.js';
 
@@ -35,7 +35,8 @@ const BLOCKS = '0.05';
 /** The only error that Redis itself would return for any of these steps. */
 export const NO_SUCH_KEY = 'ERR no such key';
 
-export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[] {
+export function callsOf(object: SharedKeys, { step, keys }: Choice): Call[] {
+  const { hasLists } = object;
   const [first, second] = keys;
   const names = keys.map(({ name }) => name);
   const isOneDb = keys.length > 1 && keys.every(({ db }) => db === first.db);
@@ -66,6 +67,12 @@ export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[
       return [on(first, 'COPY', second.name, 'DB', String(second.db), 'REPLACE')];
     case 'incr':
       return [on(first, 'INCR')];
+    case 'append':
+      return [on(first, 'APPEND', step.text)];
+    case 'flush':
+      return [{ db: first.db, command: [keys.every(({ db }) => db === first.db) ? 'FLUSHDB' : 'FLUSHALL'] }];
+    case 'all':
+      return step.parts.flatMap((part) => callsOf(object, choiceOf(part, keys)));
     case 'pay':
       return [on(first, 'DECRBY', String(step.amount)), on(second, 'INCRBY', String(step.amount))];
     case 'push':
@@ -79,13 +86,19 @@ export function callsOf({ hasLists }: SharedKeys, { step, keys }: Choice): Call[
   }
 }
 
+function choiceOf({ step, at }: Part, keys: readonly Key[]): Choice {
+  return { step, keys: at.map((i) => keys[i]) };
+}
+
 /**
  * Returns the ways to send the calls so that they run as one atomic step. Repeated entries are chosen more
  * often.
  */
 export function waysOf({ usage }: SharedKeys, { step, keys }: Choice, calls: readonly Call[]): Way[] {
   // `RENAME` is never scripted, because its error for a missing key would abort the script.
-  const scripts: Way[] = step.do === 'rename' ? [] : ['script'];
+  const scripts: Way[] = calls.some(({ command }) => command[0] === 'RENAME') ? [] : ['script'];
+  if (step.do === 'flush') return ['command'];
+  if (step.do === 'all') return ['transaction', ...scripts];
   if (step.do === 'get') scripts.push('read-only script');
   const alone: Way[] = calls.length === 1 ? ['command', 'command', 'command'] : [];
   if (step.do === 'pop' || step.do === 'move') alone.push('blocking command');
@@ -143,7 +156,16 @@ export function selecting(calls: readonly Call[]): Command[] {
 }
 
 /** Converts the replies to a step's calls into the result format of the model (`linearizability/step.ts`). */
-export function answerOf({ hasLists }: SharedKeys, step: Step, results: readonly Reply[]): Answer {
+export function answerOf(object: SharedKeys, step: Step, results: readonly Reply[]): Answer {
+  const { hasLists, keys } = object;
+  if (step.do === 'all') {
+    const left = [...results];
+    const answers = step.parts.map((part) =>
+      answerOf(object, part.step, left.splice(0, callsOf(object, choiceOf(part, keys)).length)),
+    );
+    const isRead = (i: number): boolean => step.parts[i].step.do === 'get';
+    return { reply: JSON.stringify(answers.map(({ reply, saw }, i) => (isRead(i) ? saw : reply))) };
+  }
   if (step.do === 'get') {
     const values = hasLists ? results.map((list) => String(list) || null) : results.flat();
     return { reply: '', saw: values as (string | null)[] };

@@ -1,5 +1,7 @@
 import type { RingState } from '../../../cluster/ring/ring-state.js';
 import { ClientLink, errorIn, type Reply } from '../commands/client-link.js';
+import { FlushWitness } from '../flushes/flush-witness.js';
+import { Flushes } from '../linearizability/flushes.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Choice, KINDS, type Kind, SharedKeys, type Usage } from './shared-keys.js';
 import { StepClient, type StepHabits, type Workbench } from './step-client.js';
@@ -27,6 +29,7 @@ const BETWEEN_TRIES_MS = 3000;
 /** Clients whose steps span slots and databases, and the linearizability check of their histories. */
 export class StepWorkload implements Workbench {
   readonly clients: readonly StepClient[];
+  readonly flushes: Flushes | undefined;
   unshardedSince: number | undefined;
   private readonly objects: SharedKeys[] = [];
   private readonly inUse = new Map<string, SharedKeys>();
@@ -35,9 +38,13 @@ export class StepWorkload implements Workbench {
     private readonly world: SimWorld,
     private readonly plan: StepPlan,
   ) {
+    this.flushes = plan.flushes && new Flushes();
     this.follow(world.rings.latest!);
     world.rings.listeners.add(() => this.follow(world.rings.latest!));
-    this.clients = Array.from({ length: plan.clients }, (_, i) => new StepClient(world, `u${i}`, this, plan));
+    this.clients = [
+      ...Array.from({ length: plan.clients }, (_, i) => new StepClient(world, `u${i}`, this, plan)),
+      ...(plan.flushes === undefined ? [] : [new FlushWitness(world, 'witness', this, plan)]),
+    ];
   }
 
   get steps(): number {
@@ -58,7 +65,7 @@ export class StepWorkload implements Workbench {
     const place = `${usage} ${kind} ${random.chance(QUIET_CHANCE)}`;
     const known = this.inUse.get(place);
     if (known?.isInUse && !random.chance(NEW_CHANCE)) return known;
-    const made = new SharedKeys(kind, usage, this.objects.length);
+    const made = new SharedKeys(kind, usage, this.objects.length, this.flushes);
     this.objects.push(made);
     this.inUse.set(place, made);
     return made;

@@ -25,7 +25,7 @@ import { contextOf, dotOf, NOTHING_SEEN, type Sight, sightOf } from '../checks/s
 import type { Answer } from '../linearizability/history.js';
 import { type Step, takeStep } from '../linearizability/step.js';
 
-type FullAnswer = Required<Omit<Answer, 'connection'>>;
+type FullAnswer = Required<Omit<Answer, 'connection' | 'isUnjudged'>>;
 
 /**
  * The kinds of request that a simulated client can send. `flush`, `scan` and `size` apply to the whole

@@ -2,6 +2,7 @@ import {
   BUSY_FAULTS,
   COORDINATOR_FAULTS,
   FAULTS,
+  FLUSH_FAULTS,
   FORWARD_FAULTS,
   HANDOVER_FAULTS,
   LOG_FAULTS,
@@ -29,7 +30,7 @@ export interface Troubles {
    */
   readonly length?: number;
   /** The name of one of `faults` that strikes as soon as fault injection starts. */
-  readonly first?: string;
+  readonly first?: string | undefined;
 }
 
 /** Injects random faults until it is stopped. */
@@ -56,6 +57,7 @@ export class SimChaos {
         HANDOVER_FAULTS,
         FORWARD_FAULTS,
         COORDINATOR_FAULTS,
+        FLUSH_FAULTS,
         BUSY_FAULTS,
         OUTAGE_FAULTS,
         TIME_SOURCE_FAULTS,

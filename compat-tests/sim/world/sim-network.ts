@@ -149,6 +149,18 @@ export class SimNetwork {
     }
   }
 
+  /** Makes the process at one address close its connections to another. */
+  drop(at: string, to: string): void {
+    for (const connection of [...this.connections])
+      for (const end of connection.ends)
+        if (
+          end.transport.address === at &&
+          connection.other(end).transport.address === to &&
+          !end.transport.frozen
+        )
+          this.close(connection, end, 'connection reset');
+  }
+
   /** Closes a dead process's connections. Its peers are notified, unless the whole machine has failed. */
   died(transport: Endpoint, withMachine: boolean): void {
     for (const connection of this.connections) {

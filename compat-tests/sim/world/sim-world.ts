@@ -29,6 +29,15 @@ const HELD_BACK_MS = 90;
  */
 const AFTER_STRAYS_MS = 30_000;
 
+/** A fault that makes a leader miss a flush. */
+export interface MissedFlush {
+  /** If true, only `FlushWitness` sends steps. Other writes would block the leader, or beat its proposal. */
+  readonly isQuiet: boolean;
+  /** Strikes the leader of the key, and returns it. Returns undefined if the fault is called off. */
+  strike(key: string): SimNode | undefined;
+  endSoon(): void;
+}
+
 export interface WorldOptions {
   /** The key whose timeline is recorded. */
   readonly traced?: string;
@@ -86,11 +95,8 @@ export class SimWorld {
   calm = true;
   /** Factor for the duration of faults. */
   faultLength = 1;
-  /**
-   * The number of flushes in progress, and the simulated time at which the last one ended, successful or not
-   * (-1 if none).
-   */
-  readonly flushes = { underWay: 0, lastEnd: -1 };
+  /** Set during each of `flushFaults`. */
+  missedFlush: MissedFlush | undefined;
   private readonly budget: LossBudget;
   private isFounded = false;
   private readonly logsMatter: boolean;
@@ -144,7 +150,6 @@ export class SimWorld {
     this.timeline = traced === undefined ? undefined : new Timeline(traced, () => queue.now);
     this.checker = new Checker({
       now: () => queue.now,
-      lastFlush: () => (this.flushes.underWay > 0 ? queue.now : this.flushes.lastEnd),
       flushed: (hlc) => this.nodes.some(({ instance }) => instance?.hasFlushed(hlc)),
       hasExpired: (expireAt) => expireAt <= WORLD_BEGINS + queue.now + this.mostAheadMs,
       timeOf: (hlc) => hlcToMs(hlc) - WORLD_BEGINS,
