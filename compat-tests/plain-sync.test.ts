@@ -62,14 +62,13 @@ it('redis-cli --replica gets the writes, and counts as having acknowledged them'
   await becomes(follower, ['INFO', 'replication'], /psync_replicas:1\r\npsync_lag_bytes:0\r/);
 });
 
-it('redis-cli --cluster backup gets all keys from each node on the port for cluster clients', async () => {
+it('redis-cli --cluster backup gets all keys from the one master on the port for cluster clients', async () => {
   const [, port] = await follower.process.says(/"port":(\d+)[^\n]*cluster clients are served/);
   const tool = new TestProcess('redis-cli', ['--cluster', 'backup', `127.0.0.1:${port}`, folder.path]);
   expect(await tool.ended(), tool.output).toBe(0);
   const files = readdirSync(folder.path).filter((name) => name.endsWith('.rdb'));
-  expect(files).toHaveLength(3);
-  for (const file of files)
-    expect(String(execFileSync('redis-check-rdb', [join(folder.path, file)]))).toContain('2 keys read');
+  expect(files).toHaveLength(1);
+  expect(String(execFileSync('redis-check-rdb', [join(folder.path, files[0])]))).toContain('2 keys read');
   const refused = ask({ port: Number(port) }, 'PSYNC ? -1');
   await until(() => refused.text.includes('ordinary port'));
 });
