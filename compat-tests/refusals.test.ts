@@ -100,9 +100,9 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
 
   it.each<[string, string[][], RegExp]>([
     [
-      'a flush',
-      [script(`redis.call('flushall')`)],
-      /FLUSHALL.* not allowed from script; nothing was applied/,
+      'a swap of databases',
+      [script(`redis.call('swapdb', 0, 1)`)],
+      /SWAPDB is not allowed from script; nothing was applied/,
     ],
     [
       'a count',

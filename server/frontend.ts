@@ -174,6 +174,7 @@ export class Frontend {
     const { cluster, settings, saved } = this.host;
     const { node, store } = cluster;
     return new Databases(settings.values.databases, saved.databases, cluster.keyspace, {
+      flush: (db, done) => cluster.flushing.flush(db, done),
       maySwap: () => node.ready && node.topology.alone && !cluster.ring.isChanging,
       whenCurrent: (run) => cluster.registers.whenCurrent(run),
       missing: () => (node.ready ? null : this.executor.formingText),

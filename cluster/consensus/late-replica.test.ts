@@ -27,10 +27,7 @@ beforeEach(() => {
     operation.wrote = true;
   });
   const request = bench.asked(put);
-  const promise = { vote: 'yes', promised: { round: 1, proposer: '' } } as const;
-  const asked = [{ db: 0, key: KEY, a: 0, b: 0 }];
-  bench.theirs.sendPromise(1, request, promise, [], asked, [bench.loaded(KEY)]);
-  bench.take(1, Message.Promise, bench.written());
+  bench.take(1, Message.Promise, bench.promise(request, [bench.loaded(KEY)]));
   bench.settle();
   const round = bench.sent(Message.Accept)[0].body.readUInt32BE(0);
   bench.theirs.sendVote(1, round, { vote: 'yes', promised: NO_BALLOT });
@@ -42,7 +39,8 @@ it('a replica that has not accepted a chosen proposal is sent its records', () =
   ticks(2);
   expect(bench.spread).toEqual([]);
   ticks(10);
-  expect(bench.spread).toEqual(['v']);
+  // The second is the chain key.
+  expect(bench.spread).toEqual(['v', '']);
 });
 
 it("a late replica is sent the chosen records even if the leader's first disk write failed", () => {

@@ -40,12 +40,8 @@ beforeEach(() => {
 
 /** Both other replicas answer that they hold what this one does. */
 function promised(request: number, keys: readonly string[]): void {
-  const asked = keys.map((key) => ({ db: 0, key, a: 0, b: 0 }));
   const entries = keys.map((key) => bench.store.peek(0, key)!);
-  for (const peer of [1, 2]) {
-    bench.theirs.sendPromise(peer, request, { vote: 'yes', promised: NO_BALLOT }, [], asked, entries);
-    bench.take(peer, Message.Promise, bench.written());
-  }
+  for (const peer of [1, 2]) bench.take(peer, Message.Promise, bench.promise(request, entries));
 }
 
 /** The group that carries it will fail. */

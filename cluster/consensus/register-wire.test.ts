@@ -158,7 +158,6 @@ describe('an incoming register message', () => {
     question = bench.asked(operation);
   });
 
-  const entryA = () => [{ db: 0, key: A, a: 0, b: 0 }];
   function prepare(): Buffer {
     bench.theirs.sendPrepare(0, 1, {
       request: 9,
@@ -176,9 +175,7 @@ describe('an incoming register message', () => {
   function promise(
     proposals: Proposal[] = [bench.others.proposal(ballot(1), bench.others.key(B, 7))],
   ): Buffer {
-    const entry = bench.loaded('{t}a');
-    bench.theirs.sendPromise(0, question, { ...YES, promised: ballot(1, '0') }, proposals, entryA(), [entry]);
-    return bench.written();
+    return bench.promise(question, [bench.loaded(A)], proposals);
   }
   /** The operation's round is proposed; returns its number. */
   function proposed(): number {

@@ -4,6 +4,7 @@ import { type KeyRecord, STRING } from '../../storage/values/record.js';
 import { type WriterTable, writerId } from '../../storage/values/writers.js';
 import { type Ballot, proposerName } from '../paxos/ballot.js';
 import { slotOf } from '../ring/slot.js';
+import { FlushMarks, type MarkKeeper } from '../versions/flush-marks.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { serialNameOf } from '../versions/serial-writers.js';
 import { supersede } from '../versions/version.js';
@@ -20,9 +21,22 @@ export function ballot(round: number, digit = 'b', life = 1): Ballot {
   return { round, proposer: proposerName(digit.repeat(32), life) };
 }
 
+/** The marks of a node that hears of a flush only through its store. */
+export function marksOfStore(store: RecordStore): MarkKeeper {
+  return {
+    own: new FlushMarks(1),
+    newMark: () => undefined,
+    adopt: () => {},
+    heardUpTo: (db) => store.flushedUpTo(db),
+    hasRefused: () => false,
+    noteBlindWrite: () => {},
+  };
+}
+
 /** One node's part as an acceptor: its disk and its turns move only when told. */
 export class AcceptorBench {
   readonly store: RecordStore;
+  readonly marks: MarkKeeper;
   readonly writers: WriterTable;
   /** The serial names of two other nodes. */
   readonly serial: number;
@@ -42,12 +56,13 @@ export class AcceptorBench {
   constructor(readonly disk = new ReplicaStoreBench()) {
     const { store, writers } = disk;
     this.store = store;
+    this.marks = marksOfStore(store);
     this.writers = writers;
     this.serial = this.serialWriter('b');
     this.otherSerial = this.serialWriter('c');
     this.plain = writers.index(writerId('d'.repeat(32), 0));
     this.held = new PendingProposals(
-      store,
+      this,
       () => this.elapsed,
       ({ keys }, outcome) => void this.outcomes.push(`${keys[0].key} ${outcome}`),
       ({ key }) => void this.spread.push(key),

@@ -9,7 +9,7 @@ import {
   testContext,
   testProgress,
 } from '../kit.test-support.js';
-import { proposerName } from '../paxos/ballot.js';
+import { NO_BALLOT, proposerName } from '../paxos/ballot.js';
 import { Operation, type Request, type Route } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
@@ -19,6 +19,7 @@ import { Message } from '../rpc/messages.js';
 import { FlushMarks } from '../versions/flush-marks.js';
 import { HybridClock } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
+import type { Proposal } from './proposal.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';
 import { Registers } from './registers.js';
@@ -64,6 +65,7 @@ export function operationOf(request: Request): Operation {
     hold: () => () => {},
     ended: () => {},
     replace: () => {},
+    raiseMarks: () => {},
   });
 }
 
@@ -98,6 +100,7 @@ export class RegistersBench {
         log: logTo(this.warnings),
       }),
       hlc: this.hlc,
+      marks: this.others.marks,
       names: new SerialNames(this.others.serial, () => this.others.otherSerial),
       proposer: proposerName('0'.repeat(32), 1),
       copies: { pull: () => {}, offer: () => {} },
@@ -159,6 +162,14 @@ export class RegistersBench {
     this.begin(request);
     this.settle();
     return this.sent(Message.Prepare)[0].body.readUInt32BE(0);
+  }
+
+  /** Writes a peer's yes to a leader's first question: for these records, and for the slot's chain keys. */
+  promise(request: number, entries: readonly RecordEntry[], proposals: readonly Proposal[] = []): Buffer {
+    const told = [...entries, { record: null, hash: 0 }, { record: null, hash: 0 }];
+    const asked = told.map(() => ({ db: 0, key: '', a: 0, b: 0 }));
+    this.theirs.sendPromise(0, request, { vote: 'yes', promised: NO_BALLOT }, proposals, asked, told);
+    return this.written();
   }
 
   loaded(key: string): RecordEntry {

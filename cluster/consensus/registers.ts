@@ -94,7 +94,7 @@ export class Registers implements SerialOperations {
     const { store, clock, saved } = options;
     this.wire = new RegisterWire(options.transport, store);
     this.held = new PendingProposals(
-      store,
+      options,
       () => clock.elapsed(),
       (proposal, outcome) => this.resolved(proposal, outcome),
       options.spread,
@@ -196,6 +196,10 @@ export class Registers implements SerialOperations {
   write(index: number, record: KeyRecord): void {
     countWork();
     this.running!.write(index, record);
+  }
+
+  raiseMarks(marks: readonly number[]): void {
+    this.running!.written.flush(marks);
   }
 
   reach(_: Operation, db: number, slot: number, key: string): boolean {
@@ -359,7 +363,7 @@ export class Registers implements SerialOperations {
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.group, question.entries, question.rebuild);
     if (answer === undefined) return false;
-    if (admitsStamps(this.options, answer.proposals, answer.records))
+    if (!this.options.marks.hasRefused(peer) && admitsStamps(this.options, answer.proposals, answer.records))
       question.answered(peer, request, answer);
     else question.answered(peer, request, { ...answer, vote: 'none', proposals: [], records: [] });
     return true;
@@ -405,7 +409,6 @@ export class Registers implements SerialOperations {
   }
 
   private resolved(proposal: Proposal, outcome: Outcome): void {
-    if (outcome === 'flushed') return this.leaders.get(proposal.slot)?.flushed(proposal);
     const chosen = outcome === 'chosen';
     if (!chosen) this.counters.orphans++;
     if (!chosen) this.options.names.orphaned(proposal.keys);

@@ -29,18 +29,7 @@ function replicasAre(...members: readonly number[]): void {
  */
 function propose(): void {
   const request = bench.asked(operation);
-  for (const peer of [1, 2]) {
-    const asked = { vote: 'yes', promised: { round: 1, proposer: '' } } as const;
-    bench.theirs.sendPromise(
-      peer,
-      request,
-      asked,
-      [],
-      [{ db: 0, key: KEY, a: 0, b: 0 }],
-      [bench.loaded(KEY)],
-    );
-    bench.take(peer, Message.Promise, bench.written());
-  }
+  for (const peer of [1, 2]) bench.take(peer, Message.Promise, bench.promise(request, [bench.loaded(KEY)]));
   bench.settle();
 }
 

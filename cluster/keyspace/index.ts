@@ -1,7 +1,7 @@
-// Operations on all keys of the cluster: scanning, counting and flushing.
+// Operations on all keys of the cluster: scanning and counting.
 
-export { FLUSH_ROW } from './flushing.js';
 export { ClusterKeyspace, cursorAt } from './keyspace.js';
+export { numbers, parse } from './keyspace-questions.js';
 export type { ScanFilter } from './listed-scan.js';
 export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';

@@ -17,14 +17,12 @@ const ASK_AGAIN_MS = 50;
 const LONG_KEYS = 16 * 1024 * 1024;
 
 /**
- * The wire numbers of queries about the whole keyspace. They must never change. `member-loads.ts` uses 5, and
- * `facts/` uses 30 and 31.
+ * The wire numbers of queries about the whole keyspace. They must never change. Other components have the
+ * numbers in between (`node/queries.ts`).
  */
 export const Query = {
   Scan: 1,
   Size: 2,
-  Clock: 3,
-  Flush: 4,
   /**
    * `ScanAnyway` and `SizeAnyway` make a node answer even though it is still filling its disk. They are used
    * when no other replica is available.
@@ -33,13 +31,6 @@ export const Query = {
   SizeAnyway: 7,
   /** Scans a list of slots that need not be adjacent. */
   ScanSlots: 8,
-  /**
-   * Like `Flush`, for a node that paused its writes when it reported its clock. `calls.ts` uses 9, and
-   * `handover.ts` uses 11.
-   */
-  FlushPaused: 10,
-  /** Asks whether the named flush is still running. An older node sends an empty answer, which means no. */
-  FlushUnderWay: 22,
   /** `CoordinatorScan` and `CoordinatorSize` ask the coordinator of an unsharded cluster about all slots. */
   CoordinatorScan: 20,
   CoordinatorSize: 21,

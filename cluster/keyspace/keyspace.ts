@@ -2,13 +2,10 @@ import type { LiveCounts } from '../../storage/indexes/index.js';
 import { HASHES, type RecordStore } from '../../storage/records/index.js';
 import { fnv1a, SLOTS, type VersionType } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import type { WritePause } from '../replication/index.js';
 import { NOBODY, slotOf, type Topology } from '../ring/index.js';
 import { type CallDone, type Peers, SELF } from '../rpc/index.js';
-import type { FlushMarks, HybridClock } from '../versions/index.js';
 import { CoordinatorWalks } from './coordinator-walks.js';
 import { ExpiredKeys } from './expired-keys.js';
-import { Flushing } from './flushing.js';
 import {
   askAgain,
   FILLING,
@@ -45,14 +42,11 @@ export function cursorAt(key: string): number {
   return slotOf(key) * HASHES + fnv1a(key);
 }
 
-/** The local state that keyspace operations read and modify. */
+/** The local state that keyspace operations read. */
 export interface KeyspaceRecords {
   readonly store: RecordStore;
   readonly counts: LiveCounts;
-  readonly marks: FlushMarks;
-  readonly hlc: HybridClock;
   readonly recounter: Counted;
-  readonly pause: WritePause;
   readonly parts: KeyspaceParts;
 }
 
@@ -63,23 +57,14 @@ interface KeyspaceParts {
   readonly sweeper: { readonly unsweptFrom: number };
 }
 
-/** Receives the events of keyspace operations that other parts of the node must handle. */
-export interface KeyspaceListener {
-  /** Called with the flushed databases, so that their records get deleted and their key counts reset. */
-  flushed(dbs: readonly number[]): void;
-  /** Called when a scan of this node's rows fails with a disk error. */
-  unreadable(error: Error): void;
-}
-
 /**
- * Scans, counts and flushes the keys of the whole cluster from any node. Each slot is read locally if this
+ * Scans and counts the keys of the whole cluster from any node. Each slot is read locally if this
  * node is a replica, and otherwise from its first live replica. A replica that is still filling a new disk
  * (`healing/filling.ts`) is the last resort. The result misses keys that the chosen replica lacks, so a
  * replica that is known to be stale is passed over. An unsharded cluster asks its coordinator first.
  */
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
-  private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly walks: CoordinatorWalks;
   private readonly stale: StaleReplicas;
@@ -87,22 +72,18 @@ export class ClusterKeyspace implements NodePart {
 
   constructor(
     private readonly node: Peers,
-    { store, counts, marks, hlc, recounter, pause, parts }: KeyspaceRecords,
+    { store, counts, recounter, parts }: KeyspaceRecords,
     private readonly context: Pick<NodeContext, 'clock' | 'random' | 'progress'>,
-    listener: KeyspaceListener,
-    databases: number,
+    /** Called when a scan of this node's rows fails with a disk error. */
+    unreadable: (error: Error) => void,
     byPolicy?: ShownByPolicy,
   ) {
     const { clock } = context;
     const expired = new ExpiredKeys(store, counts, () => parts.sweeper.unsweptFrom);
     this.stale = new StaleReplicas(() => parts.gossip);
     this.parts = parts;
-    this.local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, (error) =>
-      listener.unreadable(error),
-    );
+    this.local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, unreadable);
     this.walks = new CoordinatorWalks(node, this.local, () => parts.registers.isCaughtUp, this.stale);
-    const flushed = (dbs: readonly number[]): void => listener.flushed(dbs);
-    this.flushing = new Flushing(node, store, marks, clock, hlc, databases, pause, flushed);
   }
 
   /**
@@ -346,10 +327,6 @@ export class ClusterKeyspace implements NodePart {
     pickFrom(start, true);
   }
 
-  flush(db: number | undefined, done: (f: Failure) => void): void {
-    this.flushing.flush(db, done);
-  }
-
   /** Answers a keyspace query from another node. */
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
     const run = (): void => this.answerNow(kind, payload, reply);
@@ -390,27 +367,13 @@ export class ClusterKeyspace implements NodePart {
       this.walks.answerScan(payload, reply);
     } else if (kind === Query.CoordinatorSize) {
       this.walks.answerSize(payload, ALL_SLOTS, reply);
-    } else if (kind === Query.Clock) {
-      reply(this.flushing.tellClock(payload));
-    } else if (kind === Query.FlushUnderWay) {
-      reply(this.flushing.isUnderWay(payload) ? '1' : '0');
-    } else if (kind === Query.Flush) {
-      this.flushing.raise(numbers(payload), (failure) => reply(failure === null ? '1' : '0'));
-    } else if (kind === Query.FlushPaused) {
-      const [name, marks] = payload.split(' ');
-      this.flushing.raisePaused(name, numbers(marks), (failure) => reply(failure === null ? '1' : '0'));
     } else {
       reply('');
     }
   }
 
-  sendFirst(peer: number): void {
-    this.flushing.spreader.peerUp(peer);
-  }
-
-  tick(_: number, elapsedMs: number): void {
+  tick(): void {
     this.stale.refresh(this.node.topology);
-    this.flushing.spreader.tick(elapsedMs);
   }
 
   /**

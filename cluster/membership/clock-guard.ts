@@ -25,6 +25,8 @@ export class ClockGuard {
   private readonly agreeing = new Set<string>();
   /** Addresses of the nodes whose clocks were found to be off before the local clock was last set. */
   private readonly foundBefore = new Set<string>();
+  /** For each admitted node, the least by which its clock is ahead, in ms. It is negative for most. */
+  private readonly leastOffsets = new Map<string, number>();
 
   constructor(
     private readonly maxDriftMs: () => number,
@@ -50,10 +52,17 @@ export class ClockGuard {
     return this.agreeing.has(address);
   }
 
+  /** How far the fastest node's clock is certainly ahead, in ms, but no more than the slowest accepts. */
+  get leadMs(): number {
+    const offsets = [0, ...this.leastOffsets.values()];
+    return Math.max(0, Math.min(Math.max(...offsets), this.maxDriftMs() + Math.min(...offsets)));
+  }
+
   /** Reports that the local clock was set, which makes earlier comparisons with other clocks invalid. */
   ownWasSet(): void {
     for (const address of this.off.keys()) this.foundBefore.add(address);
     this.agreeing.clear();
+    this.leastOffsets.clear();
   }
 
   /**
@@ -89,7 +98,10 @@ export class ClockGuard {
     const offset = Math.round(theirs - (askedAt + now) / 2);
     if (Math.abs(offset) - took / 2 > this.maxDriftMs()) return this.refuse(address, offset);
     // A short round trip also proves that the local clock was not set during it.
-    if (took <= Math.max(this.maxDriftMs(), QUICK_MS)) this.agreeing.add(address);
+    if (took <= Math.max(this.maxDriftMs(), QUICK_MS)) {
+      this.agreeing.add(address);
+      this.leastOffsets.set(address, Math.floor(theirs - now));
+    }
     if (this.off.delete(address))
       this.log.info(
         { address },
@@ -112,6 +124,7 @@ export class ClockGuard {
     const isNews = !this.off.has(address);
     this.off.set(address, offset);
     this.agreeing.delete(address);
+    this.leastOffsets.delete(address);
     this.foundBefore.delete(address);
     if (isNews) {
       this.log.error(

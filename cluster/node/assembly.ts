@@ -12,6 +12,7 @@ import {
 } from '../consensus/index.js';
 import { Eviction } from '../eviction/index.js';
 import type { VotedFact } from '../facts/index.js';
+import { Flushing, type KeptMarks } from '../flush/index.js';
 import { FollowTraffic } from '../handover/index.js';
 import {
   AntiEntropy,
@@ -56,7 +57,7 @@ import { Snapshots } from '../snapshot/index.js';
 import type { TableCopy } from '../table-copy/index.js';
 import { type OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
-import { addClockParts, makeSweeper } from './clock-parts.js';
+import { addClockParts, addKeptMarks, makeSweeper } from './clock-parts.js';
 import { Deliveries } from './deliveries.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LargeTurns, TURN_QUERY } from './large-turns.js';
@@ -92,6 +93,8 @@ export class Assembly {
   readonly pace: StreamPace;
   readonly repair: AntiEntropy;
   readonly keyspace: ClusterKeyspace;
+  readonly keptMarks: KeptMarks;
+  readonly flushing: Flushing;
   readonly deliveries: Deliveries;
   readonly loads: Loads;
   readonly names: SerialNames;
@@ -169,12 +172,13 @@ export class Assembly {
     );
     this.ownClock = addClockParts(this.context, this, this.clocks, settings.maxClockDrift);
     this.urgentCopies = new UrgentCopies(store, this.node.replica.bases, this.node.calls);
-    this.registers = this.add(this.makeRegisters());
-    this.node.coordinator.registers = this.registers;
-    this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     const sweepWrites = new SweepWrites(clock, this.node.coordinator);
     this.fieldSweeper = new FieldSweeper(this.context, sweepWrites);
     this.sweeper = makeSweeper(this.context, inputs, this, this.ownClock, sweepWrites);
+    this.changes = this.makeChanges();
+    // The registers come behind these, because a restored proposal may flush at once.
+    this.keptMarks = addKeptMarks(this.context, this, this.clocks);
+    this.registers = this.add(this.makeRegisters());
     this.forgetting = this.makeForgetting();
     this.tombstoneCollector = this.forgetting.collector;
     this.expiryCollector = this.forgetting.expiries;
@@ -187,7 +191,7 @@ export class Assembly {
     this.regrouping = this.add(this.makeRegrouping());
     this.node.objection = () => this.regrouping.refusal;
     this.migrationTasks = this.add(this.makeMigrationTasks());
-    this.changes = this.add(this.makeChanges());
+    this.add(this.changes);
     this.keyspace = this.add(this.makeKeyspace());
     this.reads = new ReadParts(inputs, this.context, this.node, this.registers);
     this.leaderReads = this.add(this.makeLeaderReads());
@@ -195,6 +199,7 @@ export class Assembly {
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.enforce());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
+    this.flushing = new Flushing(this, settings.databases);
     this.deliveries = this.add(new Deliveries(this.context, this));
     this.loads = new Loads(this.node, counts, engine, this.inputs.folderCreatedMs);
     this.tableCopy = inputs.tableDisk && new TableParts(inputs, this.context, this, inputs.tableDisk).copy;
@@ -344,9 +349,10 @@ export class Assembly {
 
   private makeRegisters(): Registers {
     const { nodeId, startNumber, settings, saved, turn } = this.inputs;
-    return new Registers({
+    const registers = new Registers({
       ...this.context,
       hlc: this.records.hlc,
+      marks: this.keptMarks,
       names: this.names,
       proposer: proposerName(nodeId, startNumber),
       requestTimeout: settings.requestTimeout,
@@ -372,6 +378,9 @@ export class Assembly {
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead && !this.isProvisional,
       doubt: (slot) => this.voteRecovery.doubt(slot),
     });
+    this.node.coordinator.registers = registers;
+    registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
+    return registers;
   }
 
   private makeLeaderReads(): LeaderReads {
@@ -459,22 +468,9 @@ export class Assembly {
   }
 
   private makeKeyspace(): ClusterKeyspace {
-    const { settings, shownByPolicy } = this.inputs;
-    const listener = {
-      flushed: (dbs: readonly number[]) => {
-        this.sweeper.flushes.flushed(this.records.recounter.takeCleared());
-        this.changes.flushed(Math.max(...dbs.map((db) => this.store.flushedUpTo(db))), dbs);
-      },
-      unreadable: (error: Error) => this.filling.unreadable(error),
-    };
-    return new ClusterKeyspace(
-      this.node,
-      { ...this.records, pause: this.node.coordinator.pause, parts: this },
-      this.context,
-      listener,
-      settings.databases,
-      shownByPolicy,
-    );
+    const unreadable = (error: Error): void => this.filling.unreadable(error);
+    const records = { ...this.records, parts: this };
+    return new ClusterKeyspace(this.node, records, this.context, unreadable, this.inputs.shownByPolicy);
   }
 
   /**

@@ -1,6 +1,8 @@
 // Joins the parts that deal with a wrong wall clock.
 import type { RecordEntry } from '../../storage/records/index.js';
+import type { ChangeFeed } from '../change-feed/index.js';
 import { isOfReplyLog, type Registers, replyLogLifeMs, type SerialNames } from '../consensus/index.js';
+import { KeptMarks } from '../flush/index.js';
 import { EarlySweeps, type FieldSweeper, renews, Sweeper, type SweepWrites } from '../healing/index.js';
 import type { ClockGuard, GossipPart } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
@@ -65,4 +67,24 @@ export function makeSweeper(
   sweeper.beforeExpiry = (): void => early.noteSweep();
   node.addPart(early);
   return sweeper;
+}
+
+/** Adds the keeper of the flush marks, which are readings that must cover the clocks of all members. */
+export function addKeptMarks(
+  { clock, store }: NodeContext,
+  parts: Pick<OtherParts, 'node' | 'records'> & { readonly sweeper: Sweeper; readonly changes: ChangeFeed },
+  guard: ClockGuard,
+): KeptMarks {
+  const { node, records, sweeper, changes } = parts;
+  const keptMarks = new KeptMarks({
+    ...{ ...records, node, clock },
+    leadMs: () => guard.leadMs,
+    flushed: (dbs) => {
+      sweeper.flushes.flushed(records.recounter.takeCleared());
+      changes.flushed(Math.max(...dbs.map((db) => store.flushedUpTo(db))), dbs);
+    },
+  });
+  node.coordinator.marks = keptMarks;
+  node.addPart(keptMarks);
+  return keptMarks;
 }

@@ -1,8 +1,8 @@
 import type { Done, Entry, Range, StorageEngine, WriteBatch } from '../../storage/engine/index.js';
 import { COUNTS_ROW } from '../../storage/indexes/index.js';
 import { jsonRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
+import { FLUSH_ROW } from '../flush/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
-import { FLUSH_ROW } from '../keyspace/index.js';
 import { COPY_ROW } from '../table-copy/index.js';
 
 /**

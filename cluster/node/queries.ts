@@ -1,6 +1,7 @@
 import { FOLLOWS_QUERY, LEADER_READ_QUERY, type LeaderReads } from '../consensus/index.js';
 import { EVICT_QUERY, type Eviction } from '../eviction/index.js';
 import { SEARCH_INDEXES, USERS, type VotedFact } from '../facts/index.js';
+import { type Flushing, isFlushQuery } from '../flush/index.js';
 import { type FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
 import { type ClusterKeyspace, LOAD_QUERY, type Loads } from '../keyspace/index.js';
 import { CATCH_UP_QUERY, type UrgentCopies } from '../replication/index.js';
@@ -18,6 +19,7 @@ interface Parts {
   readonly followTraffic: FollowTraffic;
   readonly urgentCopies: UrgentCopies;
   readonly snapshots: Snapshots;
+  readonly flushing: Flushing;
   readonly keyspace: ClusterKeyspace;
 }
 
@@ -39,5 +41,6 @@ export function answerQuery(
   else if (kind === HANDOVER_QUERY) parts.followTraffic.answer(from, payload, reply);
   else if (kind === CATCH_UP_QUERY) parts.urgentCopies.answer(from, payload, reply);
   else if (kind === SNAPSHOT_QUERY) parts.snapshots.answer(from, payload, reply);
+  else if (isFlushQuery(kind)) parts.flushing.answer(from, kind, payload, reply);
   else parts.keyspace.answer(kind, payload, reply);
 }

@@ -16,6 +16,7 @@ import {
 import type { Slew } from '../../storage/values/index.js';
 import { dropProposals, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { readVoted, type SavedVoted, SEARCH_INDEXES, USERS } from '../facts/index.js';
+import { FLUSH_ROW } from '../flush/index.js';
 import {
   DROPS_ROW,
   type Drop,
@@ -25,7 +26,6 @@ import {
   parseDrops,
   SWEPT_ROW,
 } from '../healing/index.js';
-import { FLUSH_ROW } from '../keyspace/index.js';
 import {
   type CrossSlotUse,
   FolderMarks,

@@ -236,6 +236,7 @@ interface Owner {
   hold(record: KeyRecord | null): () => void;
   ended(operation: Operation): void;
   replace(operation: Operation, index: number, next: KeyRecord): void;
+  raiseMarks(operation: Operation, marks: readonly number[]): void;
 }
 
 /** The coordinator's state for one request that is under way. */
@@ -254,11 +255,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** The number of replicas that must confirm the write's shipment. */
   needed = 0;
   wrote = false;
-  /**
-   * The writes of a tentative run, its *drafts*, or null if writes take effect at once. A null draft makes
-   * its key look absent, and is never committed.
-   */
-  overlay: Overlay<KeyRecord | null> | null = null;
+  /** The writes of a tentative run, its *drafts*, or null if writes take effect at once. */
+  overlay: Overlay<KeyRecord> | null = null;
   /** Set while the run goes on over several turns, and from then until the operation ends. */
   suspension: Suspension | null = null;
   /** False for the operation of a run without keys, which no coordinator has started. It can reach no key. */
@@ -342,8 +340,10 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   record(index: number): KeyRecord | null {
     const place = this.places[index];
-    const draft = this.overlay?.read(place.cached!);
-    return draft === undefined ? place.record : draft;
+    const { overlay } = this;
+    return overlay === null
+      ? place.record
+      : overlay.admit(place.db, overlay.read(place.cached!) ?? place.record);
   }
 
   /** The locks under which the operation runs: those of its long command, or of its own suspension. */
@@ -375,14 +375,14 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   /** Runs `work` on an overlay, so that it has no effect if it lacks data or throws. */
   runAsDraft<Result>(work: () => Result): Result | NotAtHand {
-    const overlay = new Overlay<KeyRecord | null>();
+    const overlay = new Overlay<KeyRecord>();
     const result = this.runOn(overlay, work);
     if (!(result instanceof NotAtHand)) this.commit(overlay);
     return result;
   }
 
   /** Runs `work`, which reads through the overlay and writes only to it. */
-  runOn<Result>(overlay: Overlay<KeyRecord | null>, work: () => Result): Result | NotAtHand {
+  runOn<Result>(overlay: Overlay<KeyRecord>, work: () => Result): Result | NotAtHand {
     this.overlay = overlay;
     try {
       return work();
@@ -395,9 +395,11 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /** Makes the overlay's drafts the writes of this operation. */
-  commit(overlay: Overlay<KeyRecord | null>): void {
+  commit(overlay: Overlay<KeyRecord>): void {
     const { keys } = this.request;
-    overlay.forEach((record, { db, key }) => void this.owner.replace(this, keys.indexOf(db, key), record!));
+    overlay.forEach((record, { db, key }) => void this.owner.replace(this, keys.indexOf(db, key), record));
+    // The marks come last, because they void the drafts from before the flush too.
+    if (overlay.marks !== undefined) this.owner.raiseMarks(this, overlay.marks.all);
   }
 
   /** Whether the operation's writes currently go to an overlay. */

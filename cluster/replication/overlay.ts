@@ -1,4 +1,6 @@
-import type { RecordEntry } from '../../storage/records/index.js';
+import { DATABASES, type RecordEntry } from '../../storage/records/index.js';
+import type { KeyRecord } from '../../storage/values/index.js';
+import { FlushMarks } from '../versions/index.js';
 
 /**
  * Writes that only one run sees, by key: those of a script, a transaction, a trial or a batch of steps. An
@@ -7,6 +9,8 @@ import type { RecordEntry } from '../../storage/records/index.js';
 export class Overlay<Write> {
   /** Most runs of a read write nothing, so the map is made on demand. */
   private writes: Map<RecordEntry, Write> | undefined;
+  /** The marks of the flushes among this overlay's own writes, or undefined if there is none. */
+  marks: FlushMarks | undefined;
 
   constructor(private readonly below?: Overlay<Write>) {}
 
@@ -30,10 +34,27 @@ export class Overlay<Write> {
     this.writes.set(entry, write);
   }
 
+  flush(marks: readonly number[]): void {
+    this.marks ??= new FlushMarks(DATABASES);
+    this.marks.raise(marks);
+  }
+
+  /** Whether the database was flushed here or below. */
+  hasFlushed(db: number): boolean {
+    return (this.marks?.all[db] ?? 0) > 0 || this.below?.hasFlushed(db) === true;
+  }
+
+  /** Returns what the flushes here and below have left of the record. */
+  admit(db: number, record: KeyRecord | null): KeyRecord | null {
+    const left = record === null || this.marks === undefined ? record : this.marks.admit(db, record);
+    return this.below === undefined ? left : this.below.admit(db, left);
+  }
+
   /** Moves the writes into the overlay below. */
   commit(): void {
     this.forEach((write, entry) => void this.below!.write(entry, write));
-    this.writes = undefined;
+    if (this.marks !== undefined) this.below!.flush(this.marks.all);
+    this.writes = this.marks = undefined;
   }
 
   /** Visits this overlay's own writes, in the order in which their keys were first written. */

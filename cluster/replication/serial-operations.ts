@@ -11,6 +11,8 @@ export interface SerialOperations {
    * proposal.
    */
   write(index: number, record: KeyRecord): void;
+  /** Adds the marks of the running linearizable operation's flush to the next proposal. */
+  raiseMarks(marks: readonly number[]): void;
   /**
    * Adds a key to the running linearizable operation. Returns false if its record cannot be had
    * at once.

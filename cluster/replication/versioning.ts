@@ -1,6 +1,7 @@
 import type { RecordStore } from '../../storage/records/index.js';
 import {
   type KeyRecord,
+  TOMBSTONE,
   type VersionType,
   type WriterTable,
   writerName,
@@ -15,6 +16,8 @@ import {
   highestHlc,
   highestOf,
   incremented,
+  type MarkKeeper,
+  marksOf,
   type NewDot,
   type OwnWriters,
   succeeded,
@@ -32,6 +35,8 @@ import type { SerialOperations } from './serial-operations.js';
 export abstract class Versioning {
   /** Runs linearizable operations. It is set while the node is assembled. */
   registers: SerialOperations | null = null;
+  /** It is set while the node is assembled, too. */
+  marks: MarkKeeper | null = null;
   readonly store: RecordStore;
   protected readonly topology: () => Topology;
   protected readonly clock: Clock;
@@ -97,6 +102,25 @@ export abstract class Versioning {
   ): void {
     const record = operation.record(index);
     this.replace(operation, index, succeeded(record, dot, contentOf(record, dot), this.writers));
+  }
+
+  /**
+   * Flushes these stored databases as a write of the running operation, whose `index`th key is `FLUSH_KEY`.
+   * Returns false, and changes nothing, if a stored version is too far ahead of the clock.
+   */
+  flush(operation: Operation, index: number, dbs: readonly number[]): boolean {
+    const mark = this.marks!.newMark();
+    if (mark === undefined) return false;
+    this.write(operation, index, TOMBSTONE, '', 0);
+    this.raiseMarks(operation, marksOf(dbs, mark));
+    return true;
+  }
+
+  /** Like `replace`, for the marks of a flush. */
+  raiseMarks(operation: Operation, marks: readonly number[]): void {
+    if (operation.overlay !== null) operation.overlay.flush(marks);
+    else if (operation.mayWait) this.registers!.raiseMarks(marks);
+    else this.marks!.adopt(marks);
   }
 
   /** Returns the dot (writer and timestamp) for a new version of the operation's `index`th key. */

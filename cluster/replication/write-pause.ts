@@ -5,9 +5,7 @@ import type { Progress } from '../rpc/index.js';
 export type AskOwner = (done: (isNeeded: boolean) => void) => void;
 
 /**
- * Holds back writes while a FLUSHALL spreads through the cluster, or a backup takes its snapshot. During a
- * flush, EXPIRE, COPY or a script could otherwise rewrite a value that other nodes have already flushed, and
- * so bring it back.
+ * Holds back this node's writes, mainly for a cut (`snapshot/cut.ts`).
  */
 export class WritePause {
   /** True while at least one pause holds. */

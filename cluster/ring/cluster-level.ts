@@ -55,6 +55,8 @@ export const ClusterLevel = {
   RangeClaims: 22,
   /** From this level, each shard has a stream of changes, and a followed cluster may shard itself. */
   ShardStreams: 22,
+  /** From this level, an unsharded cluster flushes in a step, and every proposal names the flush marks. */
+  FlushSteps: 23,
 } as const;
 
 /**
@@ -63,6 +65,15 @@ export const ClusterLevel = {
  */
 export function writesStamps(topology: { readonly alone: boolean }): boolean {
   return !topology.alone;
+}
+
+/** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */
+export function flushesInStep(topology: {
+  readonly alone: boolean;
+  readonly unsharded: boolean;
+  readonly clusterLevel: number;
+}): boolean {
+  return topology.alone || (topology.unsharded && topology.clusterLevel >= ClusterLevel.FlushSteps);
 }
 
 /**

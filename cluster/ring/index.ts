@@ -6,6 +6,7 @@ export {
   ClusterLevel,
   type ClusterLevels,
   clusterLevelObjection,
+  flushesInStep,
   NEWEST_CLUSTER_LEVEL,
   OLDEST_CLUSTER_LEVEL,
   UNNAMED_CLUSTER_LEVEL,

@@ -1,8 +1,8 @@
 import { SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { spareVoters, type Topology } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
-import { LONG_PAUSE_MS, type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
+import { LONG_PAUSE_MS, type Question, WRITTEN, YES } from './wire.js';
 
 /**
  * The time limit for the pause of writes in each successive attempt, in ms. A pause usually ends after three
@@ -12,11 +12,11 @@ const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, 
 /** Delay between two attempts, in ms, during which clients can write again. */
 const AGAIN_MS = 250;
 /**
- * A member that has made this many attempts fail is left out of the snapshot, if the other members suffice.
+ * A member that has made this many attempts fail is left out of the cut, if the other members suffice.
  * Failures due to a pause that was too short (`WRITTEN`) do not count.
  */
 const MAX_FAULTS = 4;
-/** After this many attempts, slow members are left out of the snapshot, if the other members suffice. */
+/** After this many attempts, slow members are left out of the cut, if the other members suffice. */
 const WITHOUT_SLOW_FROM = 2;
 /** The text that users see for the answer `WRITTEN`. */
 const PAUSE_BROKEN =
@@ -30,98 +30,121 @@ export type Ask = (member: PeerId, question: Question, done: (answer: string) =>
 
 export interface CutHost extends Pick<NodeContext, 'topology' | 'clock'> {
   readonly ask: Ask;
-  /** If true, one replica of each slot suffices when no majority is available. */
-  readonly acceptsMinority: boolean;
+  /** The names of this node's running attempts. A member renews a long pause only for one of them. */
+  readonly awaited: Set<string>;
   readonly newName: () => string;
-  /**
-   * Called at the moment of the snapshot: all participating members have taken read-only views of their rows,
-   * and this node has not yet resumed its writes.
-   */
-  readonly atMoment: () => void;
-  /** Returns the error that prevents an attempt, or null if there is none. */
-  readonly objection: () => string | null;
+  /** Returns the error that prevents an attempt, or null. It ends with `undone` where that helps. */
+  readonly objection: (undone: string) => string | null;
 }
 
-/** The members' read-only views of their rows, which together show the data at one moment. */
-export interface Views {
+/** Asks one member. `done` gets `YES` with the answer, or a phrase that says why it has refused. */
+export type AskOne = (member: PeerId, done: (answer: string) => void) => void;
+
+/** Whether a member counts as a replica of the slot. */
+export type Counts = (member: PeerId, slot: number) => boolean;
+
+/** One attempt at a cut. */
+export interface Attempt {
+  /** It is unique, and also names the members' pauses. */
   readonly name: string;
   readonly topology: Topology;
-  readonly summaries: ReadonlyMap<PeerId, Summary>;
+  readonly members: readonly PeerId[];
+  /** The live members that are left out. They are told to pause, and nobody waits for them. */
+  readonly others: readonly PeerId[];
+  /** Asks all `members`. The first refusal fails the attempt, so that writes do not stay paused in vain. */
+  askAll(ask: AskOne, next: (answers: string[]) => void): void;
+  /** Ends the pause, and closes the views, of these members. */
+  close(members: readonly PeerId[]): void;
+  fail(reason: string): void;
 }
 
 /**
- * Makes the live members take read-only views of their rows at one moment. All pause their writes, then all
- * take a view, and then all resume and report whether they have written since. If one has, the attempt is
- * repeated, later attempts with longer pauses. Slow or failing members may be left out.
- *
- * Promise, unless `acceptsMinority` applies: for each slot, the views include a majority of replicas that
- * remember their votes. So every proposal that was chosen before the last view was accepted by one of them
- * before its own view, and is complete in that view.
+ * Makes the live members pause their writes at one moment, for a snapshot or a flush. An attempt that fails
+ * is repeated, later ones with longer pauses. Slow or failing members may be left out.
  */
-export class Cut {
-  /**
-   * The unique name of the latest attempt to take the snapshot; undefined before the first one and after a
-   * failed one.
-   */
-  name: string | undefined;
+export abstract class Cut<Result> {
+  private name = '';
   private attempts = 0;
-  private isMinority = false;
   private readonly faults = new Map<PeerId, number>();
 
   constructor(
-    private readonly host: CutHost,
-    /** Receives the views, or an error message for the client. */
-    private readonly done: (result: Views | string) => void,
+    protected readonly host: CutHost,
+    /** Receives the result, or an error line for the client. */
+    private readonly done: (result: Result | string) => void,
   ) {}
+
+  /** Tells the client in what state a failure leaves the data. */
+  protected abstract readonly undone: string;
+  /** Returns what is missing if only the members take part for which `counts` is true, or null. */
+  protected abstract lackOf(topology: Topology, counts: Counts): string | null;
+  /** Whether a paused member answers only once the proposals that it has accepted are decided. */
+  protected abstract readonly waitsForProposals: boolean;
+  /** Asks a member something before anybody pauses, so that a silent one holds up no writes. */
+  protected abstract prepare(member: PeerId, done: (answer: string) => void): void;
+  /** Does the work while all members are paused. It must lead to `end`, or fail the attempt. */
+  protected abstract whilePaused(attempt: Attempt): void;
+  /** Returns the error line after the last attempt. */
+  protected abstract gaveUp(why: string): string;
 
   attempt(): void {
     const { host } = this;
-    const objection = host.objection();
-    if (objection !== null) return this.done(objection);
+    const objection = host.objection(this.undone);
+    if (objection !== null) return this.end(objection);
     const topology = host.topology();
     const live = [topology.self, ...topology.peers].filter((member) => topology.alive[member] === 1);
-    this.isMinority = host.acceptsMinority && spareVoters(topology) < 0;
     const lack = this.lackOf(topology, (member) => live.includes(member));
     if (lack !== null)
-      return this.done(
-        `NOQUORUM ${lack} are reachable: start or reconnect the nodes that are down; no snapshot was taken`,
+      return this.end(
+        `NOQUORUM ${lack} are reachable: start or reconnect the nodes that are down; ${this.undone}`,
       );
+    const attempt = this.newAttempt(topology, live);
+    const ms = PAUSES_MS[this.attempts++];
+    const pause = { ask: 'pause', name: attempt.name, ms } as const;
+    const isMinority = !this.waitsForProposals || undefined;
+    attempt.askAll(
+      (member, done) => this.prepare(member, done),
+      () => {
+        for (const member of attempt.others) host.ask(member, pause, () => {});
+        attempt.askAll(this.asking({ ...pause, isMinority }), () => this.whilePaused(attempt));
+      },
+    );
+  }
+
+  protected asking(question: Question): AskOne {
+    return (member, done) => this.host.ask(member, question, done);
+  }
+
+  protected end(result: Result | string): void {
+    this.host.awaited.delete(this.name);
+    this.done(result);
+  }
+
+  private newAttempt(topology: Topology, live: readonly PeerId[]): Attempt {
+    const { host } = this;
     const members = this.withoutUnreliable(topology, live);
     const name = host.newName();
     this.name = name;
-    const ms = PAUSES_MS[this.attempts++];
-    const others = live.filter((member) => !members.includes(member));
-    const tell = (some: readonly PeerId[], question: Question): void => {
-      for (const member of some) host.ask(member, question, () => {});
+    host.awaited.add(name);
+    const close = (some: readonly PeerId[]): void => {
+      for (const member of some) host.ask(member, { ask: 'close', name }, () => {});
     };
-    const failed = (reason: string): void => {
-      this.name = undefined;
-      tell(live, { ask: 'close', name });
+    const fail = (reason: string): void => {
+      host.awaited.delete(name);
+      close(live);
       this.again(reason);
     };
-    const all = (question: Question, next: (answers: string[]) => void): void =>
-      this.askAll(members, question, next, failed);
-    all({ ask: 'facts' }, () => {
-      tell(others, { ask: 'pause', name, ms });
-      all({ ask: 'pause', name, ms, isMinority: this.isMinority || undefined }, () =>
-        all({ ask: 'view', name, isEverybody: members.length > topology.peers.length }, () => {
-          host.atMoment();
-          tell(others, { ask: 'close', name });
-          all({ ask: 'resume', name }, (answers) => {
-            const summaries = this.judge(topology, members, answers);
-            if (typeof summaries === 'string') failed(summaries);
-            else this.done({ name, topology, summaries });
-          });
-        }),
-      );
-    });
+    const others = live.filter((member) => !members.includes(member));
+    const askAll: Attempt['askAll'] = (ask, next) => this.askAll(members, ask, next, fail);
+    return { name, topology, members, others, askAll, close, fail };
   }
 
   private again(reason: string): void {
     if (this.attempts < PAUSES_MS.length) this.host.clock.setTimer(AGAIN_MS, () => this.attempt());
     else
-      this.done(
-        `NOQUORUM no snapshot was taken in ${this.attempts} attempts, so try again later; the last one failed because ${reason}`,
+      this.end(
+        this.gaveUp(
+          `in ${this.attempts} attempts, so try again later; the last one failed because ${reason}`,
+        ),
       );
   }
 
@@ -139,10 +162,9 @@ export class Cut {
     return members;
   }
 
-  /** Asks all members. The first refusal ends the attempt, so that writes do not stay paused in vain. */
   private askAll(
     members: readonly PeerId[],
-    question: Question,
+    ask: AskOne,
     next: (answers: string[]) => void,
     failed: (reason: string) => void,
   ): void {
@@ -151,7 +173,7 @@ export class Cut {
     let hasFailed = false;
     for (const [i, member] of members.entries()) {
       if (hasFailed) return;
-      this.host.ask(member, question, (answer) => {
+      ask(member, (answer) => {
         if (hasFailed) return;
         hasFailed = !answer.startsWith(YES);
         if (hasFailed && answer !== WRITTEN) this.faults.set(member, (this.faults.get(member) ?? 0) + 1);
@@ -162,37 +184,19 @@ export class Cut {
       });
     }
   }
+}
 
-  /** Returns the members' summaries, or a text that says why their views do not suffice. */
-  private judge(
-    topology: Topology,
-    members: readonly PeerId[],
-    answers: readonly string[],
-  ): Map<PeerId, Summary> | string {
-    const summaries = new Map<PeerId, Summary>();
-    for (const [i, member] of members.entries()) {
-      const summary = Summary.parse(answers[i]);
-      if (summary?.epoch !== topology.epoch) return 'the ring is changing';
-      summaries.set(member, summary);
-    }
-    const votes = (member: PeerId, slot: number): boolean =>
-      summaries.get(member)?.has(topology.groupOf(slot), VOTES) === true;
-    const lack = this.lackOf(topology, votes);
-    return lack === null ? summaries : `${lack} are reachable and complete`;
+/**
+ * Describes the first slot that has too few replicas for which `counts` is true, or returns null. A slot
+ * needs a majority, or with `isOneEnough` a single replica.
+ */
+export function lackOfReplicas(topology: Topology, counts: Counts, isOneEnough = false): string | null {
+  for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
+    let count = 0;
+    for (const replica of topology.replicas(slot)) if (counts(replica, slot)) count++;
+    const needed = isOneEnough ? 1 : topology.majorityOf(slot);
+    if (count < needed)
+      return `${count} of ${needed} needed replicas${topology.unsharded ? '' : ` of slot ${slot}`}`;
   }
-
-  /**
-   * Returns a description of the first slot that has too few replicas for which `counts` is true, or null if
-   * all slots have enough.
-   */
-  private lackOf(topology: Topology, counts: (member: PeerId, slot: number) => boolean): string | null {
-    for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
-      let count = 0;
-      for (const replica of topology.replicas(slot)) if (counts(replica, slot)) count++;
-      const needed = this.isMinority ? 1 : topology.majorityOf(slot);
-      if (count < needed)
-        return `${count} of ${needed} needed replicas${topology.unsharded ? '' : ` of slot ${slot}`}`;
-    }
-    return null;
-  }
+  return null;
 }

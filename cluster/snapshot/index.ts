@@ -1,6 +1,7 @@
 // Takes snapshots for backups: all keys of the cluster as they were at one moment.
 
+export { type AskOne, type Attempt, type Counts, Cut, type CutHost, lackOfReplicas } from './cut.js';
 export type { SnapshotKey } from './key-reader.js';
 export type { Snapshot } from './snapshot.js';
 export { Snapshots } from './snapshots.js';
-export { SNAPSHOT_QUERY } from './wire.js';
+export { NO_ANSWER, SNAPSHOT_QUERY, WRITTEN, YES } from './wire.js';

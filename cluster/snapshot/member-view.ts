@@ -42,7 +42,7 @@ export class MemberView {
     private readonly name: string,
     private readonly context: NodeContext,
     private readonly world: SnapshotWorld,
-    /** True if no majority is left to decide pending proposals, so that the view is taken without them. */
+    /** True if pending proposals are not waited for: no majority could decide them, or the cut is a flush. */
     private readonly isMinority = false,
   ) {
     this.heardMs = context.clock.elapsed();

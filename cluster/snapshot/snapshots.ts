@@ -5,14 +5,16 @@ import { randomId } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 import { FlushMarks } from '../versions/index.js';
-import { type Ask, Cut, type Views } from './cut.js';
+import type { Ask, CutHost } from './cut.js';
 import { KeyReader, type Moment } from './key-reader.js';
 import { NO_VIEW } from './member-view.js';
 import { MemberViews, type ToldFact } from './member-views.js';
 import { Snapshot, type SnapshotHost } from './snapshot.js';
+import { SnapshotCut, type Views } from './snapshot-cut.js';
 import { type Source, Sources } from './sources.js';
 import {
   AWAITED,
+  NO_ANSWER,
   parseQuestion,
   parseRows,
   type Question,
@@ -23,9 +25,8 @@ import {
 } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
-const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
+const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet';
 const STOPPED = 'ERR the node is stopping';
-const NO_ANSWER = 'does not answer';
 /** Number of attempts to read the same rows from a peer that is up but does not answer. */
 const READ_TRIES = 3;
 const READ_AGAIN_MS = 100;
@@ -40,7 +41,8 @@ export class Snapshots implements NodePart {
   databases: () => readonly number[] = () => [];
   private readonly views: MemberViews;
   private readonly opened = new Set<Snapshot>();
-  private readonly cuts = new Set<Cut>();
+  /** What a cut needs of this node, be it for a snapshot or a flush. */
+  readonly cutHost: CutHost;
   private isStopped = false;
 
   constructor(
@@ -50,6 +52,12 @@ export class Snapshots implements NodePart {
     private readonly share: () => number,
   ) {
     this.views = new MemberViews(context, world, this.ask);
+    this.cutHost = {
+      ...{ topology: context.topology, clock: context.clock, ask: this.ask, awaited: new Set() },
+      newName: () => randomId(context.random),
+      objection: (undone) =>
+        this.isStopped ? STOPPED : world.node.ready ? null : `${NOT_FORMED}; ${undone}`,
+    };
     world.handoff.keepsRecords = () => this.views.isCutting;
   }
 
@@ -71,22 +79,13 @@ export class Snapshots implements NodePart {
    * this returns.
    */
   open(done: (result: Snapshot | string) => void, acceptsMinority = false): void {
-    const { topology, clock, random } = this.context;
     let moment: Omit<Moment, 'marks'>;
-    const host = {
-      ...{ topology, clock, acceptsMinority, ask: this.ask },
-      newName: () => randomId(random),
-      objection: () => this.objection,
-      atMoment: () => {
-        moment = { now: clock.now(), databases: this.databases() };
-      },
+    const atMoment = (): void => {
+      moment = { now: this.context.clock.now(), databases: this.databases() };
     };
-    const cut = new Cut(host, (views) => {
-      this.cuts.delete(cut);
-      done(typeof views === 'string' ? views : this.snapshotOf(views, moment));
-    });
-    this.cuts.add(cut);
-    cut.attempt();
+    new SnapshotCut(this.cutHost, acceptsMinority, atMoment, (views) =>
+      done(typeof views === 'string' ? views : this.snapshotOf(views, moment)),
+    ).attempt();
   }
 
   /** Takes a snapshot of the rows in this node's log, with those that have expired. It asks no other node. */
@@ -114,7 +113,7 @@ export class Snapshots implements NodePart {
 
   private take(from: PeerId, question: Question, reply: (answer: string) => void): void {
     if (question.ask !== 'awaited') return this.views.answer(from, question, reply);
-    reply([...this.cuts].some(({ name }) => name === question.name) ? AWAITED : 'has ended that attempt');
+    reply(this.cutHost.awaited.has(question.name) ? AWAITED : 'has ended that attempt');
   }
 
   tick(_: number, elapsedMs: number): void {
@@ -126,11 +125,6 @@ export class Snapshots implements NodePart {
     this.isStopped = true;
     for (const snapshot of this.opened) snapshot.close(STOPPED);
     this.views.stop();
-  }
-
-  private get objection(): string | null {
-    if (this.isStopped) return STOPPED;
-    return this.world.node.ready ? null : NOT_FORMED;
   }
 
   private readonly ask: Ask = (member, question, done) => {

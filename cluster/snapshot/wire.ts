@@ -45,6 +45,7 @@ export const AWAITED = `${YES}awaited`;
  * count as a fault of the member, since usually the pause was too short.
  */
 export const WRITTEN = 'was written to meanwhile';
+export const NO_ANSWER = 'does not answer';
 
 export function parseQuestion(payload: string): Question | undefined {
   try {

@@ -26,6 +26,7 @@ import {
  */
 export class FlushMarks {
   private readonly marks: number[];
+  private cachedText: string | undefined;
 
   constructor(databases: number, saved?: readonly number[]) {
     this.marks = Array.from({ length: databases }, (_, db) => saved?.[db] ?? 0);
@@ -39,6 +40,7 @@ export class FlushMarks {
     for (let db = 0; db < this.marks.length; db++) {
       if (!(marks[db] > this.marks[db])) continue;
       this.marks[db] = marks[db];
+      this.cachedText = undefined;
       raised.push(db);
     }
     return raised;
@@ -46,6 +48,17 @@ export class FlushMarks {
 
   get all(): readonly number[] {
     return this.marks;
+  }
+
+  /**
+   * The marks as a chain key stores them. Each run of databases with the same mark is written as the number
+   * of its last database, a colon, and the mark in base 36. The text is empty before the first flush.
+   */
+  get text(): string {
+    this.cachedText ??= this.marks
+      .flatMap((mark, db) => (mark === (this.marks[db + 1] ?? 0) ? [] : `${db}:${mark.toString(36)}`))
+      .join(' ');
+    return this.cachedText;
   }
 
   /**
@@ -63,6 +76,39 @@ export class FlushMarks {
     const siblings = record.siblings.flatMap((version) => newerPart(version, mark));
     return siblings.length === 0 ? null : makeRecord(record.context, siblings);
   }
+}
+
+/** Reverses `FlushMarks.text`. Databases behind the last run have no entry. */
+export function parseMarks(text: string): number[] {
+  const marks: number[] = [];
+  for (const [, last, mark] of text.matchAll(/(\d{1,3}):(\w+)/g))
+    while (marks.length <= Number(last)) marks.push(Number.parseInt(mark, 36));
+  return marks;
+}
+
+/** Returns the marks of a flush of these stored databases. */
+export function marksOf(dbs: readonly number[], mark: number): number[] {
+  const marks: number[] = Array(Math.max(...dbs) + 1).fill(0);
+  for (const db of dbs) marks[db] = mark;
+  return marks;
+}
+
+/** What writers and voters need of the part that stores and spreads a node's marks (`cluster/flush`). */
+export interface MarkKeeper {
+  readonly own: FlushMarks;
+  /**
+   * Returns a reading above every version that this node knows of, and below all its later ones. Returns
+   * undefined if a stored version is more than `max-clock-drift` ahead.
+   */
+  newMark(): number | undefined;
+  /** Raises the marks to those of a flush that has taken effect, whatever this node's clock says. */
+  adopt(marks: readonly number[]): void;
+  /** The database's highest mark that this node has heard of, even if it has refused it. */
+  heardUpTo(db: number): number;
+  /** Whether the peer has marks that this node has refused, and so may report a flushed key as missing. */
+  hasRefused(peer: number): boolean;
+  /** Reports a proposal that writes above the database's mark, although its proposer lacked that mark. */
+  noteBlindWrite(db: number): void;
 }
 
 function isNewer(version: Version, mark: number): boolean {

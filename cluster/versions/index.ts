@@ -14,7 +14,7 @@ export {
   versionsOf,
 } from './collection-edit.js';
 export { keptUntil, outliving, renewed } from './expiry-edit.js';
-export { FlushMarks } from './flush-marks.js';
+export { FlushMarks, type MarkKeeper, marksOf, parseMarks } from './flush-marks.js';
 export { HybridClock, hlcFromMs } from './hlc.js';
 export { type Addition, type Content, incremented, rewritten } from './increment.js';
 export { KEEP_EXPIRY, type NewDot } from './new-stamps.js';

@@ -32,7 +32,7 @@ export const COMPONENTS: readonly string[] = [
     'cluster',
     `environment.ts long-work.ts memory-ledger.ts ring/ rpc/ settings.ts node-part.ts
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
-     rebalance/ handover/ eviction/ snapshot/ table-copy/ turn.ts blocking/ node/ transport/`,
+     rebalance/ handover/ eviction/ snapshot/ flush/ table-copy/ turn.ts blocking/ node/ transport/`,
   ),
   ...under('server', 'version.ts start-node.ts bundle/'),
   ...Object.entries(LAYERS).flatMap(([layer, components]) => under(`server/${layer}`, components)),

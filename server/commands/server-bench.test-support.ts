@@ -155,7 +155,7 @@ export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspac
     subcommands: undefined,
     run: (call) => {
       const later = () => ({ reply: call.reply, done: () => {} });
-      row.run({ ...call, server, later, client: {} } as unknown as ServerCall);
+      row.run({ ...call, server, later, client: {}, whole: {} } as unknown as ServerCall);
     },
   }));
 }

@@ -225,6 +225,8 @@ export class RecordCache {
   readonly unsaved = new Set<RecordEntry>();
   /** The memory of the unsaved tree nodes of the `unsaved` entries, as measured at the last tick. */
   unsavedBytes = 0;
+  /** The databases whose new entries begin as `unsettled`, because a pending proposal flushes them. */
+  readonly unsettledDbs = new Set<number>();
   private readonly dbs: Map<string, RecordEntry>[] = [];
   readonly readIndex = new ReadIndex<RecordEntry>();
   private hand: Iterator<RecordEntry> = [].values();
@@ -275,6 +277,7 @@ export class RecordCache {
       this.bytes += entry.bytes;
       this.size++;
       map.set(entry.key, entry);
+      if (this.unsettledDbs.size > 0) entry.unsettled = this.unsettledDbs.has(db);
       if (this.uncached.lacks(entry.hash)) entry.record = null;
       else this.fetch(entry);
       this.mayHaveAbsent = true;

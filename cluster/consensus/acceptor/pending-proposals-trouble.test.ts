@@ -286,9 +286,9 @@ describe('a flush', () => {
     const proposal = bench.proposal(ballot(3), bench.key(A, 5), bench.key(B, 9));
     marks.raise([6, 0, 0, 0]);
     const entries = [bench.loaded(A), bench.loaded(B)];
-    expect(adoptable(proposal, entries, bench.store)).toEqual([proposal.keys[1]]);
+    expect(adoptable(proposal, entries, bench)).toEqual([proposal.keys[1]]);
     bench.put(B, bench.record('other', 8, bench.otherSerial));
-    expect(adoptable(proposal, entries, bench.store)).toEqual([]);
+    expect(adoptable(proposal, entries, bench)).toEqual([]);
   });
 });
 

@@ -15,7 +15,6 @@ import { compareBallots } from '../../paxos/index.js';
 import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord, stateOf } from '../../versions/index.js';
-import { isChainKey } from '../leader/internal-keys.js';
 import {
   changedKeys,
   eachEncoded,
@@ -25,8 +24,9 @@ import {
   sameProposal,
 } from '../proposal.js';
 import { LongProposalPace } from './long-proposal-pace.js';
-import { isOrphan } from './orphans.js';
+import { isOrphan, type JudgeWorld } from './orphans.js';
 import { areMany, FEW_KEYS, isOpen, keyOf, NONE, type Outcome, Pending, proposalsOf } from './pending.js';
+import { PendingFlushes } from './pending-flushes.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
 
@@ -55,8 +55,11 @@ export class PendingProposals {
   /** Proposals whose rows could not be deleted from disk. `tidy` tries again. */
   private undeleted: { readonly proposal: Proposal; readonly held: Pending }[] = [];
 
+  private readonly flushes: PendingFlushes;
+  private readonly store: RecordStore;
+
   constructor(
-    private readonly store: RecordStore,
+    private readonly world: JudgeWorld,
     private readonly elapsedMs: () => number,
     /** Called when a proposal is no longer open. */
     private readonly resolved: (proposal: Proposal, outcome: Outcome) => void,
@@ -65,8 +68,11 @@ export class PendingProposals {
     /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
     isHopeless: (slot: number, certainty: Certainty) => boolean,
   ) {
+    const { store } = world;
+    this.store = store;
+    this.flushes = new PendingFlushes(world);
     const known = (entry: RecordEntry): readonly Pending[] | undefined =>
-      this.heldBack.has(entry) ? undefined : proposalsOf(entry);
+      this.heldBack.has(entry) ? undefined : proposalsOf(entry).concat(this.flushes.of(entry.db));
     this.readers = new WaitingReaders(store, elapsedMs, known, isHopeless);
     this.pace = new LongProposalPace(store.engine, elapsedMs);
   }
@@ -105,8 +111,10 @@ export class PendingProposals {
       areAll &&= isDecided;
       if (--left === 0) run(areAll);
     };
+    const isSeen = (held: Pending): boolean =>
+      held.open && (this.flushes.has(held) || held.entries.some(({ db }) => db !== INTERNAL_DB));
     for (const list of this.bySlot.values()) {
-      const last = list.findLast(({ open, entries }) => open && entries.some(({ db }) => db !== INTERNAL_DB));
+      const last = list.findLast(isSeen);
       if (last === undefined) continue;
       left++;
       this.readers.add(last.entries.at(-1)!, count);
@@ -194,6 +202,7 @@ export class PendingProposals {
       // keys wait, and see neither an older state nor a part of it.
       entry.unsettled = true;
     }
+    this.flushes.add(held);
     this.loadAndCheck(held);
     return held;
   }
@@ -269,6 +278,7 @@ export class PendingProposals {
     const losesBase = (one: ProposalKey): boolean => one.db === db || one.source?.db === db;
     this.forEach((held) => {
       if (held.isChange && held.proposal.keys.some(losesBase)) this.writeWhole(held);
+      if (held.open) this.flushes.reportIfBlind(held);
     });
   }
 
@@ -278,11 +288,7 @@ export class PendingProposals {
    */
   private mayDecide(held: Pending, entry: RecordEntry): boolean {
     if (held.lacking !== -1) return held.entries[held.lacking].record !== undefined;
-    if (held.chosen) return true;
-    const outcome = this.judge([keyOf(held, entry)], [entry]);
-    if (outcome !== 'flushed') return outcome !== 'unknown';
-    held.isChained ??= held.entries.some(isChainKey);
-    return !held.isChained;
+    return held.chosen || this.judge(held, [keyOf(held, entry)], [entry]) !== 'unknown';
   }
 
   /** Returns the records that this node's pending proposals would give the key. */
@@ -373,20 +379,23 @@ export class PendingProposals {
     // A record is damaged or not loaded. It may be the one that proves the outcome, and a proposal is merged
     // whole or not at all. The proposal is checked again when that record arrives.
     if (held.lacking !== -1) return;
-    const outcome = held.chosen ? 'chosen' : this.judge(proposal.keys, entries);
+    const outcome = held.chosen ? 'chosen' : this.judge(held, proposal.keys, entries);
     if (outcome === 'orphan') this.drop(held);
-    else if (outcome !== 'unknown') this.settle(held, outcome);
+    else if (outcome === 'chosen') this.settle(held);
   }
 
   /**
    * Reads a proposal's outcome from this node's records. A *dot* is the writer name and timestamp of one
    * version. A *serial* version is one written through Paxos. Neither proof needs a majority, because each
-   * rests on a chosen version, and chosen is final. One case has no proof: after a flush, `isOrphan` may take
-   * a chosen proposal of a slot's register for an orphan.
+   * rests on a chosen version, and chosen is final.
    */
-  private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): Outcome | 'unknown' {
+  private judge(
+    { marksText }: Pending,
+    keys: Proposal['keys'],
+    entries: readonly RecordEntry[],
+  ): Outcome | 'unknown' {
     const { store } = this;
-    let isVoid = true;
+    let isVoid = marksText === undefined;
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
       const own = entries[i].record;
@@ -398,13 +407,13 @@ export class PendingProposals {
       if (seenOf(own, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
       isVoid &&= store.admit(db, record) === null;
     }
-    if (isOrphan(keys, entries, store)) return 'orphan';
-    // A flush erases both proofs. The data is the same either way, since merging void records changes
-    // nothing, but the replies are not (`Leader.flushed`). No flush voids a chain key or a reply log.
-    return isVoid ? 'flushed' : 'unknown';
+    if (isOrphan(keys, entries, marksText, this.world)) return 'orphan';
+    // Without a chain key, a flush can erase both proofs. Merging void records changes nothing, and no client
+    // of this node waits for such a proposal.
+    return isVoid ? 'chosen' : 'unknown';
   }
 
-  private settle(held: Pending, outcome: Outcome): void {
+  private settle(held: Pending): void {
     assert(!held.orphan, 'an orphan is never merged');
     held.open = false;
     // The data rows need no prompt commit, because the proposal's own row stays on disk until they are
@@ -413,7 +422,7 @@ export class PendingProposals {
     if (held.spreads || areMany(this.of(held.proposal.slot)) || isLong(held) || held.refused !== null)
       this.keep(held);
     else this.store.quietly(() => this.keep(held));
-    this.release(held, outcome);
+    this.release(held, 'chosen');
   }
 
   private keep(held: Pending): void {
@@ -422,8 +431,10 @@ export class PendingProposals {
       if (applyRecord(this.store, entries[i], proposal.keys[i].record, encoded) && spreads)
         this.replicate(entries[i]);
     };
+    const named = this.flushes.otherMarksOf(held);
     this.merging = proposal;
-    if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
+    if (named !== undefined) this.mergeAround(named, proposal, apply);
+    else if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
     else eachEncoded(row, CRC_BYTES, apply);
     this.merging = undefined;
     let lastSeq = 0;
@@ -436,6 +447,17 @@ export class PendingProposals {
       if (error === null) this.remove(held);
       else this.reopen(held);
     });
+  }
+
+  /**
+   * Merges a proposal's records and its marks, in the order in which they were written. A record from behind
+   * a flush must not meet the flushed one. An earlier one may take over the pages of a flushed key.
+   */
+  private mergeAround(named: readonly number[], { keys }: Proposal, apply: (i: number) => void): void {
+    const isBehind = keys.map(({ db, hlc }) => named[db] > this.store.flushedUpTo(db) && hlc > named[db]);
+    for (const i of keys.keys()) if (!isBehind[i]) apply(i);
+    this.world.marks.adopt(named);
+    for (const i of keys.keys()) if (isBehind[i]) apply(i);
   }
 
   /**
@@ -504,10 +526,15 @@ export class PendingProposals {
    * nothing else to wait for. `settled` is false if the outcome remains unknown.
    */
   private markSettled(entries: readonly RecordEntry[], settled: boolean): void {
-    for (const entry of entries)
-      if (!this.heldBack.has(entry) && !proposalsOf(entry).some(isOpen)) entry.unsettled = false;
+    this.flushes.dropEnded(this.settleIfFree);
+    for (const entry of entries) this.settleIfFree(entry);
     this.readers.release(settled);
   }
+
+  private readonly settleIfFree = (entry: RecordEntry): void => {
+    if (this.heldBack.has(entry) || this.flushes.covers(entry)) return;
+    if (!proposalsOf(entry).some(isOpen)) entry.unsettled = false;
+  };
 }
 
 /** The largest encoded proposal that is kept beside its decoded records. The store frees a long one. */

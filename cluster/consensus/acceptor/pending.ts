@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { sameRecord, stateOf } from '../../versions/index.js';
+import { marksTextOf } from '../leader/internal-keys.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 
 /** A proposal with more keys than this looks them up in a Map instead of searching its list. */
@@ -8,16 +9,13 @@ export const FEW_KEYS = 2048;
 export const MOST_WAITING = 32;
 const MOST_WAITING_BYTES = 1 << 20;
 
-/**
- * What has become of a proposal. An `orphan` can never be chosen. If it is `flushed`, a flush has voided all
- * its records, so they cannot show whether it was chosen.
- */
-export type Outcome = 'chosen' | 'orphan' | 'flushed';
+/** What has become of a proposal. An `orphan` can never be chosen. */
+export type Outcome = 'chosen' | 'orphan';
 
 /** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
-  /** Whether it writes a chain key, so that no flushed key decides it. It is found out when first needed. */
-  isChained: boolean | undefined = undefined;
+  /** The flush marks that its chain key names, or undefined if it has no such key. */
+  readonly marksText: string | undefined;
   /**
    * True until the proposal is merged into the records or dropped, and true again if the disk refuses the
    * merged records. Readers of its keys normally wait meanwhile.
@@ -68,7 +66,9 @@ export class Pending {
     readonly sinceMs: number,
     /** Callbacks that release the pages held for the proposal's records. */
     readonly releases: (() => void)[],
-  ) {}
+  ) {
+    this.marksText = marksTextOf(proposal);
+  }
 
   /** Returns the key to which the proposal moves this entry's value, if any. */
   movedFrom({ db, key }: RecordEntry): ProposalKey | undefined {

@@ -6,7 +6,7 @@ import type { PendingProposals } from './pending-proposals.js';
 
 /**
  * After a start, merges the restored proposals that a later one proves to be chosen, in the order of their
- * ballots. All proposals of a shard share the chain key, so only the last round stays in doubt.
+ * ballots. All proposals of a register share the chain key, so only the last round stays in doubt.
  */
 export function replayChosen(held: PendingProposals, store: RecordStore): void {
   const chosen: Pending[] = [];

@@ -19,7 +19,14 @@ import {
 } from '../../replication/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
-import { contextDominates, highestHlc, merge, supersede, witnessed } from '../../versions/index.js';
+import {
+  contextDominates,
+  FlushMarks,
+  highestHlc,
+  merge,
+  supersede,
+  witnessed,
+} from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { NOT_KEPT, ReplyLog, replyLogLifeMs } from '../reply-log.js';
@@ -128,6 +135,15 @@ export abstract class Batch {
     for (const { key, record } of entries)
       bytes += PROPOSAL_KEY_BYTES + key.length + (record ? payloadBytes(record) : 0);
     return bytes <= MAX_PROPOSAL_BYTES;
+  }
+
+  /** The flush marks behind this batch, as the chain key stores them. */
+  get marksText(): string {
+    const { own } = this.world.marks;
+    if (this.written.marks === undefined) return own.text;
+    const marks = new FlushMarks(own.all.length, own.all);
+    marks.raise(this.written.marks.all);
+    return marks.text;
   }
 
   abstract run(): void;
@@ -297,7 +313,8 @@ export abstract class Batch {
   }
 
   protected propose(entry: RecordEntry, record: KeyRecord, writer: number, hlc: number): void {
-    const { db, key, record: own = null } = entry;
+    const { db, key } = entry;
+    const own = this.written.admit(db, entry.record ?? null);
     // Ballots order only the proposals of one register. Another shard's leader would not see this write in
     // time, and both could answer from the same old record. `refusal` and `reachKey` keep such keys out.
     assert(this.isOwn(entry), 'a proposal holds only keys of its own shard');
@@ -399,6 +416,6 @@ export abstract class Batch {
   }
 
   private view(entry: RecordEntry): KeyRecord | null {
-    return this.written.read(entry)?.record ?? entry.record ?? null;
+    return this.written.admit(entry.db, this.written.read(entry)?.record ?? entry.record ?? null);
   }
 }

@@ -1,7 +1,9 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import { visible } from '../../../storage/values/index.js';
+import { highestHlc, parseMarks } from '../../versions/index.js';
 import type { Batch } from './batch.js';
 import { pinInternal } from './internal-keys.js';
+import type { LeaderWorld } from './leader-world.js';
 
 /**
  * When a chain key's context has this many numbers (two for each writer name), the next chain key takes over.
@@ -9,9 +11,11 @@ import { pinInternal } from './internal-keys.js';
 const MAX_CONTEXT = 32;
 
 /**
- * Every proposal of a shard writes the *chain key*, an empty internal key stored as `head N`. So
- * any two proposals conflict, and a chosen one makes an orphan of every proposal that it has not seen
- * (`pending-proposals.ts`). Keys that were only read then need not be rewritten.
+ * Every new proposal writes its register's *chain key*, an internal key stored as `head N`. So any two
+ * proposals conflict, and a chosen one makes an orphan of every proposal that it has not seen
+ * (`pending-proposals.ts`). No flush erases that proof.
+ *
+ * The key's value is the proposer's flush marks. So whoever builds on a proposal, or merges it, has them too.
  *
  * A key's context keeps every writer name, and each start of a leader adds one. So the chain key is replaced
  * from time to time, and a *root* key holds the number of the current one.
@@ -33,13 +37,26 @@ export class Chain {
       this.entries.push(pinInternal(store, group, `head ${this.generation + 1}`));
   }
 
-  /** Adds the write of the chain key to the batch. */
+  /**
+   * Takes over the clock reading and the flush marks of the last chosen proposal. Call it before a batch,
+   * once the leader knows `entries`. Returns false if that reading is too far ahead of the clock.
+   */
+  follow({ hlc, now, marks, store }: LeaderWorld): boolean {
+    const head = this.entries[1].record ?? null;
+    if (!hlc.observe(highestHlc(head), now())) return false;
+    const text = visible(head, 0, store.writers)?.payload ?? '';
+    if (text !== marks.own.text) marks.adopt(parseMarks(text));
+    return true;
+  }
+
+  /** Adds the write of the chain key to the batch, behind all its other keys. */
   link(batch: Batch): void {
     const [root, head, next] = this.entries;
+    const { marksText } = batch;
     // The proposal that changes keys writes both, so it conflicts with those before it and those after it.
-    batch.put(head, '');
+    batch.put(head, marksText);
     if (next === undefined) return;
-    batch.put(next, '');
+    batch.put(next, marksText);
     batch.put(root, String(this.generation + 1));
   }
 }

@@ -44,7 +44,7 @@ function answer(damaged?: string, by = 1, asked = bench.frames.sent()): void {
       if (type === Message.Prepare) {
         const { keys } = bench.theirs.readPrepare(readerOf(body))!;
         const entries = keys.map(({ db, key }) =>
-          key === damaged ? new RecordEntry(db, SLOT, key) : bench.loaded(key),
+          key === damaged ? new RecordEntry(db, SLOT, key) : bench.store.peek(db, key)!,
         );
         bench.theirs.sendPromise(0, request, YES, [], keys, entries);
         bench.take(by, Message.Promise, bench.written());
@@ -60,7 +60,7 @@ function answer(damaged?: string, by = 1, asked = bench.frames.sent()): void {
 /** Replica 1 answers the open prepare request, and reports these pending proposals. */
 function promise(vote: 'yes' | 'none', ...proposals: Proposal[]): void {
   const { request, keys } = bench.theirs.readPrepare(readerOf(bench.sent(Message.Prepare)[0].body))!;
-  const entries = keys.map(({ key }) => bench.loaded(key));
+  const entries = keys.map(({ db, key }) => bench.store.peek(db, key)!);
   bench.theirs.sendPromise(0, request, { ...YES, vote }, proposals, keys, entries);
   bench.take(1, Message.Promise, bench.written());
   bench.settle();
@@ -181,13 +181,11 @@ describe('a key whose record is damaged at a replica that is needed', () => {
 });
 
 describe('a write whose undecided proposal is flushed', () => {
-  const IN_DOUBT = expect.stringContaining('may have been applied');
-
   it.each([
-    ['succeeds once a majority has voted for it', ['flush', 'yes'], null],
-    ['is in doubt if its round is then lost', ['flush', 'no'], IN_DOUBT],
-    ['is in doubt if its round was lost before', ['no', 'flush'], IN_DOUBT],
-  ] as const)('%s', (_, events, end) => {
+    ['succeeds once a majority has voted for it', ['flush', 'yes']],
+    ['succeeds in the next tenure if its round is then lost', ['flush', 'no']],
+    ['succeeds in the next tenure if its round was lost before', ['no', 'flush']],
+  ] as const)('%s', (_, events) => {
     const operation = writes(A);
     bench.begin(operation);
     bench.settle();
@@ -204,7 +202,9 @@ describe('a write whose undecided proposal is flushed', () => {
       }
       bench.settle();
     }
-    expect(operation.ends).toEqual([end]);
+    ticks(4);
+    answer();
+    expect(operation.ends).toEqual([null]);
     expect(bench.others.value(A)).toBe(null);
     expect(bench.registers.inFlight).toBe(0);
   });

@@ -2,7 +2,6 @@ import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
 import { lacksWriters } from '../../rpc/index.js';
-import { highestHlc } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task } from '../task.js';
@@ -10,7 +9,6 @@ import { Chain } from './chain.js';
 import { ReadBatch, TenureCheck } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
 import { pinReplyLogs } from './internal-keys.js';
-import { TOO_FAR_AHEAD } from './key-reach.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
@@ -386,15 +384,12 @@ export class GroupLeader extends Leader {
     const replyLogEntries = pinReplyLogs(world.store, first, this.group);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
+    if (this.cannotFollow(chain)) return;
     // Decide this first: a fetch of missing records may lose the tenure before it returns.
     const isLinkAlone = first.length === 0 && own.every(this.knows);
     const tasks = this.readyTasks(first, own);
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
-    // The next version of the chain key must be newer than its last. Following a timestamp that is far ahead
-    // would drag this node's clock along.
-    if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
-      return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
     const { replyLogs, lagging } = this;
     const { isBlocked, lacks } = this.heldTasks;
     const knows = lagging.arePossible

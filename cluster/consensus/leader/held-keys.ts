@@ -34,7 +34,7 @@ export class HeldKeys {
     // still sees alive, and may extend.
     const isBlocked = entries.some(
       (entry) =>
-        stateOf(entry).held && (writes || hold.hides(entry, now) || (!hasSteps && stateOf(entry).unstable)),
+        hold.covers(entry) && (writes || hold.hides(entry, now) || (!hasSteps && stateOf(entry).unstable)),
     );
     if (isBlocked) this.await(hold);
     return isBlocked;

@@ -22,10 +22,10 @@ describe('proposals inherited from earlier leaders', () => {
     expect(inherited.any).toBe(true);
     expect(rounds(inherited.inOrder())).toEqual([9, 4, 2]);
     const entries = [bench.loaded(A), bench.loaded(A), bench.loaded(A)];
-    expect(inherited.takeNext(entries, bench.store).map(({ hlc }) => hlc)).toEqual([9]);
+    expect(inherited.takeNext(entries, bench).map(({ hlc }) => hlc)).toEqual([9]);
     expect(rounds(inherited.inOrder())).toEqual([4, 2]);
     bench.put(A, bench.record('9', 9));
-    expect(inherited.takeNext(entries.slice(1), bench.store)).toEqual([]);
+    expect(inherited.takeNext(entries.slice(1), bench)).toEqual([]);
     expect(inherited.any).toBe(false);
   });
 
@@ -56,7 +56,7 @@ describe('proposals inherited from earlier leaders', () => {
 describe('a new leader proposes again', () => {
   const keysOf = (proposal: Proposal): string[] => {
     const entries = proposal.keys.map(({ key }) => bench.loaded(key));
-    return adoptable(proposal, entries, bench.store).map(({ key }) => key);
+    return adoptable(proposal, entries, bench).map(({ key }) => key);
   };
   const proposal = (): Proposal => bench.proposal(ballot(3), bench.key(A, 5), bench.key(B, 6));
 
@@ -84,9 +84,9 @@ describe('a new leader proposes again', () => {
     const entries = [bench.loaded(A), store.pin(INTERNAL_DB, chained.slot, head.key)];
     store.flushedUpTo = (db) => (db === INTERNAL_DB ? 0 : 7);
     store.admit = (db, record) => (db === INTERNAL_DB ? record : null);
-    expect(adoptable(chained, entries, store)).toEqual([head]);
+    expect(adoptable(chained, entries, bench)).toEqual([head]);
     entries[1].record = bench.record('', 10, bench.otherSerial);
-    expect(adoptable(chained, entries, store)).toEqual([]);
+    expect(adoptable(chained, entries, bench)).toEqual([]);
   });
 
   it('the unapplied keys of a chosen proposal', () => {

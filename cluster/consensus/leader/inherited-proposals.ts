@@ -1,8 +1,9 @@
-import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
 import { compareBallots } from '../../paxos/index.js';
 import { hlcIn } from '../../versions/index.js';
-import { isOrphan } from '../acceptor/orphans.js';
+import { isOrphan, type JudgeWorld } from '../acceptor/orphans.js';
 import { type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
+import { marksTextOf } from './internal-keys.js';
 
 /**
  * A set of undecided proposals from earlier rounds, each with its highest known ballot. A leader must resolve
@@ -34,10 +35,10 @@ export class InheritedProposals {
    * Removes proposals from the front, up to and including the first that must be proposed again, and returns
    * its keys to propose. Returns an empty list if there is no such proposal.
    */
-  takeNext(entries: readonly RecordEntry[], store: RecordStore): readonly ProposalKey[] {
+  takeNext(entries: readonly RecordEntry[], world: JudgeWorld): readonly ProposalKey[] {
     for (let at = 0; this.any; ) {
       const proposal = this.proposals.shift()!;
-      const adopted = adoptable(proposal, entries.slice(at, at + proposal.keys.length), store);
+      const adopted = adoptable(proposal, entries.slice(at, at + proposal.keys.length), world);
       if (adopted.length > 0) return adopted;
       at += proposal.keys.length;
     }
@@ -71,17 +72,17 @@ export class InheritedProposals {
  * proposal can never be chosen (an orphan).
  */
 export function adoptable(
-  { keys }: Proposal,
+  proposal: Proposal,
   entries: readonly RecordEntry[],
-  store: RecordStore,
+  world: JudgeWorld,
 ): readonly ProposalKey[] {
+  const { keys } = proposal;
   const contexts = entries.map(({ record }) => record?.context ?? []);
   const unseen = keys.filter(({ writer, hlc }, i) => hlcIn(contexts[i], writer) < hlc);
   // One dot in the records proves that the whole proposal was chosen, whatever was written afterwards.
-  // Otherwise a serial version that it has not seen was chosen without it, and so in its place. After a flush
-  // that is only a guess in a slot's register, and may drop a chosen proposal.
-  if (unseen.length === keys.length && isOrphan(keys, entries, store)) return [];
+  // Otherwise a serial version that it has not seen was chosen without it, and so in its place.
+  if (unseen.length === keys.length && isOrphan(keys, entries, marksTextOf(proposal), world)) return [];
   // A proposal that is no orphan may have been chosen. If it was not, choosing it is still safe, since no
   // other write has come between.
-  return unseen.filter(({ db, record }) => store.admit(db, record) !== null);
+  return unseen.filter(({ db, record }) => world.store.admit(db, record) !== null);
 }

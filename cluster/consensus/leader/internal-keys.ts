@@ -1,12 +1,13 @@
 import { INTERNAL_DB, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
 import { ONLY_GROUP, tagOf } from '../../ring/index.js';
+import type { Proposal } from '../proposal.js';
 import type { Task } from '../task.js';
 
 /** A hash tag that maps to slot 0. Data folders have the internal keys of the first shard under it. */
 const FIRST_TAG = '{06S}';
 
 /**
- * Pins and returns the cache entry of an internal key of a shard's register, which lies in its first slot.
+ * Pins and returns the cache entry of an internal key of a register, which lies in its first slot.
  */
 export function pinInternal(store: RecordStore, group: number, name: string): RecordEntry {
   return store.pin(INTERNAL_DB, group, (group === ONLY_GROUP ? FIRST_TAG : tagOf(group)) + name);
@@ -23,9 +24,19 @@ export function answerKey(replyLog: RecordEntry, step: number): string {
   return `${replyLog.key} answer ${step}`;
 }
 
-/** Whether the key is one that every proposal of a shard writes (`chain.ts`). */
-export function isChainKey({ db, key }: RecordEntry): boolean {
-  return db === INTERNAL_DB && /^\{[^}]*\}head \d+$/.test(key);
+const CHAIN_KEY = /^\{[^}]*\}head \d+$/;
+
+/**
+ * Returns the flush marks that a proposal names in its chain key (`chain.ts`), as text. Returns undefined if
+ * it has no such key: it is a part of a chosen proposal, or one that release 0.32 has made for a slot.
+ */
+export function marksTextOf({ keys }: Proposal): string | undefined {
+  // Only the root key can follow the chain key.
+  for (let i = keys.length - 1; i >= Math.max(0, keys.length - 2); i--) {
+    const { db, key, record } = keys[i];
+    if (db === INTERNAL_DB && CHAIN_KEY.test(key)) return record.siblings[0].payload;
+  }
+  return undefined;
 }
 
 /** Whether the key holds a reply log or one of its long replies. */

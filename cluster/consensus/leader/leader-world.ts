@@ -2,7 +2,7 @@ import type { ScriptClaims } from '../../membership/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { Hold, ReplyRoom, Request, UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
-import type { HybridClock } from '../../versions/index.js';
+import type { HybridClock, MarkKeeper } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import type { Proposal, ProposalOutline } from '../proposal.js';
 import type { Prepare } from '../register-wire.js';
@@ -14,6 +14,7 @@ export interface LeaderContext
   extends Pick<NodeContext, 'store' | 'clock' | 'progress' | 'topology' | 'random'> {
   readonly copies: Pick<UrgentCopies, 'pull' | 'offer'>;
   readonly hlc: HybridClock;
+  readonly marks: MarkKeeper;
   readonly names: SerialNames;
   /** The proposer name that this node puts into its ballots. */
   readonly proposer: string;

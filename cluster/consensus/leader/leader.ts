@@ -11,10 +11,12 @@ import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING, tooFewVoters } from '../ref
 import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
+import type { Chain } from './chain.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel, yieldLongScript } from './duel.js';
 import { HeldTasks } from './held-tasks.js';
 import { InheritedProposals } from './inherited-proposals.js';
+import { TOO_FAR_AHEAD } from './key-reach.js';
 import { KnownKeys } from './known-keys.js';
 import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
@@ -185,7 +187,7 @@ export abstract class Leader {
       this.membershipVersion = this.world.tenureVersion(this.group);
       if (this.tenure !== 0) this.tenure = this.world.takeTenure();
     }
-    if (this.tenure === 0) return this.askFor(entriesOf(this.queue.first()));
+    if (this.tenure === 0) return this.askFor(this.firstQuestion());
     // A client may have the reply to an inherited proposal, so nothing runs on records that lack it.
     if (this.inherited.any) return this.resolve();
     this.wanted = false;
@@ -195,6 +197,11 @@ export abstract class Leader {
     if (unknown?.length) return this.askFor(unknown);
     if (this.hasBacklog) this.queue.takeTurns();
     this.runNext();
+  }
+
+  /** The keys that the prepare phase of a new ballot reads. */
+  protected firstQuestion(): readonly RecordEntry[] {
+    return entriesOf(this.queue.first());
   }
 
   /** Sets aside the tasks that must stay out of the rounds. */
@@ -293,7 +300,7 @@ export abstract class Leader {
     // This does: the write that makes a proposal an orphan may be one that this node has missed.
     const unknown = [...new Set(entries)].filter((entry) => !this.isKnown(entry));
     if (unknown.length > 0) return this.askFor(unknown);
-    const adopted = this.inherited.takeNext(entries, store);
+    const adopted = this.inherited.takeNext(entries, this.world);
     this.keep([]);
     // Propose them one at a time: a replica that has seen one dot of a proposal treats all of it as chosen.
     if (adopted.length > 0) this.propose(adopted, []);
@@ -331,6 +338,13 @@ export abstract class Leader {
     if (this.catchUp.isDone(this.tenure)) this.knownKeys.learn(entry, this.tenure);
     return stateOf(entry).tenure === this.tenure;
   };
+
+  /** Lets this node go on from the chain key, if it knows that key. If it cannot, the tasks go elsewhere. */
+  protected cannotFollow(chain: Chain): boolean {
+    if (!chain.entries.every(this.knows) || chain.follow(this.world)) return false;
+    this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
+    return true;
+  }
 
   /** Called when a script has needed a key that must first be read from a majority. */
   protected abstract missed(task: Task): void;
@@ -482,7 +496,6 @@ export abstract class Leader {
     if (round !== null) {
       world.missedBy(world.topology().replicas(this.group));
       this.doubts.add(round);
-      if (round.isFlushed) this.doubts.giveUp(world, round.proposal);
       // Lead again even with an empty queue, to learn the outcome.
       this.wanted = true;
     }
@@ -523,8 +536,7 @@ export abstract class Leader {
 
   /**
    * Called when a proposal that this node holds turns out to be chosen, or to be an orphan, which can never
-   * be chosen. An orphan's tasks can therefore run again. After a flush, a slot's register may take a chosen
-   * proposal for an orphan (`isOrphan`). Its tasks are then queued again, although they took effect.
+   * be chosen. An orphan's tasks can therefore run again.
    */
   resolved(proposal: Proposal, chosen: boolean): void {
     // The round was decided before its votes came in, normally by a rival. Its tasks join the doubts.
@@ -535,17 +547,6 @@ export abstract class Leader {
     if (chosen) for (const task of tasks) this.world.end(task, null);
     else this.queue.putFirst(tasks);
     this.world.plan(this);
-  }
-
-  /**
-   * Called when a flush has voided all records of an undecided proposal. That does not make its replies true:
-   * a rival may have given the same lock to another client before the flush. A round that is under way can
-   * still be chosen by its votes. The tasks of a lost one "may have been applied".
-   */
-  flushed(proposal: Proposal): void {
-    if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.round.isFlushed = true;
-    this.duel.end();
-    this.doubts.giveUp(this.world, proposal);
   }
 
   peerDown(peer: number): void {

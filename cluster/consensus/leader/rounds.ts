@@ -87,8 +87,6 @@ export class LeaderRound {
   readonly time: RoundTime;
   /** The length of the encoded proposal. */
   bytes = 0;
-  /** Whether a flush has voided the proposal, so that only this round's votes can show it to be chosen. */
-  isFlushed = false;
   /**
    * The least time before the proposal is resent, in ms: a tenth of its transfer time on a slow link
    * (`travelMs`).

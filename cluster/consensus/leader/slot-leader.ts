@@ -1,7 +1,9 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
 import { slotRegistersSeeAllWrites } from '../../ring/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
+import { Chain } from './chain.js';
 import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import { Leader } from './leader.js';
 import { SlotBatch } from './slot-batch.js';
@@ -14,6 +16,13 @@ import { SlotStepBatch } from './slot-step-batch.js';
  */
 const CATCH_UP_AFTER = 8;
 const PIPELINED_MISS = 4;
+
+/** The internal keys that a batch uses. `all` has the entries of both kinds. */
+interface InternalKeys {
+  readonly chain: Chain;
+  readonly replyLogEntries: ReplyLogEntries;
+  readonly all: readonly RecordEntry[];
+}
 
 /**
  * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per tenure,
@@ -51,6 +60,11 @@ export class SlotLeader extends Leader {
     this.misses = 0;
   }
 
+  protected override firstQuestion(): readonly RecordEntry[] {
+    const tasks = this.queue.first();
+    return tasks.length === 0 ? [] : [...entriesOf(tasks), ...this.keepInternal(tasks).all];
+  }
+
   protected runNext(): void {
     // A step that has gone back to its sender has nothing left to obtain.
     for (const task of this.scanningSteps.splice(0))
@@ -80,8 +94,7 @@ export class SlotLeader extends Leader {
       this.world.plan(this);
       return tasks.slice(0, count);
     }
-    const replyLogs = [...this.keepReplyLogs(tasks).values()].filter((entry) => !this.knows(entry));
-    this.askFor([...entriesOf(tasks), ...replyLogs]);
+    this.askFor([...entriesOf(tasks), ...this.keepInternal(tasks).all.filter((entry) => !this.knows(entry))]);
     return [];
   }
 
@@ -89,8 +102,9 @@ export class SlotLeader extends Leader {
     const { world, knows, stepLacks: lacks } = this;
     const { isBlocked } = this.heldTasks;
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const replyLogEntries = this.keepReplyLogs(tasks);
-    const unknown = [...replyLogEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
+    const { chain, replyLogEntries, all } = this.keepInternal(tasks);
+    if (this.cannotFollow(chain)) return;
+    const unknown = [...all, ...entriesOf(tasks)].filter((entry) => !knows(entry));
     if (unknown.length > 0) return this.askFor(unknown);
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = false;
@@ -107,7 +121,7 @@ export class SlotLeader extends Leader {
     this.hasBacklog = batch.isFull || this.queue.waiting.length > 0;
     this.queue.putFirst(batch.again);
     if (batch.isTooLarge) this.refuseLast(batch);
-    else if (batch.waiting.length > 0) this.proposeAll(batch);
+    else if (batch.waiting.length > 0) this.proposeAll(batch, chain);
     else if (othersWait || this.scanningSteps.length > 0 || batch.again.length < tasks.length)
       world.plan(this);
   }
@@ -120,10 +134,12 @@ export class SlotLeader extends Leader {
     this.world.plan(this);
   }
 
-  private keepReplyLogs(tasks: readonly Task[]): ReplyLogEntries {
-    const entries = pinReplyLogs(this.world.store, tasks, this.group);
-    this.keep([...entries.values()]);
-    return entries;
+  private keepInternal(tasks: readonly Task[]): InternalKeys {
+    const chain = new Chain(this.world.store, this.group);
+    const replyLogEntries = pinReplyLogs(this.world.store, tasks, this.group);
+    const all = [...chain.entries, ...replyLogEntries.values()];
+    this.keep(all);
+    return { chain, replyLogEntries, all };
   }
 
   private readonly stepLacks = (task: Task): void => {
@@ -133,10 +149,11 @@ export class SlotLeader extends Leader {
     this.scanningSteps.push(task);
   };
 
-  private proposeAll({ written, waiting }: Batch): void {
-    const keys = written.values();
+  private proposeAll(batch: Batch, chain: Chain): void {
+    chain.link(batch);
+    const keys = batch.written.values();
     this.knownKeys.proposes(keys.map(({ entry }) => entry!));
-    this.propose(keys, waiting);
+    this.propose(keys, batch.waiting);
   }
 
   private runOthers(tasks: readonly Task[]): void {
@@ -145,8 +162,9 @@ export class SlotLeader extends Leader {
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
-    const replyLogEntries = this.keepReplyLogs(tasks);
-    const unknown = new Set([...entriesOf(tasks), ...replyLogEntries.values()].filter((one) => !knows(one)));
+    const { chain, replyLogEntries, all } = this.keepInternal(tasks);
+    if (this.cannotFollow(chain)) return;
+    const unknown = new Set([...entriesOf(tasks), ...all].filter((one) => !knows(one)));
     // A read is answered only after a majority has confirmed the tenure since the read arrived.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
@@ -167,7 +185,7 @@ export class SlotLeader extends Leader {
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);
     if (batch.isTooLarge) return this.refuseLast(batch);
-    if (batch.written.size > 0) return this.proposeAll(batch);
+    if (batch.written.size > 0) return this.proposeAll(batch, chain);
     // `SlotBatch.place` has let only confirmed tasks through, and none of their records needed a rewrite.
     for (const task of batch.waiting) world.end(task, null);
     if (!batch.lacksRoom) this.advance();

@@ -1,8 +1,8 @@
 import { GroupBatch } from './group-batch.js';
 
 /**
- * Runs the steps of one slot of a sharded cluster in order. A slot has no key that every proposal writes
- * (`chain.ts`), so the keys that the steps read are proposed along with their writes, as in a `SlotBatch`.
+ * Runs the steps of one slot of a sharded cluster in order. The keys that the steps read are proposed along
+ * with their writes, as in a `SlotBatch`, since a slot's leader of release 0.32 writes no chain key.
  * Both attempts of a retried step write the same reply log, so at most one of them can be chosen.
  *
  * The leader keeps no reply log in memory. So every step is saved in the log's key, and every batch needs a

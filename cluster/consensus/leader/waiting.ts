@@ -86,12 +86,6 @@ export class Doubts {
     if (tasks.length > 0) this.rounds.push({ proposal, tasks });
   }
 
-  /** Ends the tasks of a proposal whose outcome this node will never learn. */
-  giveUp(world: LeaderWorld, proposal: Proposal): void {
-    const tasks = this.takeOut(() => true, proposal);
-    endInDoubt(world, tasks);
-  }
-
   returnSteps(world: LeaderWorld): void {
     endInDoubt(world, this.takeOut(isStep));
   }

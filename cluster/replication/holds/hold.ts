@@ -1,6 +1,7 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { expiriesOf } from '../../../storage/values/index.js';
 import { stateOf } from '../../versions/index.js';
+import { isFlushKey } from './flush-key.js';
 
 /**
  * The keys that a long command or script (one that runs over several turns) has touched so far. They stay
@@ -12,6 +13,7 @@ export class Hold {
   readonly waiting: (() => void)[] = [];
   /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
   refusal: string | null = null;
+  private hasFlushKey = false;
 
   constructor(
     /** When the command began, in Unix ms. All its expiry checks use this time. */
@@ -21,6 +23,11 @@ export class Hold {
     /** True for a script that may write, and so may extend the life of a key. */
     private readonly mayRenew: boolean,
   ) {}
+
+  /** Whether the key is locked. A flush touches every key, whether this command makes it or another one. */
+  covers(entry: RecordEntry): boolean {
+    return stateOf(entry).held || this.hasFlushKey || isFlushKey(entry);
+  }
 
   /**
    * Whether readers of this locked key must wait too. A key that has expired under a script is still there
@@ -34,6 +41,7 @@ export class Hold {
   keep(entry: RecordEntry | undefined): void {
     if (entry === undefined || stateOf(entry).held) return;
     stateOf(entry).held = true;
+    this.hasFlushKey ||= isFlushKey(entry);
     entry.pins++;
     this.entries.push(entry);
   }

@@ -12,8 +12,8 @@ const LET_GO_AT_ONCE = 2000;
  * Locks for long scripts, and for long commands on a single node, which run in pieces. Each locks the keys
  * that it touches until it ends (two-phase locking). Only one runs at a time, so they cannot deadlock.
  *
- * Promise: other commands on these keys see the long command as atomic. FLUSHALL and scans of the keyspace
- * may run between its pieces.
+ * Promise: other commands on these keys see the long command as atomic. Scans of the keyspace, and a
+ * flush that is no step, may run between its pieces.
  */
 export class Holds {
   /** The locks of the running long command, or null if none is running. */
@@ -93,7 +93,7 @@ export class Holds {
   blocks(operation: Operation, entry: RecordEntry | undefined): boolean {
     const hold = this.current;
     if (hold === null || hold === operation.hold) return false;
-    if (entry === undefined || !stateOf(entry).held) return false;
+    if (entry === undefined || !hold.covers(entry)) return false;
     return operation.isWrite || hold.hides(entry, this.clock.now());
   }
 

@@ -528,7 +528,8 @@ export class KeyRead implements LoadWaiter {
   }
 
   private recordOf(answer: ReadAnswer): KeyRecord | null {
-    if (answer.replica !== this.self) return answer.record;
+    // A replica that has missed a flush still answers with the old record.
+    if (answer.replica !== this.self) return answer.record && this.effects.admit(this.db, answer.record);
     return join(this.entry?.record ?? null, this.unwritten, this.effects.writers);
   }
 

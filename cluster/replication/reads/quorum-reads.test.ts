@@ -390,3 +390,16 @@ it('a restarted read asks as many replicas as its level needs at that time', () 
   bench.answerReads({ 3: bench.record('a', 1), 4: bench.record('a', 1) });
   expect([read.found, read.ends]).toEqual([['a'], [null]]);
 });
+
+it('a read does not show the record of a replica that has missed a flush', () => {
+  bench = new CoreBench(5);
+  const { read, replicas } = foreign();
+  const records = { [replicas[0]]: bench.record('flushed', 1), [replicas[1]]: null };
+  const asked = readsIn(bench.sent());
+  bench.answer(asked.slice(0, 1), records);
+  // The second replica has sent its marks ahead of its answer.
+  bench.store.admit = () => null;
+  bench.answer(asked.slice(1), records);
+  bench.answerReads(records);
+  expect([read.found, read.ends]).toEqual([[null], [null]]);
+});

@@ -111,6 +111,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.context.store.writers;
   }
 
+  admit(db: number, record: KeyRecord): KeyRecord | null {
+    return this.context.store.admit(db, record);
+  }
+
   get failedSeq(): number {
     return this.context.store.failedSeq;
   }

@@ -5,6 +5,8 @@ import type { ReadAnswer, Want } from './read-answer.js';
 /** The side effects that a `KeyRead` needs. `quorum-reads.ts` implements them. */
 export interface ReadEffects<Read> {
   readonly writers: WriterTable;
+  /** Removes flushed versions from a record. Returns null if nothing is left. */
+  admit(db: number, record: KeyRecord): KeyRecord | null;
   /** The number of the latest local group commit that failed. */
   readonly failedSeq: number;
   /**

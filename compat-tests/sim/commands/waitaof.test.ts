@@ -159,6 +159,9 @@ describe.each<[string, number, Partial<SimSettings>]>([
 
   it('counts all replicas after every kind of write, without a repair', () => {
     const scene = new Scene(nodes, settings);
+    // A simulated disk or link sometimes stalls for longer than these clients wait.
+    scene.world.network.delay = () => 1;
+    for (const { disk } of scene.world.nodes) disk.delay = () => 1;
     scene.ask(SET);
     scene.world.runFor(NOTICED_MS);
     const before = repairs(scene);

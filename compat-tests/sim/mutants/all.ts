@@ -6,6 +6,7 @@ import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
+import { flushMutants } from '../rounds/flush-mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
@@ -78,6 +79,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     shardMutants,
     moveMutants,
     roundMutants,
+    flushMutants,
     evictionMutants,
     userMutants,
     searchMutants,

@@ -1,4 +1,3 @@
-import { Flushing } from '../../../cluster/keyspace/flushing.js';
 import { DiskBacklog } from '../../../cluster/replication/disk-backlog.js';
 import { QuorumReads } from '../../../cluster/replication/reads/quorum-reads.js';
 import { Shipments } from '../../../cluster/replication/shipments.js';
@@ -7,12 +6,10 @@ import { Progress } from '../../../cluster/rpc/progress.js';
 import { Admission } from '../../../server/connections/net/admission.js';
 import { Session } from '../../../server/connections/net/session.js';
 import {
-  busyFlush,
   busyReplicas,
   busySnapshot,
   busySubscribe,
   disksBehind,
-  flusherDies,
   stoppedWhileHeld,
   tooManyRequests,
 } from '../scenarios/requests/load-scenes.js';
@@ -75,23 +72,6 @@ export const loadMutants: readonly Mutant[] = [
   ),
   inScene('reads expire by time', 'a read gives up on busy replicas', busyReplicas, () =>
     expireByTime(QuorumReads.prototype),
-  ),
-  inScene(
-    'flush outlasts its pause',
-    'writes go on while a flush waits for a busy member',
-    busyFlush,
-    neverRenewPauses,
-  ),
-  inScene(
-    'pause outlasts its flusher',
-    'a pause is renewed without asking the flushing node',
-    flusherDies,
-    () =>
-      replace(
-        Flushing.prototype,
-        'askFlusher',
-        () => (_: string, done: (isUnderWay: boolean) => void) => done(true),
-      ),
   ),
   inScene(
     'snapshot outlasts its pause',

@@ -22,7 +22,7 @@ const CROWD = {
 const EVERY_MS = 1000;
 const IN_ROUNDS = ['proposer dies in a round', 'proposer pauses in a round', 'proposer cut off in a round'];
 
-type Drafts = Overlay<KeyRecord | null>;
+type Drafts = Overlay<KeyRecord>;
 
 interface Running {
   readonly world: LeaderWorld;

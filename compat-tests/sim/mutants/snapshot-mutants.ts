@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../../cluster/node-part.js';
-import { Cut, type Views } from '../../../cluster/snapshot/cut.js';
 import { MemberView } from '../../../cluster/snapshot/member-view.js';
 import { MemberViews } from '../../../cluster/snapshot/member-views.js';
+import { SnapshotCut, type Views } from '../../../cluster/snapshot/snapshot-cut.js';
 import { Snapshots } from '../../../cluster/snapshot/snapshots.js';
 import { Sources, type Stretch } from '../../../cluster/snapshot/sources.js';
 import { Summary, VOTES, YES } from '../../../cluster/snapshot/wire.js';
@@ -29,7 +29,7 @@ export const snapshotMutants: readonly Mutant[] = [
     replace(Summary.prototype, 'equals', () => () => true),
   ),
   inScene('snapshot of a minority', 'the reachable nodes are always enough', scenes.askedInMinority, () =>
-    replace(Cut.prototype, 'lackOf', () => () => null),
+    replace(SnapshotCut.prototype, 'lackOf', () => () => null),
   ),
   inScene(
     'snapshot of an empty disk',

@@ -1,7 +1,6 @@
 // A leader without a flush mark takes a voter's flushed record for a missing one, and builds on an older
 // record of its own: see cluster/consensus/README.md.
 import { describe, expect, it } from 'vitest';
-import { hlcToMs } from '../../../storage/values/index.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -90,23 +89,6 @@ describe.each(['auto', 'consensus', 'yes'] as const)(
   },
 );
 
-it.each(['first', 'third'] as const)(
-  'a mark keeps its lead if the %s node is busy during the flush',
-  (name) => {
-    const scene = new ThreeNodes(1, {});
-    const { world, first, second, third } = scene;
-    const { clock } = first.instance!.node['context'];
-    const begun = clock.now();
-    third.work(name === 'third' ? 700 : 20);
-    const flushed = scene.send(first, 'FLUSHDB');
-    world.runFor(PASSED_ON_MS);
-    expect(second.instance!.node.coordinator.pause.isOn).toBe(true);
-    if (name === 'first') first.work(700);
-    expect(flushed()).toBe('OK');
-    expect(hlcToMs(markOf(first)) - begun).toBeGreaterThan(700 + 200);
-  },
-);
-
 it('a node whose own clock is behind flushes beside a busy peer', () => {
   const scene = new ThreeNodes(1, {});
   scene.third.skewMs = -480;
@@ -116,7 +98,7 @@ it('a node whose own clock is behind flushes beside a busy peer', () => {
   expect(scene.ask(scene.third, 'FLUSHDB')).toBe('OK');
 });
 
-it.each(['auto', 'consensus', 'yes'] as const)(
+it.each(['consensus', 'yes'] as const)(
   'with sharding %s, a node that refuses its own mark lets its peers write again at once',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
@@ -131,7 +113,7 @@ it.each(['auto', 'consensus', 'yes'] as const)(
   },
 );
 
-it.each(['auto', 'consensus', 'yes'] as const)(
+it.each(['consensus', 'yes'] as const)(
   'with sharding %s, nothing is flushed if a peer would refuse the mark',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });

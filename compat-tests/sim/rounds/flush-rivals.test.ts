@@ -1,6 +1,7 @@
-// A flush erases the dots by which rival leaders decide proposals: see cluster/consensus/README.md.
+// A flush erases the dots of clients' keys, so the chain key must decide between rival leaders: see
+// cluster/consensus/README.md.
 import { describe, expect, it } from 'vitest';
-import { Query } from '../../../cluster/keyspace/keyspace-questions.js';
+import { FlushQuery } from '../../../cluster/flush/wire.js';
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -12,7 +13,6 @@ const SWAP = `SET ${KEY} taken IFEQ free`;
 const STORED_MS = 200;
 /** Long enough for a message to be passed on, ms. */
 const PASSED_ON_MS = 10;
-const IN_DOUBT = /^NOQUORUM .*may have been applied/;
 
 const serial = (line: string): string => `KV.AT SERIAL ${line}`;
 const holdsProposal = ({ instance }: SimNode): boolean => instance!.assembly.registers.held.isAnyOpen;
@@ -74,12 +74,11 @@ describe.each([
   }
 
   it('a beaten leader does not acknowledge its own swap', () => {
-    expect(beatenSwap('first', 'third')).toMatch(isFlushed ? IN_DOUBT : /^nil$/);
+    expect(beatenSwap('first', 'third')).toBe('nil');
   });
 
-  // This is the known fault of the README: with the flush, the right reply is `nil` or an error.
-  it('a beaten leader of a slot acknowledges a forwarded swap only if a flush has erased the rival', () => {
-    expect(beatenSwap('third', 'first')).toBe(isFlushed ? 'OK' : 'nil');
+  it('a beaten leader does not acknowledge a forwarded swap', () => {
+    expect(beatenSwap('third', 'first')).toBe('nil');
   });
 
   it('a leader does not repeat an increment that a rival has completed and overwritten', () => {
@@ -93,7 +92,7 @@ describe.each([
     expect(scene.ask(second, serial(`SET ${KEY} 10`))).toBe('OK');
     world.network.mend(first.address, second.address);
     world.network.mend(second.address, first.address);
-    expect(reply()).toMatch(isFlushed ? IN_DOUBT : /^1$/);
+    expect(reply()).toBe('1');
     expect(scene.ask(second, serial(`GET ${KEY}`))).toBe('10');
   });
 
@@ -132,7 +131,7 @@ it('a node confirms a flush mark only once it is stored, however often the mark 
   const marks = JSON.stringify([node.hlc.highest + 1]);
   const tell = (): string | null | undefined => {
     let answer: string | null | undefined;
-    node.query(node.topology.peers[0], Query.Flush, marks, (given) => {
+    node.query(node.topology.peers[0], FlushQuery.Marks, marks, (given) => {
       answer = given;
     });
     scene.world.runFor(STORED_MS);

@@ -407,7 +407,7 @@ export class SimInstance {
   }
 
   private flush(done: (outcome: Outcome) => void): void {
-    this.assembly.keyspace.flush(0, (failure) => done({ failure, dots: [], sights: [] }));
+    this.assembly.flushing.flush(0, (failure) => done({ failure, dots: [], sights: [] }));
   }
 
   private size(done: (outcome: Outcome) => void): void {

@@ -6,7 +6,7 @@ import { DB_RANGE, isDb } from './db-index.js';
 import { flushOwnSlots } from './flush-own-slots.js';
 
 const NOT_SERIAL =
-  'In a cluster it is not linearizable at any level: a concurrent write may or may not survive';
+  'With shards or in Dynamo mode it is not linearizable: a concurrent write may or may not survive';
 
 /** DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL and SWAPDB, which act on whole databases. */
 export const databaseCommands: readonly ServerCommandSpec[] = [
@@ -61,6 +61,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     complexity: 'O(1); the keys leave the disk later',
     extraCategories: ['@keyspace', '@dangerous'],
     syntax: 'FLUSHDB [ASYNC | SYNC]',
+    erases: (argv) => (hasFlushSyntax(argv) ? 'database' : undefined),
     run: (call) => flush(call, call.db),
   },
   {
@@ -75,6 +76,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     complexity: 'O(1); the keys leave the disk later',
     extraCategories: ['@keyspace', '@dangerous'],
     syntax: 'FLUSHALL [ASYNC | SYNC]',
+    erases: (argv) => (hasFlushSyntax(argv) ? 'all' : undefined),
     run: (call) => flush(call, undefined),
   },
   {
@@ -106,27 +108,30 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
   },
 ];
 
+/** ASYNC and SYNC behave alike: a flush hides all older keys at once, and deletes them in the background. */
+function hasFlushSyntax(argv: readonly string[]): boolean {
+  return argv.length === 1 || (argv.length === 2 && /^a?sync$/i.test(argv[1]));
+}
+
 /**
- * Flushes one database, or all if `db` is undefined. ASYNC and SYNC behave alike: a flush stores a marker
- * that hides all older keys, and these are deleted in the background. The search indexes go with database 0.
+ * Flushes one database, or all if `db` is undefined, unless that was a step (`exec/flush.ts`). The search
+ * indexes go with database 0.
  */
 function flush(call: ServerCall, db: number | undefined) {
-  const { argv } = call;
-  const mode = argv[1]?.toLowerCase();
-  if (argv.length > 2 || (mode !== undefined && mode !== 'async' && mode !== 'sync'))
-    return call.reply.error(Errors.syntax);
+  if (!hasFlushSyntax(call.argv)) return call.reply.error(Errors.syntax);
   const { reply, done } = call.later();
   const answer = (error: string | null): void => {
     if (error !== null) reply.error(error);
     else reply.ok();
     done();
   };
-  if (call.client.isOnClusterPort && slotsToFlush(call).includes(0)) return flushOwnSlots(call, db, answer);
+  const { hasFlushed } = call.whole;
+  if (!hasFlushed && call.client.isOnClusterPort && slotsToFlush(call).includes(0))
+    return flushOwnSlots(call, db, answer);
   const topology = call.server.topology();
   // A sharded cluster has no indexes. During a switch, another node may have created one already.
   const isSharded = topology !== null && !topology.unsharded && !topology.ring.regrouping;
-  call.server.keyspace.flush(
-    db,
-    (db ?? 0) === 0 && !isSharded ? call.server.search.afterFlush(call.client, answer) : answer,
-  );
+  const flushed = (db ?? 0) === 0 && !isSharded ? call.server.search.afterFlush(call.client, answer) : answer;
+  if (hasFlushed) flushed(null);
+  else call.server.keyspace.flush(db, flushed);
 }

@@ -1,4 +1,4 @@
-import { NotAtHand, type Operation } from '../../../cluster/replication/index.js';
+import { FLUSH_KEY, NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
 import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
@@ -11,6 +11,7 @@ import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { CommandRun } from './command-run.js';
 import type { ExecHost } from './exec-host.js';
+import { erases, expectFlushStep, runFlush } from './flush.js';
 import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
@@ -40,12 +41,12 @@ export interface RunInput extends ExecRequest {
   readonly client: ClientState;
   /** The client's EXEC, script or SORT. A forwarded run and a piece of a `LongExec` have none. */
   readonly call?: CommandCall | undefined;
+  /** True if the queued flushes run with the commands that have keys (`flush.ts`). */
+  readonly flushesInside?: boolean;
 }
 
 /** A request on the node that its client is connected to. */
 export type OwnInput = RunInput & { readonly call: CommandCall };
-
-const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
 
 /**
  * Several commands that run atomically on one set of records: a transaction, a script or a SORT. This class
@@ -58,7 +59,10 @@ export abstract class AtomicRun extends Routable implements Whole {
   protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
+  /** The commands that run on the records: those with keys, and flushes. */
   readonly withKeys: Queue;
+  /** True if a script has flushed database 0, whose search indexes the client's node must drop. */
+  dropsIndexes = false;
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   operation: Operation | null = null;
@@ -76,7 +80,15 @@ export abstract class AtomicRun extends Routable implements Whole {
     super();
     this.isTried = input.settings.stage === 'tried';
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
-    this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
+    this.withKeys = input.queued.every(this.takes) ? input.queued : input.queued.filter(this.takes);
+  }
+
+  /** Whether the command belongs to `withKeys`. */
+  readonly takes = (command: QueuedCommand): boolean =>
+    command.row.hasKeys || (this.input.flushesInside === true && erases(command));
+
+  get hasFlushed(): boolean {
+    return this.dropsIndexes || this.input.flushesInside === true;
   }
 
   get hasWatchedChange(): boolean {
@@ -95,9 +107,10 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   /**
-   * Runs a command that has keys and is not a script. Throws `NotAtHand` if one of its records is not loaded.
+   * Runs a command of `withKeys` other than a script. Throws `NotAtHand` if one of its records is not loaded.
    */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
+    if (command.row.isFlush) return this.flush(command);
     const refs = command.row.keysOf(command.argv, command.db);
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).command.reply.take();
     const places = this.placesOf(refs);
@@ -119,6 +132,17 @@ export abstract class AtomicRun extends Routable implements Whole {
     return frame.reply.take();
   }
 
+  private flush(command: QueuedCommand): ReplyBytes {
+    const { executor, operation } = this;
+    expectFlushStep(executor, operation!);
+    runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], command);
+    this.dropsIndexes ||=
+      command.isOfScript === true && (command.db === 0 || command.row.name === 'flushall');
+    // A single node has the marks even if its disk refuses the commit.
+    this.doubtful ||= !operation!.mayWait;
+    return '+OK\r\n';
+  }
+
   /** Forgets what an earlier attempt has done. */
   protected dropEffects(): void {
     this.wanted = NO_KEYS;
@@ -126,6 +150,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     this.awaitsFirstKey = this.isKeyless && this.keys.count > 0;
     this.notices = null;
     this.noticesBeforeReply = 0;
+    this.dropsIndexes = false;
     this.traces.length = 0;
   }
 
@@ -239,8 +264,9 @@ export abstract class AtomicRun extends Routable implements Whole {
     const places =
       among?.map((key) => this.keys.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
       Array(this.keys.count).keys();
+    const isFlushed = this.hasEmptied(db);
     for (const i of places) {
-      const [before, now] = [this.operation!.places[i].record, this.operation!.record(i)];
+      const [before, now] = [isFlushed ? null : this.operation!.places[i].record, this.operation!.record(i)];
       if (before === now || this.keys.at(i).db !== this.physical[db]) continue;
       if (isThere(before) === isThere(now)) continue;
       const { key } = this.keys.at(i);
@@ -248,6 +274,11 @@ export abstract class AtomicRun extends Routable implements Whole {
       writes.push({ key, type: isThere(now) ? String(this.runCommand(command, 2)).slice(1, -2) : null });
     }
     return writes;
+  }
+
+  /** Whether this run has flushed the database, which the stored keyspace does not show yet. */
+  hasEmptied(db: number): boolean {
+    return this.operation!.overlay?.hasFlushed(this.physical[db]) === true;
   }
 
   /** Returns the indexes of the keys, and adds those that were not declared. See `Whole.placesOf`. */
@@ -280,7 +311,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     for (const ref of this.wanted) {
       // A command may name a key twice.
       if (ref !== refs[0] && this.indexOf(ref) !== -1) continue;
-      const [db, slot] = [this.physical[ref.db], slotOf(ref.key)];
+      const [db, slot] = [this.storedDb(ref), slotOf(ref.key)];
       // Fetching many keys together is quicker than reading them one by one.
       if (refs.length > READ_IN_PLACE && !store.isAtHand(db, slot, ref.key)) throw new NotAtHand();
       operation.reach(db, slot, ref.key);
@@ -292,12 +323,17 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** Adds the `wanted` keys without their records, which the operation's owner then fetches. */
   addWanted(): void {
     for (const ref of this.wanted)
-      if (this.indexOf(ref) === -1) this.operation!.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
+      if (this.indexOf(ref) === -1) this.operation!.addKey(this.storedDb(ref), slotOf(ref.key), ref.key);
     this.wanted = NO_KEYS;
   }
 
-  private indexOf({ db, key }: KeyRef): number {
-    return this.keys.indexOf(this.physical[db], key);
+  private indexOf(ref: KeyRef): number {
+    return this.keys.indexOf(this.storedDb(ref), ref.key);
+  }
+
+  /** The flush key lies in the internal database, which has no number that a client could name. */
+  protected storedDb(ref: KeyRef): number {
+    return ref === FLUSH_KEY ? ref.db : this.physical[ref.db];
   }
 
   /**

@@ -227,7 +227,13 @@ export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): Reply
  * Encodes the outcome of an EXEC for the client's node. A WATCH uses the same format, with one fingerprint
  * per key instead of the replies.
  */
-export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
+export function encodeOutcome(
+  outcome: ExecOutcome,
+  reports?: readonly ScriptReport[],
+  dropsIndexes = false,
+): string {
+  if (dropsIndexes && Array.isArray(outcome))
+    return packStrings(['flushed', encodeOutcome(outcome, reports)]) ?? TOO_LONG;
   if (outcome === null) return packStrings(['aborted'])!;
   if (outcome instanceof Failure) return packStrings(['error', outcome.line]) ?? TOO_LONG;
   const length = outcome.reduce((sum, reply) => sum + lengthOfParts(reply), 0);
@@ -265,12 +271,19 @@ export function encodeReply(reply: ReplyBytes): string {
   return lengthOfParts(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : joinLazily(reply);
 }
 
-export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {
+interface ExecAnswer {
+  readonly outcome: ExecOutcome;
+  readonly reports?: readonly ScriptReport[];
+  readonly dropsIndexes?: boolean;
+}
+
+export function decodeAnswer(answer: string): ExecAnswer {
   if (answer === TOO_LONG) return { outcome: Failure.inReply(answer)! };
   const parts = unpackStrings(answer);
   if (parts?.[0] === 'ok') return { outcome: parts.slice(1) };
   if (parts?.[0] === 'reported' && parts.length > 1)
     return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
+  if (parts?.[0] === 'flushed' && parts.length > 1) return { ...decodeAnswer(parts[1]), dropsIndexes: true };
   if (parts?.[0] === 'aborted') return { outcome: null };
   return { outcome: parts?.[1] === undefined ? GARBLED : Failure.parse(parts[1]) };
 }

@@ -11,7 +11,7 @@ import { prepareCommand } from './prepare.js';
 import { becomesStep, goesToFallbacks, suitsOneSlot } from './promotion.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
-import { startScript } from './transactions/start-run.js';
+import { startFlush, startScript } from './transactions/start-run.js';
 import { wayOfCommand } from './ways.js';
 import { WorkingSet } from './working-set.js';
 
@@ -63,6 +63,11 @@ export class Executor extends ExecHost {
     // Do not count replicas that are still joining: they may lack the client's earlier writes.
     const n = this.node.topology.sources(0).length;
     return replicasNeeded(level, n, parseLevel(this.server.settings.values.writeQuorum) ?? DEFAULT);
+  }
+
+  override start(call: CommandCall): void {
+    if (call.command.row.isFlush) startFlush(this, call);
+    else super.start(call);
   }
 
   /** Starts a call with keys that has already passed `objection`, or a part of such a call. */

@@ -7,6 +7,7 @@ import { BlockingAttempt } from './blocking/blocking-attempt.js';
 import { decodeRequest, encodeOutcome, encodeReply, type RemoteRequest } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
+import { erases } from './flush.js';
 import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
@@ -44,9 +45,14 @@ export class RemoteCommands implements CallOwner {
       else if (incoming.step !== undefined) call.promote();
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
-    const done: RunDone = (outcome, reports, uses) => reply(withUses(encodeOutcome(outcome, reports), uses));
+    const done: RunDone = (outcome, reports, uses, dropsIndexes) =>
+      reply(withUses(encodeOutcome(outcome, reports, dropsIndexes), uses));
     if (request.kind === 'exec') {
-      const input = { client: this.clientOf(incoming.from), ...request };
+      const input = {
+        client: this.clientOf(incoming.from),
+        flushesInside: request.queued.some(erases),
+        ...request,
+      };
       if (judges) server.crossSlot.transaction(input, input.client);
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;

@@ -8,6 +8,7 @@ import type { QueuedCommand } from '../../services/client/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
+import { erases, NO_FLUSH_STEP } from './flush.js';
 import { needsMeasuring } from './measure.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
@@ -20,12 +21,7 @@ import type { ExecRun } from './transactions/exec-run.js';
  */
 const LONG_EXEC = 1024;
 
-/**
- * The error for a flush in a transaction with keys. A flush runs on all nodes and the other commands on one,
- * so their order could not be kept.
- */
-const FLUSH_WITH_KEYS =
-  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes: send the flush separately';
+const SWAP_WITH_KEYS = 'ERR SWAPDB is not allowed in cluster mode';
 
 /**
  * - `whole`: at once, on the node that `route` picks.
@@ -62,8 +58,11 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   if (!node.ready || call.isReplayed) return 'whole';
   const { alone, unsharded } = node.topology;
   if (!alone) return queued.length > LONG_EXEC && !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
-  // With a script or SORT the keyless commands run last, which would put a flush out of order.
-  const hasEarlyFlush = queued.some(isFlush) && queued.some(({ row }) => row.reaches);
+  // With a script or SORT the keyless commands run last, which would put them behind a flush or SWAPDB.
+  const hasEarlyFlush =
+    queued.some(isFlush) &&
+    queued.some(({ row }) => row.reaches) &&
+    queued.some((command) => !command.row.hasKeys && !erases(command));
   return queued.length > LONG_EXEC || hasEarlyFlush ? 'in pieces' : 'whole';
 }
 
@@ -84,7 +83,9 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
   if (objection !== null) return Failure.parse(objection);
   const { alone, unsharded } = executor.node.topology;
   if (alone || run.isKeyless) return null;
-  if (input.queued.some(isFlush)) return Failure.of(FLUSH_WITH_KEYS);
+  if (input.queued.some(({ row }) => row.name === 'swapdb')) return Failure.of(SWAP_WITH_KEYS);
+  // A cut runs on all nodes and the other commands on one, so their order could not be kept.
+  if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
   if (unsharded || keys.inOneSlot) return null;
   return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
 }

@@ -5,11 +5,13 @@ import type { Keyspace, ScanItem } from '../../services/call/index.js';
 type Failure = string | null;
 
 /** A `Keyspace` that takes the numbers of stored databases, instead of the numbers that clients use. */
-export type StoredKeyspace = Omit<Keyspace, 'swap' | 'joinObjection'>;
+export type StoredKeyspace = Omit<Keyspace, 'swap' | 'flush' | 'joinObjection'>;
 
 /** The parts of the node that `Databases` needs, such as saving the mapping of database numbers to disk. */
 export interface DatabasesStore {
   save(mapping: readonly number[], done: (error: Failure) => void): void;
+  /** Flushes one stored database, or all, in a cut. */
+  flush: Keyspace['flush'];
   /**
    * Whether SWAPDB is allowed. It is only on a single node, because several nodes could not swap at the same
    * moment.
@@ -34,7 +36,6 @@ function refusing(why: string): StoredKeyspace {
     slotSize: (_db, _slot, done) => done(why, 0),
     slotKeys: (_db, _slot, _count, done) => done(why, []),
     randomKey: (_db, done) => done(why, undefined),
-    flush: (_db, done) => done(why),
   };
 }
 
@@ -121,7 +122,9 @@ export class Databases implements Keyspace {
   }
 
   flush(db: number | undefined, done: (error: Failure) => void): void {
-    this.stored.flush(db === undefined ? undefined : this.physical[db], done);
+    const why = this.store.missing();
+    if (why !== null) return done(why);
+    this.store.flush(db === undefined ? undefined : this.physical[db], done);
   }
 
   swap(a: number, b: number, done: (error: Failure) => void): void {

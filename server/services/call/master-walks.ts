@@ -13,7 +13,7 @@ const STALE_LIST_MS = 300_000;
 /** Returns the walks of a client on `cluster-client-port`. They cover the slots of this node. */
 export function masterWalks(call: ServerCall): Walks {
   const { keyspace } = call.server;
-  const slots = call.row.isFlush ? slotsToFlush(call) : slotsToList(call);
+  const slots = call.row.isFlush ? slotsToFlush(call) : withYielded(call, call.server.masters.listed);
   return {
     scan(db, cursor, count, done, filter) {
       // Lua prints only 14 digits of a number, and a script's pages are cut at plain positions.
@@ -33,10 +33,9 @@ export function masterWalks(call: ServerCall): Walks {
 }
 
 /** A client that still sends this node the commands of yielded slots asks no other master for their keys. */
-function slotsToList({ server, client }: ServerCall): Uint8Array {
-  const { masters } = server;
+function withYielded({ server, client }: ServerCall, slots: Uint8Array): Uint8Array {
   const hasOldList = server.preciseNow() - client.usedOldMapAt < STALE_LIST_MS;
-  return hasOldList ? masters.withKept(masters.listed, client) : masters.listed;
+  return hasOldList ? server.masters.withKept(slots, client) : slots;
 }
 
 /** A scan may repeat keys and must miss none, so a sign of an old list of masters never expires for it. */
@@ -49,10 +48,12 @@ function slotsToScan({ server: { masters }, client }: ServerCall, covered: Uint8
  * Returns the slots that this node has had since the client connected. No redirect tells the client that its
  * list of masters is old, and it must not get OK from all of them while keys are left.
  */
-export function slotsToFlush({ server, client }: ServerCall): Uint8Array {
+export function slotsToFlush(call: ServerCall): Uint8Array {
+  const { server, client } = call;
   const { masters } = server;
   const connectedAt = server.preciseNow() - (server.nowMs() - client.createdMs);
-  return masters.withLost(masters.lossesSince(Math.max(connectedAt, masters.settledMs)), false)!;
+  const losses = masters.lossesSince(Math.max(connectedAt, masters.settledMs));
+  return withYielded(call, masters.withLost(losses, false)!);
 }
 
 interface Scope {

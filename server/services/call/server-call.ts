@@ -58,6 +58,8 @@ export interface WholeRequest {
     /** Throws a `Refusal` if values of this length, or the memory `needed` for them, exceed a request's. */
     expectValues(bytes: number, needed?: number): void;
   };
+  /** True if its flushes have run with its other writes, so that only the search indexes remain to drop. */
+  readonly hasFlushed?: boolean;
   /** True if its scripts lack the memory of a large request, and can get it by starting again. */
   readonly mayRestartLarge?: boolean;
   /** Waits for the memory of a large request, and keeps it until the reply. */

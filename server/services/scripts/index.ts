@@ -8,7 +8,7 @@ export { busyLineOf, type LongScript, type LongScripts, UNKILLABLE } from './lon
 export type { PausedScript } from './lua/engine.js';
 export type { Numbers } from './lua/number-sequence.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
-export { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
+export { emptied, LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
 export { ScriptNeeds } from './script-needs.js';
 export { needsMemory } from './script-text.js';
 export { LIBRARIES, type Program, Scripts, SHA_LENGTH, YES } from './scripts.js';

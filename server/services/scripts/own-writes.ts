@@ -39,6 +39,14 @@ export function withOwnWrites(
   return name === 'scan' ? scanReply(cursor, keys) : bulks(keys);
 }
 
+/** Returns the reply that one of those commands gives in an empty database, unless it has failed. */
+export function emptied(name: string, reply: string, resp: 2 | 3): string {
+  if (reply.startsWith('-')) return reply;
+  if (name === 'randomkey') return resp === 3 ? '_\r\n' : '$-1\r\n';
+  if (name === 'dbsize') return ':0\r\n';
+  return name === 'scan' ? scanReply('0', []) : bulks([]);
+}
+
 export function scanReply(cursor: string, keys: readonly string[]): string {
   return `*2\r\n${bulk(cursor)}${bulks(keys)}`;
 }

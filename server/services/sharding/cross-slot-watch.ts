@@ -1,5 +1,5 @@
 import { type CrossSlotUses, NOT_ATOMIC } from '../../../cluster/rebalance/index.js';
-import type { RequestKeys } from '../../../cluster/replication/index.js';
+import { FLUSH_KEY, type RequestKeys } from '../../../cluster/replication/index.js';
 import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import type { ClientState, QueuedCommand } from '../client/index.js';
 import { isSerial, type Levels } from '../table/index.js';
@@ -54,7 +54,9 @@ export class CrossSlotWatch {
   }
 
   step({ input, keys }: RanStep): void {
-    if (!this.uses.areKept || keys.inOneSlot) return;
+    if (!this.uses.areKept) return;
+    if (keys.indexOf(FLUSH_KEY.db, FLUSH_KEY.key) !== -1) return this.judgeFlush(input, keys);
+    if (keys.inOneSlot) return;
     const { queued, watches, settings } = input;
     const [first] = queued;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
@@ -71,6 +73,14 @@ export class CrossSlotWatch {
       if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
         this.judge(command);
     this.judgeUndeclared(queued, settings, keys);
+  }
+
+  /** A sharded cluster refuses a flush in a script, or in a transaction with keys. It touches every slot. */
+  private judgeFlush({ queued }: Transaction, keys: RequestKeys): void {
+    const script = queued.find(({ row }) => row.isScript);
+    if (script === undefined && keys.count === 1) return;
+    const name = queued.length === 1 && script !== undefined ? script.row.name : 'exec';
+    this.uses.note({ command: `${name.toUpperCase()} with a flush`, keys: '*', prefix: '' });
   }
 
   /**

@@ -316,6 +316,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly hasShortReply?: true;
   /** Set if the command discovers further keys to read while it runs. See `ServerCall.reach`. */
   readonly reaches?: true;
+  /** For FLUSHDB and FLUSHALL: returns what the command empties, or undefined if its arguments are wrong. */
+  readonly erases?: (argv: readonly string[]) => 'database' | 'all' | undefined;
   /**
    * If the command writes nothing with these arguments, returns the name of the read-only command to run
    * instead.

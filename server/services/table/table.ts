@@ -27,7 +27,8 @@ const GROUPS_WITH_LIMITS: ReadonlySet<string> = new Set([
  * limits too.
  */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
-  'copy move rename renamenx restore restore-asking migrate dump kv.siblings kv.follow|mark'.split(' '),
+  `copy move rename renamenx restore restore-asking migrate dump flushdb flushall kv.siblings
+   kv.follow|mark`.split(/\s+/),
 );
 /** Commands that do not count as an access to their keys for eviction, as in Redis. */
 const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;

@@ -166,39 +166,6 @@ export function busyReplicas(seed: number): string[] {
   return scene.trouble;
 }
 
-/**
- * The flushing node, and then another member, is busy while a coordinator waits for the mark with an APPEND.
- */
-export function busyFlush(seed: number): string[] {
-  const scene = new Scene(seed);
-  const [coordinator, flusher, other] = scene.replicas;
-  for (const busy of [flusher, other]) {
-    scene.send(coordinator, [['SET', KEY, 'old']]);
-    scene.settle();
-    if (busy === other) busy.work(BUSY_MS);
-    scene.send(flusher, [['FLUSHALL']]);
-    scene.world.runUntil(() => coordinator.instance!.node.coordinator.pause.isOn, WITHIN_MS);
-    if (busy === flusher) busy.work(BUSY_MS);
-    const length = scene.send(coordinator, [['APPEND', KEY, 'x']]);
-    scene.settle();
-    scene.check(length[0] === 1, 'a write built on a flushed value');
-  }
-  return scene.trouble;
-}
-
-/** The flushing node dies while it waits for a busy member. */
-export function flusherDies(seed: number): string[] {
-  const scene = new Scene(seed);
-  const [coordinator, flusher, busy] = scene.replicas;
-  busy.work(BUSY_MS);
-  new ClientLink(flusher).send([['FLUSHALL']], () => {});
-  scene.world.runFor(2000);
-  flusher.crash();
-  scene.world.runFor(3000);
-  scene.check(!coordinator.instance!.node.coordinator.pause.isOn, 'writes wait for the flush of a dead node');
-  return scene.trouble;
-}
-
 /** A client subscribes while another node is busy, which would publish without knowing of it. */
 export function busySubscribe(seed: number): string[] {
   const scene = new Scene(seed);

@@ -1,5 +1,4 @@
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { WorkingSet } from '../../../../server/execution/exec/working-set.js';
 import { StagedBody } from '../../../../storage/records/staged-body.js';
 import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { brokenBodies } from '../../checks/bodies.js';
@@ -64,13 +63,12 @@ it.each(MOMENTS)('a crash %i ms into a long MOVE leaves all of it or nothing', (
   expectNoLeftovers();
 });
 
-it('a flush of the target database during a long COPY takes no element of it', () => {
+it('a flush of the target database waits for a long COPY, and takes the whole copy', () => {
   const { told, ask, expectNoLeftovers } = during(['COPY', 'from', 'to', 'DB', OTHER_DB], 10);
-  const inOnePiece = vi.spyOn(WorkingSet.prototype, 'expectStored');
-  ask(['SELECT', OTHER_DB], ['FLUSHDB']);
   expect(told).toEqual([]);
-  expect(ask(['SELECT', OTHER_DB], ['ZRANGE', 'to', '0', '-1'])[1]).toEqual(ALL);
-  expect(inOnePiece).not.toHaveBeenCalled();
+  ask(SELECT, ['FLUSHDB']);
+  expect(told).toEqual([1]);
+  expect(ask(['ZRANGE', 'from', '0', '-1'], SELECT, ['EXISTS', 'to'])).toEqual([ALL, 'OK', 0]);
   expectNoLeftovers();
 });
 
@@ -88,7 +86,7 @@ it('its expired target is not swept under a long COPY, which begins only once', 
 it('a long MOVE does not bring back what was flushed meanwhile', () => {
   const { told, ask, expectNoLeftovers } = during(MOVE, 10);
   expect(ask(['FLUSHALL'], ['EXISTS', 'from'], SELECT, ['EXISTS', 'from'])).toEqual(['OK', 0, 'OK', 0]);
-  expect(told).toEqual([0]);
+  expect(told).toEqual([1]);
   expectNoLeftovers();
 });
 

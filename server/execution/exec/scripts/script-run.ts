@@ -10,6 +10,7 @@ import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/cal
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
 import {
   ALLOWED,
+  emptied,
   LOOKS_AT_ALL,
   type Numbers,
   needsMemory,
@@ -23,11 +24,12 @@ import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
+import { erases } from '../flush.js';
 import { ScriptTrace } from './script-caller.js';
 import type { ScriptPace } from './script-pace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
-const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
+const SWAPS = 'ERR SWAPDB is not allowed from script';
 /**
  * Matches the RingKV errors that a script may catch. Redis Cluster also gives the first, Lua itself raises
  * the second, and the third asks the script to merge siblings.
@@ -213,7 +215,7 @@ export class ScriptRun implements ScriptCalls {
       this.trace.counts.rejected(row, error);
       return error;
     }
-    if (row!.isFlush) throw new Refusal(FLUSHES);
+    if (row!.name === 'swapdb') throw new Refusal(SWAPS);
     // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
     // has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
@@ -232,13 +234,14 @@ export class ScriptRun implements ScriptCalls {
     if (row.spec.publishes) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
-      if (row.hasKeys) return joined(this.atomic.runCommand(command, this.resp));
+      if (row.hasKeys || erases(command)) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runOrRepeat(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
       if (KEYSPACE_REFUSED.test(reply)) throw refusalOf(reply);
-      return withOwnWrites(name, argv, reply, (among) => this.atomic.ownWrites(this.db, among));
+      const stored = this.atomic.hasEmptied(this.db) ? emptied(name, reply, this.resp) : reply;
+      return withOwnWrites(name, argv, stored, (among) => this.atomic.ownWrites(this.db, among));
     } catch (thrown) {
       if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;
       throw thrown;
@@ -306,7 +309,12 @@ export class ScriptRun implements ScriptCalls {
     const operation = this.atomic.operation!;
     const written = operation.places.filter(({ record }, i) => operation.record(i) !== record);
     const keys = written.filter(({ db }) => db === physical[0]).map(({ key }) => key);
-    checkSearchInScript(this.server, row, argv, (fits) => keys.some((key) => fits(key)));
+    checkSearchInScript(
+      this.server,
+      row,
+      argv,
+      (fits) => this.atomic.hasEmptied(0) || keys.some((key) => fits(key)),
+    );
     // A short script waits at the head of the register's queue, where it would hold up all other writes.
     if (operation.mayWait && !needs.isLong) throw this.atomic.restartAsLong();
     const reply = this.runWithoutKeys(argv, row);

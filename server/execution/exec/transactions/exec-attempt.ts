@@ -5,7 +5,6 @@ import {
   type Suspension,
 } from '../../../../cluster/replication/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import type { RecordEntry } from '../../../../storage/records/index.js';
 import { type KeyRecord, lengthOfParts } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
@@ -26,23 +25,9 @@ export type AttemptEnd = ReplyBytes[] | Failure | NotAtHand;
  * committed. A trial is needed if the transaction's writes cannot all be held back until its end: it runs in
  * pieces, or has keyless commands, which act at once and see earlier writes.
  */
-export class Trial extends Overlay<KeyRecord | null> {
+export class Trial extends Overlay<KeyRecord> {
   /** The memory used by all pieces of the trial together. */
   workingSet: WorkingSet | undefined;
-  private readonly flushed = new Set<number>();
-
-  override read(entry: RecordEntry): KeyRecord | null | undefined {
-    const record = super.read(entry);
-    return record === undefined && this.flushed.has(entry.db) ? null : record;
-  }
-
-  /** Simulates a flush: the rest of the trial sees these stored databases as emptied. */
-  flush(dbs: readonly number[]): void {
-    for (const db of dbs) this.flushed.add(db);
-    this.forEach((_, entry) => {
-      if (dbs.includes(entry.db)) this.write(entry, null);
-    });
-  }
 }
 
 /**
@@ -52,7 +37,7 @@ export class Trial extends Overlay<KeyRecord | null> {
  * commits the overlay.
  */
 export class ExecAttempt implements LongScript {
-  readonly overlay: Overlay<KeyRecord | null>;
+  readonly overlay: Overlay<KeyRecord>;
   /** Undefined if there is no script. */
   readonly pace: ScriptPace | undefined;
   /** The script that has begun and not finished. */
@@ -101,9 +86,8 @@ export class ExecAttempt implements LongScript {
     const { run, trial } = this;
     for (const { queued } = run.input; this.next < queued.length; this.next++) {
       const command = queued[this.next];
-      if (command.row.isFlush && trial !== undefined) this.tryFlush(command, trial);
       // An attempt may be dropped, so it leaves out the keyless commands, whose effects cannot be undone.
-      if (!command.row.hasKeys) continue;
+      if (!run.takes(command)) continue;
       const reply = this.runCommand(command);
       if (reply === undefined) return PAUSED;
       this.script = undefined;
@@ -111,12 +95,6 @@ export class ExecAttempt implements LongScript {
     }
     if (trial !== undefined) run.workingSet.measureDrafts(this.operation);
     return this.replies;
-  }
-
-  private tryFlush({ row, db }: QueuedCommand, trial: Trial): void {
-    this.overlay.commit();
-    if (row.spec.name === 'flushall') trial.flush(this.run.physical);
-    else if (row.spec.name === 'flushdb') trial.flush([this.run.physical[db]]);
   }
 
   /** Returns undefined if the command has paused. A script that has begun decides that itself. */

@@ -1,4 +1,10 @@
-import { askAgain, hasLargeValue, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
+import {
+  askAgain,
+  FLUSH_KEY,
+  hasLargeValue,
+  NotAtHand,
+  Operation,
+} from '../../../../cluster/replication/index.js';
 import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
@@ -35,11 +41,12 @@ const CLIENT_LEFT = 'ERR the client left while its script waited for memory; not
 
 const isStrayed = (end: unknown): end is Failure => end instanceof Failure && end.reason === STRAYED;
 
-/** An `ExecDone` that also gets the uses of a traced run. */
+/** An `ExecDone` that also gets the uses of a traced run, and `AtomicRun.dropsIndexes`. */
 export type RunDone = (
   outcome: ExecOutcome,
   reports?: readonly ScriptReport[],
   uses?: readonly KeyUse[],
+  dropsIndexes?: boolean,
 ) => void;
 
 /**
@@ -76,6 +83,7 @@ export class ExecRun extends AtomicRun {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
+  private indexFailure: Failure | undefined;
   /** The attempt of the operation's suspension. Its drafts may be large, so it goes when that ends. */
   private long: ExecAttempt | undefined;
 
@@ -98,10 +106,13 @@ export class ExecRun extends AtomicRun {
     this.readLevel = settings.readLevel;
     this.writeLevel = settings.writeLevel;
     this.repeatable = queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
-    this.asksForSerial = watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings));
+    const flushes = input.flushesInside === true;
+    this.asksForSerial =
+      flushes || watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings));
     this.serial = this.asksForSerial && hasPeers(executor.server);
     this.addKeys(watches);
     for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
+    if (flushes) this.addKeys([FLUSH_KEY]);
     this.isKeyless = this.keys.count === 0;
     if (this.isKeyless && this.mayReach && executor.server.topology()?.allowsCrossSlot === false)
       needs.draws ??= new Draws(executor.server.random, input.drawn);
@@ -110,7 +121,7 @@ export class ExecRun extends AtomicRun {
 
   /** Leaves out the keys of a database that does not exist. Their command reports the bad argument. */
   private addKeys(refs: readonly KeyRef[]): void {
-    for (const { db, key } of refs) if (this.physical[db] !== undefined) this.addKey(this.physical[db], key);
+    for (const ref of refs) if (this.storedDb(ref) !== undefined) this.addKey(this.storedDb(ref), ref.key);
   }
 
   private addKey(db: number, key: string): void {
@@ -143,7 +154,7 @@ export class ExecRun extends AtomicRun {
 
   answered(text: string): void {
     const { answer, uses } = splitUses(text);
-    const { outcome, reports } = decodeAnswer(answer);
+    const { outcome, reports, dropsIndexes } = decodeAnswer(answer);
     this.isJoint = false;
     if (outcome instanceof Failure) return isStrayed(outcome) ? this.strayed(outcome) : this.finish(outcome);
     if (outcome === null || this.isTrial) return this.done(outcome);
@@ -152,6 +163,7 @@ export class ExecRun extends AtomicRun {
     this.dropEffects();
     this.outcome = outcome;
     this.remoteReports = reports;
+    this.dropsIndexes = dropsIndexes === true;
     this.uses = uses ?? (this.traceMode === 'reads' ? this.reportedReads.map(untracedRead) : undefined);
     this.finish(null);
   }
@@ -184,7 +196,7 @@ export class ExecRun extends AtomicRun {
   override wholeAnswer(): string | null {
     return this.outcome instanceof NotAtHand
       ? null
-      : withUses(encodeOutcome(this.outcome, this.reports), this.uses);
+      : withUses(encodeOutcome(this.outcome, this.reports, this.dropsIndexes), this.uses);
   }
 
   /**
@@ -333,9 +345,10 @@ export class ExecRun extends AtomicRun {
     }
     const told = this.noticesBeforeReply;
     for (let i = 0; i < told; i++) this.notices![i]();
-    if (outcome.length === this.input.queued.length)
-      this.done(outcome, this.remoteReports ?? this.reports, this.uses);
+    if (outcome.length === this.input.queued.length && !(this.hasFlushed && this.incoming === undefined))
+      this.done(outcome, this.remoteReports ?? this.reports, this.uses, this.dropsIndexes);
     else {
+      if (this.dropsIndexes) this.dropIndexes();
       if (outcome !== NO_REPLIES) this.runAll(outcome);
       this.finishOne();
     }
@@ -360,8 +373,7 @@ export class ExecRun extends AtomicRun {
     if (this.isTrial) return this.attempt(this.trial ?? new Trial());
     const mayBeRefused =
       queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
-    if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
-      return this.attempt();
+    if (this.mayReach || this.serial || (mayBeRefused && this.withKeys === queued)) return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.attempt(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(this.executor.server, false);
@@ -470,10 +482,9 @@ export class ExecRun extends AtomicRun {
   private runAll(withKeys?: readonly ReplyBytes[]): void {
     let taken = 0;
     for (const [i, command] of this.input.queued.entries()) {
-      if (command.row.hasKeys) {
-        this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
-        continue;
-      }
+      if (this.takes(command)) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
+      // The handler of a flush runs too, and drops the search indexes.
+      if (command.row.hasKeys) continue;
       this.unfinished++;
       this.startCall(command, this.input.settings.resp, (reply) => {
         this.replies[i] = reply;
@@ -482,7 +493,21 @@ export class ExecRun extends AtomicRun {
     }
   }
 
+  /** Runs the handler of a script's flush. If that fails, so does the request, with an error that says so. */
+  private dropIndexes(): void {
+    this.unfinished++;
+    this.startCall(
+      { argv: ['flushdb'], row: this.executor.server.table.named('flushdb')!, db: 0 },
+      2,
+      (reply) => {
+        this.indexFailure = Failure.inReply(reply);
+        this.finishOne();
+      },
+    );
+  }
+
   private finishOne(): void {
-    if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports, this.uses);
+    if (--this.unfinished === 0)
+      this.done(this.indexFailure ?? this.replies, this.remoteReports ?? this.reports, this.uses);
   }
 }

@@ -5,6 +5,7 @@ import { unmeasuredKeys } from '../../../settings/config/index.js';
 import type { RunInput } from '../atomic-run.js';
 import { type Queue, replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
+import { erases } from '../flush.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
 import { WorkingSet } from '../working-set.js';
@@ -55,7 +56,7 @@ export class LongExec extends Pieces {
     // Only the first piece checks the watched keys. They are locked from then on.
     const watches = at === 0 ? input.watches : [];
     let hasRun = false;
-    const piece = { ...input, queued, watches, call: undefined };
+    const piece = { ...input, queued, watches, call: undefined, flushesInside: queued.some(erases) };
     const done = withScriptReports(executor.server, piece, (outcome) => {
       // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
       if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
@@ -90,7 +91,7 @@ export class LongExec extends Pieces {
 }
 
 /**
- * Returns the commands of the piece that begins at `at`. A flush gets its own piece: see
+ * Returns the commands of the piece that begins at `at`. A flush or SWAPDB gets its own piece: see
  * `wayOfExec` in `ways.ts`.
  */
 function pieceAt(queued: Queue, at: number): Queue {

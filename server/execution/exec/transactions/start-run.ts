@@ -1,6 +1,6 @@
 // Starts a client's transaction or script in the way that `ways.ts` chooses.
 
-import { slotOf } from '../../../../cluster/ring/index.js';
+import { ONLY_GROUP, QUORUM, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
@@ -8,6 +8,7 @@ import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
+import { flushesInside, NO_FLUSH_STEP } from '../flush.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
@@ -43,6 +44,22 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   const run = new ExecRun(executor, input, call.now, done);
   run.serial ||= call.serial;
   startRun(run);
+}
+
+/** Starts FLUSHDB or FLUSHALL as a transaction of one command, or else runs its handler. */
+export function startFlush(executor: ExecHost, call: CommandCall): void {
+  const { argv, row, db } = call.command;
+  const queued = [{ argv, row, db }];
+  if (!flushesInside(call.command, queued)) return call.runWithoutKeys();
+  const { topology } = executor.node;
+  // A flush needs no more than a majority, whatever the client's level.
+  if (topology.liveReplicas(ONLY_GROUP) < topology.sizeOf(ONLY_GROUP)) call.writeLevel = QUORUM;
+  call.isFannedOut = true;
+  startExec(executor, inputOf(call, queued, []), (outcome) => {
+    if (!(outcome instanceof Failure)) call.answered(outcome![0]);
+    else if (outcome.reason === NO_FLUSH_STEP) call.runWithoutKeys();
+    else call.finish(outcome);
+  });
 }
 
 /** Starts the transaction of an EXEC. */
@@ -131,7 +148,15 @@ export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[],
   const { client, noTouch } = call.command;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call.command, queued, remembers(client, queued));
-  return { client, settings, queued, watches, caller, call };
+  return {
+    client,
+    settings,
+    queued,
+    watches,
+    caller,
+    call,
+    flushesInside: flushesInside(call.command, queued),
+  };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */

@@ -1,0 +1,47 @@
+// A node outside a cut can propose a write that builds on flushed records, and a later leader would adopt
+// that proposal. A *fence* is a round behind the flush. Its chain key makes an orphan of every proposal that
+// has not seen it, and gives the marks to every proposer that has.
+
+import { INTERNAL_DB } from '../../storage/records/index.js';
+import { SLOTS, TOMBSTONE } from '../../storage/values/index.js';
+import { type Coordinator, RequestKeys } from '../replication/index.js';
+import { QUORUM, type Topology, tagOf } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
+
+/** Returns the first slot of each shard. */
+export function shardsOf({ shards }: Topology): number[] {
+  return Array.from({ length: shards }, (_, shard) => (shard * SLOTS) / shards);
+}
+
+/** Returns the member that leads a register's fence, or undefined if it needs none or can have none. */
+export function fencerOf(group: number, topology: Topology, members: readonly PeerId[]): PeerId | undefined {
+  const replicas = topology.replicas(group);
+  if (replicas.every((replica) => members.includes(replica))) return undefined;
+  const voters = replicas.filter((replica) => members.includes(replica) && !topology.voteless.has(replica));
+  // In Dynamo mode, one side of a split flushes without some slots.
+  if (voters.length < topology.majorityOf(group)) return undefined;
+  return voters.includes(topology.firstLive[group]) ? topology.firstLive[group] : voters[0];
+}
+
+/** Has a round chosen in each of these registers. `done` gets false if one has failed. */
+export function fence(
+  coordinator: Coordinator,
+  now: number,
+  groups: readonly number[],
+  done: (areChosen: boolean) => void,
+): void {
+  let [left, areChosen] = [groups.length + 1, true];
+  const finish = (failure: unknown): void => {
+    areChosen &&= failure === null;
+    if (--left === 0) done(areChosen);
+  };
+  for (const group of groups) {
+    const keys = new RequestKeys();
+    keys.add(INTERNAL_DB, group, `${tagOf(group)}fence`);
+    coordinator.begin({
+      ...{ keys, now, finish, isWrite: true, serial: true, readLevel: QUORUM, writeLevel: QUORUM },
+      run: (operation) => coordinator.write(operation, 0, TOMBSTONE, '', 0),
+    });
+  }
+  finish(null);
+}

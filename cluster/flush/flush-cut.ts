@@ -1,0 +1,161 @@
+import { numbers, parse } from '../keyspace/index.js';
+import { READ_LEASE_MS } from '../paxos/index.js';
+import { ClusterLevel, majority, type Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
+import {
+  type AskOne,
+  type Attempt,
+  type Counts,
+  Cut,
+  type CutHost,
+  lackOfReplicas,
+  NO_ANSWER,
+  WRITTEN,
+  YES,
+} from '../snapshot/index.js';
+import { type HybridClock, marksOf } from '../versions/index.js';
+import { fencerOf, shardsOf } from './fences.js';
+import { type Clocks, FlushQuery, OUTLIVED, STORED } from './wire.js';
+
+/**
+ * If a node takes no part, the mark lies this many ms ahead. That node may still reach others, and go on
+ * writing until they pass the mark on. Without a lead each attempt would find such a write above its mark.
+ */
+const LEAD_MS = 50;
+/** The most fences that a member leads at once. */
+const FENCES_AT_ONCE = 256;
+
+/** Sends a query to a member, which may be this node. `done` gets null if there is no answer. */
+export type AskMember = (
+  member: PeerId,
+  kind: number,
+  payload: string,
+  done: (answer: string | null) => void,
+) => void;
+
+/**
+ * Flushes databases that no single register orders. The mark lies above the clocks of the paused members.
+ * Registers with a replica outside the cut then get a fence (`fences.ts`). If a member finds a write above
+ * the mark whose writer lacked the mark, the attempt is repeated, and the next mark covers that write.
+ */
+export class FlushCut extends Cut<null> {
+  protected undone = 'nothing was flushed';
+  // The mark covers every proposal that was made before the pause, whether or not it will be chosen.
+  protected readonly waitsForProposals = false;
+
+  constructor(
+    host: CutHost,
+    private readonly hlc: HybridClock,
+    private readonly askMember: AskMember,
+    private readonly dbs: readonly number[],
+    done: (failure: string | null) => void,
+  ) {
+    super(host, done);
+  }
+
+  protected lackOf(topology: Topology, counts: Counts): string | null {
+    // A replica that has lost its votes stores the mark, but cannot help to choose a fence.
+    const helps: Counts = (member, slot) =>
+      counts(member, slot) &&
+      (!topology.voteless.has(member) || topology.replicas(slot).every((one) => counts(one, slot)));
+    if (topology.hasSteps || topology.hasSerialWrites) return lackOfReplicas(topology, helps);
+    const all = [topology.self, ...topology.peers];
+    const count = all.filter((member) => counts(member, 0)).length;
+    return count < majority(all.length) ? `${count} of ${majority(all.length)} needed nodes` : null;
+  }
+
+  protected prepare(member: PeerId, done: (answer: string) => void): void {
+    this.query(FlushQuery.Clock, '')(member, done);
+  }
+
+  protected gaveUp(why: string): string {
+    return `NOQUORUM the flush was not confirmed ${why}; ${this.undone}`;
+  }
+
+  protected whilePaused(attempt: Attempt): void {
+    const { name, topology, members, others } = attempt;
+    const { clock } = this.host;
+    const isEverybody = members.length > topology.peers.length;
+    const askedMs = clock.elapsed();
+    attempt.askAll(this.query(FlushQuery.Clock, name), (answers) => {
+      const clocks = answers.map((answer): Clocks => parse<Clocks>(answer) ?? [0]);
+      const mark = this.markAbove(clocks, isEverybody ? 0 : LEAD_MS, clock.elapsed() - askedMs);
+      if (mark === undefined) {
+        attempt.close([...members, ...others]);
+        return this.end(
+          `NOQUORUM the clocks of two nodes differ by more than max-clock-drift: check time synchronisation; ${this.undone}`,
+        );
+      }
+      this.undone =
+        'some nodes may still have the old keys, and a new flush also deletes those written since';
+      const confirm = this.confirming(name, marksOf(this.dbs, mark));
+      attempt.askAll(confirm, () =>
+        isEverybody ? this.conclude(attempt, 0) : this.shutOut(attempt, confirm),
+      );
+      // Each member gets this behind the mark, and may then write again.
+      attempt.close([...members, ...others]);
+    });
+  }
+
+  /** Returns undefined if a member would refuse every mark that covers the writes of the others. */
+  private markAbove(clocks: readonly Clocks[], leadMs: number, tookMs: number): number | undefined {
+    const { hlc } = this;
+    const { timeScale } = hlc;
+    const wallOf = ([reading, wallMs]: Clocks): number => wallMs ?? timeScale.timeOf(reading);
+    const needed = Math.max(...clocks.map(([reading]) => reading));
+    const refuses = (one: Clocks): boolean =>
+      needed > one[0] && hlc.isTooFarAhead(needed, wallOf(one) + Math.ceil(tookMs));
+    if (clocks.some(refuses)) return undefined;
+    const wanted = Math.max(needed + 1, timeScale.readingAt(timeScale.timeOf(needed) + leadMs));
+    return Math.max(needed, Math.min(wanted, hlc.furthest(Math.min(...clocks.map(wallOf)))));
+  }
+
+  /** Fences the registers of the nodes outside the cut, and asks whether one has written before its fence. */
+  private shutOut(attempt: Attempt, confirm: AskOne): void {
+    const { topology, members } = attempt;
+    // Meanwhile the members pass the mark on to nodes that this one cannot reach, and the read lease of a
+    // leader that nobody reaches runs out.
+    const conclude = (): void => this.conclude(attempt, READ_LEASE_MS);
+    if (topology.clusterLevel < ClusterLevel.FlushSteps) return conclude();
+    const fenceAll = (groups: readonly number[]): void =>
+      attempt.askAll(
+        (member, done) => {
+          const own = groups.filter((group) => fencerOf(group, topology, members) === member);
+          this.askFences(member, own, done);
+        },
+        () => attempt.askAll(confirm, conclude),
+      );
+    if (topology.shards > 0) return fenceAll(shardsOf(topology));
+    // Nobody leads a slot without the promise of a member, and a later promise goes behind the mark.
+    attempt.askAll(this.query(FlushQuery.Registers, ''), (lists) =>
+      fenceAll([...new Set(lists.flatMap(numbers))]),
+    );
+  }
+
+  private askFences(member: PeerId, groups: number[], done: (answer: string) => void): void {
+    if (groups.length === 0) return done(YES);
+    this.askMember(member, FlushQuery.Fence, JSON.stringify(groups.splice(0, FENCES_AT_ONCE)), (answer) => {
+      if (answer === STORED) this.askFences(member, groups, done);
+      else done(answer === null ? NO_ANSWER : 'could not get a majority of votes');
+    });
+  }
+
+  private conclude({ topology, fail }: Attempt, waitMs: number): void {
+    if (this.host.topology().epoch !== topology.epoch) fail('the ring is changing');
+    else if (waitMs === 0) this.end(null);
+    else this.host.clock.setTimer(waitMs, () => this.end(null));
+  }
+
+  private confirming(name: string, marks: readonly number[]): AskOne {
+    return (member, done) =>
+      this.askMember(member, FlushQuery.CutMarks, `${name} ${JSON.stringify(marks)}`, (answer) => {
+        if (answer === STORED || answer === OUTLIVED) done(answer === STORED ? YES : WRITTEN);
+        else done(answer === null ? NO_ANSWER : 'has not stored the flush: check its disk and its clock');
+      });
+  }
+
+  private query(kind: number, payload: string): AskOne {
+    return (member, done) =>
+      this.askMember(member, kind, payload, (answer) => done(answer ? YES + answer : NO_ANSWER));
+  }
+}

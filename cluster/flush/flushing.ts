@@ -1,0 +1,75 @@
+import { storedDatabases } from '../../storage/records/index.js';
+import type { Registers } from '../consensus/index.js';
+import { numbers } from '../keyspace/index.js';
+import type { Coordinator } from '../replication/index.js';
+import type { PeerId, Peers } from '../rpc/index.js';
+import type { CutHost } from '../snapshot/index.js';
+import type { HybridClock } from '../versions/index.js';
+import { fence } from './fences.js';
+import { type AskMember, FlushCut } from './flush-cut.js';
+import type { KeptMarks } from './kept-marks.js';
+import { FlushQuery, OUTLIVED, REFUSED, STORED } from './wire.js';
+
+interface FlushWorld {
+  readonly node: Peers & { readonly coordinator: Coordinator };
+  readonly keptMarks: KeptMarks;
+  readonly registers: Registers;
+  readonly snapshots: { readonly cutHost: CutHost };
+  readonly records: { readonly hlc: HybridClock };
+}
+
+interface WantedFlush {
+  readonly dbs: readonly number[];
+  readonly done: (failure: string | null) => void;
+}
+
+/** Runs this node's flushes that are no steps, and answers the other nodes' questions about theirs. */
+export class Flushing {
+  /** The flushes that wait for the running cut. They share the next one, so that pauses do not pile up. */
+  private waiting: WantedFlush[] | undefined;
+
+  constructor(
+    private readonly world: FlushWorld,
+    private readonly databases: number,
+  ) {}
+
+  /** Flushes one stored database, or all if `db` is undefined. */
+  flush(db: number | undefined, done: WantedFlush['done']): void {
+    const wanted = { dbs: db === undefined ? storedDatabases(this.databases) : [db], done };
+    if (this.waiting === undefined) this.cut([wanted]);
+    else this.waiting.push(wanted);
+  }
+
+  private cut(flushes: readonly WantedFlush[]): void {
+    const { snapshots, records } = this.world;
+    const waiting: WantedFlush[] = [];
+    this.waiting = waiting;
+    const dbs = [...new Set(flushes.flatMap((one) => one.dbs))];
+    new FlushCut(snapshots.cutHost, records.hlc, this.ask, dbs, (failure) => {
+      for (const { done } of flushes) done(failure);
+      if (waiting.length > 0) this.cut(waiting);
+      else this.waiting = undefined;
+    }).attempt();
+  }
+
+  private readonly ask: AskMember = (member, kind, payload, done) => {
+    const { node } = this.world;
+    if (member === node.topology.self) this.answer(member, kind, payload, done);
+    else node.query(member, kind, payload, done);
+  };
+
+  answer(from: PeerId, kind: number, payload: string, reply: (answer: string) => void): void {
+    const { node, keptMarks, registers, snapshots } = this.world;
+    const confirm = (isDone: boolean): void => reply(isDone ? STORED : REFUSED);
+    if (kind === FlushQuery.Clock) reply(JSON.stringify(keptMarks.clocks));
+    else if (kind === FlushQuery.Marks) keptMarks.receive(from, numbers(payload), confirm);
+    else if (kind === FlushQuery.CutMarks) {
+      const marks = numbers(payload.slice(payload.indexOf(' ') + 1));
+      keptMarks.receive(from, marks, (isStored) =>
+        isStored && !keptMarks.areUnbroken(marks) ? reply(OUTLIVED) : confirm(isStored),
+      );
+    } else if (!node.ready) reply('');
+    else if (kind === FlushQuery.Registers) reply(JSON.stringify([...registers.rememberedSlots()]));
+    else fence(node.coordinator, snapshots.cutHost.clock.now(), numbers(payload), confirm);
+  }
+}

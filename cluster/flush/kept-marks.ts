@@ -1,0 +1,150 @@
+import type { Summaries } from '../../storage/indexes/index.js';
+import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
+import type { Clock } from '../environment.js';
+import { Spreader } from '../facts/index.js';
+import type { NodePart } from '../node-part.js';
+import { ClusterLevel } from '../ring/index.js';
+import type { PeerId, Peers } from '../rpc/index.js';
+import { FlushMarks, type HybridClock, type MarkKeeper } from '../versions/index.js';
+import { type Clocks, FlushQuery, STORED } from './wire.js';
+
+export const FLUSH_ROW = metaKey('flush-marks');
+
+interface MarksWorld {
+  readonly node: Peers;
+  readonly clock: Clock;
+  readonly store: RecordStore;
+  readonly summaries: Summaries;
+  readonly marks: FlushMarks;
+  readonly hlc: HybridClock;
+  /** How far another member's clock is known to be ahead, in ms. */
+  leadMs(): number;
+  /** Called with the flushed databases, so that their records get deleted and their readers are told. */
+  flushed(dbs: readonly number[]): void;
+}
+
+/**
+ * Applies, stores and spreads this node's flush marks.
+ *
+ * Promise: the marks go ahead of every later vote and record of this node, to its disk and to each peer. So
+ * nobody takes a flushed key for one that was never written.
+ */
+export class KeptMarks implements MarkKeeper, NodePart {
+  readonly rests = true;
+  readonly own: FlushMarks;
+  private readonly heard: FlushMarks;
+  /** The marks of peers that were too far ahead of this node's clock. The peers keep sending them. */
+  private readonly refused = new Map<PeerId, readonly number[]>();
+  /** For each database, its mark if no write that lacked the mark is known to lie above it, and else 0. */
+  private readonly unbroken: number[] = [];
+  private readonly spreader: Spreader;
+  /** Why the marks are not on disk. Several peers send the same marks, and each must hear of a failure. */
+  private saveError: Error | null = null;
+
+  constructor(private readonly world: MarksWorld) {
+    const { node, marks, hlc } = world;
+    this.own = marks;
+    this.heard = new FlushMarks(marks.all.length, marks.all);
+    // Start the clock above the stored marks. They can be ahead of it if the clock was set back or is slower
+    // than the flushing node's.
+    hlc.startAbove(Math.max(...marks.all));
+    this.spreader = new Spreader(
+      node,
+      () => marks.text || null,
+      (peer, done) =>
+        node.query(peer, FlushQuery.Marks, JSON.stringify(marks.all), (answer) => done(answer === STORED)),
+    );
+  }
+
+  /** Reading them does not advance the hybrid clock, so a wrong wall clock has no lasting effect. */
+  get clocks(): Clocks {
+    const { hlc, clock } = this.world;
+    return [Math.max(hlc.timeScale.readingAt(clock.now()), hlc.highest), Math.floor(clock.now())];
+  }
+
+  newMark(): number | undefined {
+    const { hlc, clock } = this.world;
+    if (!hlc.observe(hlc.highest, clock.now())) return undefined;
+    // A faster clock may have stamped writes below a majority, which this node has not seen.
+    return hlc.next(clock.now() + this.world.leadMs(), 0);
+  }
+
+  adopt(marks: readonly number[]): void {
+    const { node, store, summaries, hlc } = this.world;
+    const raised = this.own.raise(marks);
+    if (raised.length === 0) return;
+    this.heard.raise(marks);
+    for (const db of raised) {
+      const [mark, newest] = [marks[db], summaries.newest[db]];
+      hlc.startAbove(mark);
+      this.unbroken[db] = mark;
+      store.readmit(db, mark);
+      // Versions that knew the mark come behind it. If the summaries had no bound, the cached records tell.
+      if ((Number.isFinite(newest) ? newest : summaries.newest[db]) > mark) this.unbroken[db] = 0;
+    }
+    store.tap?.flushed(raised);
+    this.save();
+    this.world.flushed(raised);
+    if (node.ready) this.spreader.tellAll();
+    else this.spreader.hurry();
+  }
+
+  /**
+   * Takes marks that no register has chosen. `done` gets true once they are on disk, and false if the disk
+   * fails or they are too far ahead of this node's clock.
+   */
+  receive(from: PeerId, marks: readonly number[], done: (isStored: boolean) => void): void {
+    const { hlc, clock, store } = this.world;
+    if (!marks.every((mark) => hlc.observe(mark, clock.now()))) {
+      this.heard.raise(marks);
+      this.refused.set(from, marks);
+      return done(false);
+    }
+    this.adopt(marks);
+    if (this.saveError !== null) this.save();
+    store.whenSettled((error) => done((error ?? this.saveError) === null));
+  }
+
+  /** Whether this process has applied the marks, and knows of no write above them that lacked them. */
+  areUnbroken(marks: readonly number[]): boolean {
+    return this.own.all.every((_, db) => (this.unbroken[db] ?? 0) >= (marks[db] ?? 0));
+  }
+
+  noteBlindWrite(db: number): void {
+    const { node } = this.world;
+    // An older leader names no marks, even if it has them.
+    if (node.ready && node.topology.clusterLevel >= ClusterLevel.FlushSteps) this.unbroken[db] = 0;
+  }
+
+  heardUpTo(db: number): number {
+    return this.heard.all[db] ?? 0;
+  }
+
+  hasRefused(peer: PeerId): boolean {
+    return (
+      this.refused.size > 0 && this.refused.get(peer)?.some((mark, db) => mark > this.own.all[db]) === true
+    );
+  }
+
+  sendFirst(peer: PeerId): void {
+    this.spreader.peerUp(peer);
+  }
+
+  linkDown(peer: PeerId): void {
+    this.refused.delete(peer);
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.spreader.tick(elapsedMs);
+  }
+
+  private save(): void {
+    const { store } = this.world;
+    // Later votes and records rest on the marks. If the disk kept those alone, this node would judge
+    // proposals without the marks after a restart, and could drop a chosen one.
+    store.putUntilLogged(FLUSH_ROW, jsonRow(this.own.all));
+    store.whenSettled((error) => {
+      this.saveError = error;
+    });
+  }
+}

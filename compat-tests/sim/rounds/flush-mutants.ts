@@ -1,0 +1,57 @@
+import { PendingFlushes } from '../../../cluster/consensus/acceptor/pending-flushes.js';
+import { FlushCut } from '../../../cluster/flush/flush-cut.js';
+import { KeptMarks } from '../../../cluster/flush/kept-marks.js';
+import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
+import { Hold } from '../../../cluster/replication/holds/hold.js';
+import { stateOf } from '../../../cluster/versions/replica-entry.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
+import * as scenes from './flush-scenes.js';
+
+const withoutFences = (): Undo =>
+  replace(
+    FlushCut.prototype,
+    'askFences',
+    () => (_: number, __: number[], done: (answer: string) => void) => done('+'),
+  );
+
+export const flushMutants: readonly Mutant[] = [
+  inScene(
+    'shard without fence',
+    'a flush leaves a missed leader alone',
+    scenes.unknowingLeader('consensus'),
+    withoutFences,
+  ),
+  inScene(
+    'slot without fence',
+    "a flush leaves a slot's missed leader alone",
+    scenes.unknowingLeader('yes'),
+    withoutFences,
+  ),
+  inScene(
+    'blind write unnoticed',
+    'a voter does not compare marks',
+    scenes.writeBeforeFence('consensus'),
+    () => replace(KeptMarks.prototype, 'noteBlindWrite', () => () => {}),
+  ),
+  inScene(
+    'flush trusts its pause',
+    'a write above the mark goes unnoticed',
+    scenes.markBehindPause('yes'),
+    () => replace(KeptMarks.prototype, 'areUnbroken', () => () => true),
+  ),
+  inScene('read passes a flush', 'a pending flush makes no reader wait', scenes.readAtFollower, () =>
+    replace(PendingFlushes.prototype, 'add', () => () => {}),
+  ),
+  inScene('mark behind a clock', "a mark follows only the leader's clock", scenes.fastClock, () =>
+    replaceGetter(ClockGuard.prototype, 'leadMs', () => 0),
+  ),
+  inScene(
+    'leads without a mark',
+    'a leader counts a voter whose mark it has refused',
+    scenes.refusedMark,
+    () => replace(KeptMarks.prototype, 'hasRefused', () => () => false),
+  ),
+  inScene('flush holds no keys', 'others write behind the flush of a long script', scenes.longScript, () =>
+    replace(Hold.prototype, 'covers', () => (entry: Parameters<typeof stateOf>[0]) => stateOf(entry).held),
+  ),
+];

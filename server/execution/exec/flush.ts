@@ -1,0 +1,51 @@
+// FLUSHDB and FLUSHALL as writes of a transaction or script. One that stands alone runs as a transaction of
+// one command. Where no register orders all keys, its handler makes a cut instead (`cluster/flush`).
+
+import type { Operation } from '../../../cluster/replication/index.js';
+import { flushesInStep } from '../../../cluster/ring/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { hasPeers, type ServerCall, slotsToFlush } from '../../services/call/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import { LOOKS_AT_ALL } from '../../services/scripts/index.js';
+import type { Queue } from './call-codec.js';
+import type { ExecHost } from './exec-host.js';
+
+export const NO_FLUSH_STEP =
+  'ERR FLUSHALL and FLUSHDB can run with other commands only in an unsharded cluster whose nodes all run 0.33 or later: send the flush separately';
+const STORED_AHEAD =
+  'NOQUORUM a stored timestamp is more than max-clock-drift ahead of the clock: check time synchronisation; nothing was flushed';
+
+/** Whether the command is a flush with valid arguments. */
+export function erases({ row, argv }: QueuedCommand): boolean {
+  return row.isFlush && row.spec.erases?.(argv) !== undefined;
+}
+
+/** Whether the flushes of a client's transaction run atomically with its other writes. */
+export function flushesInside(call: ServerCall, queued: Queue): boolean {
+  const last = queued.findLastIndex(erases);
+  const topology = call.server.topology();
+  if (last === -1 || topology === null || !flushesInStep(topology)) return false;
+  if (call.client.isOnClusterPort && slotsToFlush(call).includes(0)) return false;
+  // In a cluster the commands without keys run behind the step, where a walk would miss the flushed keys.
+  const isWalkFirst = queued.some(({ row }, i) => i < last && LOOKS_AT_ALL.has(row.name));
+  return !(isWalkFirst && hasPeers(call.server)) || queued.some(({ row }) => row.hasKeys);
+}
+
+/** Throws a `Refusal` if a flush cannot be a step here. The cluster may have changed since it was sent. */
+export function expectFlushStep({ node }: ExecHost, operation: Operation): void {
+  const isPlainInCluster = operation.isBegun && !operation.mayWait && !node.topology.alone;
+  if (!flushesInStep(node.topology) || isPlainInCluster) throw new Refusal(NO_FLUSH_STEP);
+}
+
+/** Runs a flush on the operation, whose `index`th key is the flush key. */
+export function runFlush(
+  { server, coordinator }: ExecHost,
+  operation: Operation,
+  index: number,
+  { row, argv, db }: QueuedCommand,
+): void {
+  // An earlier SWAPDB of the same transaction counts.
+  const physical = server.physicalDatabases();
+  const dbs = row.spec.erases!(argv) === 'all' ? physical : [physical[db]];
+  if (!coordinator.flush(operation, index, dbs)) throw new Refusal(STORED_AHEAD);
+}
