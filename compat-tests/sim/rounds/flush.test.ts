@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { flushMutants } from './flush-mutants.js';
 import {
   fastClock,
@@ -24,6 +25,16 @@ it.each(Object.entries({ readAtFollower, fastClock, refusedMark, longScript }))(
     expect(scene(SEED)).toEqual([]);
   },
 );
+
+it('at the level ALL, a flush needs a dead node only if its transaction has keys', () => {
+  const scene = new ThreeNodes(SEED);
+  scene.third.crash();
+  scene.world.runFor(NOTICED_MS);
+  const atAll = (...lines: string[]): string => scene.ask(scene.second, 'KV.CONSISTENCY WRITE ALL', ...lines);
+  expect(atAll('MULTI', 'FLUSHDB', 'SET a 1', 'EXEC')).toContain('NOQUORUM 2 of 3');
+  expect(atAll('MULTI', 'FLUSHDB', 'EXEC', 'GET begun')).toBe('OK OK QUEUED [OK] nil');
+  expect(atAll('FLUSHDB')).toBe('OK OK');
+});
 
 it.each(flushMutants)('the mistake $name is found', ({ make, scenario }) => {
   const undo = make();

@@ -2,7 +2,7 @@
 // one command. Where no register orders all keys, its handler makes a cut instead (`cluster/flush`).
 
 import type { Operation } from '../../../cluster/replication/index.js';
-import { flushesInStep } from '../../../cluster/ring/index.js';
+import { flushesInStep, type Level, ONLY_GROUP, QUORUM } from '../../../cluster/ring/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerCall, slotsToFlush } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
@@ -29,6 +29,13 @@ export function flushesInside(call: ServerCall, queued: Queue): boolean {
   // In a cluster the commands without keys run behind the step, where a walk would miss the flushed keys.
   const isWalkFirst = queued.some(({ row }, i) => i < last && LOOKS_AT_ALL.has(row.name));
   return !(isWalkFirst && hasPeers(call.server)) || queued.some(({ row }) => row.hasKeys);
+}
+
+/** A request that writes nothing but its flushes needs no node that is down, whatever the client's level. */
+export function levelOfFlush({ server }: ServerCall, queued: Queue, asked: Level): Level {
+  const topology = server.topology()!;
+  const isWhole = topology.liveReplicas(ONLY_GROUP) === topology.sizeOf(ONLY_GROUP);
+  return isWhole || queued.some(({ row }) => row.hasKeys) ? asked : QUORUM;
 }
 
 /** Throws a `Refusal` if a flush cannot be a step here. The cluster may have changed since it was sent. */

@@ -1,6 +1,6 @@
 // Starts a client's transaction or script in the way that `ways.ts` chooses.
 
-import { ONLY_GROUP, QUORUM, slotOf } from '../../../../cluster/ring/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
@@ -8,7 +8,7 @@ import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { flushesInside, NO_FLUSH_STEP } from '../flush.js';
+import { flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
@@ -51,9 +51,6 @@ export function startFlush(executor: ExecHost, call: CommandCall): void {
   const { argv, row, db } = call.command;
   const queued = [{ argv, row, db }];
   if (!flushesInside(call.command, queued)) return call.runWithoutKeys();
-  const { topology } = executor.node;
-  // A flush needs no more than a majority, whatever the client's level.
-  if (topology.liveReplicas(ONLY_GROUP) < topology.sizeOf(ONLY_GROUP)) call.writeLevel = QUORUM;
   call.isFannedOut = true;
   startExec(executor, inputOf(call, queued, []), (outcome) => {
     if (!(outcome instanceof Failure)) call.answered(outcome![0]);
@@ -144,19 +141,13 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
 
 /** Returns the request for these commands of an EXEC. */
 export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[], stage?: Stage): OwnInput {
-  const { readLevel, writeLevel, isReplayed } = call;
+  const { readLevel, isReplayed } = call;
+  const flushes = flushesInside(call.command, queued);
+  const writeLevel = flushes ? levelOfFlush(call.command, queued, call.writeLevel) : call.writeLevel;
   const { client, noTouch } = call.command;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call.command, queued, remembers(client, queued));
-  return {
-    client,
-    settings,
-    queued,
-    watches,
-    caller,
-    call,
-    flushesInside: flushesInside(call.command, queued),
-  };
+  return { client, settings, queued, watches, caller, call, flushesInside: flushes };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */
