@@ -23,7 +23,8 @@ const CASES: Record<string, Commands> = {
   'two flushes': multi('FLUSHDB; INCR n; SELECT 1; FLUSHDB; INCR kept; SELECT 0; INCR n'),
   'all databases': multi('SET b 1; FLUSHALL SYNC; SET c 1'),
   'a wrong argument': multi('SET b 1; FLUSHDB NOW; GET a'),
-  'a walk before it': multi('DBSIZE; FLUSHDB; PING'),
+  'a walk before it': multi('DBSIZE; FLUSHDB; DBSIZE; KEYS *'),
+  'a walk before it, and keys': [['WATCH', 'a'], ...multi('DBSIZE; FLUSHDB; SET new 1; DBSIZE')],
   'large values that leave before it': multi('MOVE big 1; MOVE long 1; FLUSHDB; SET big x'),
   'large values that are copied before it': multi('COPY big b DB 1; COPY long l DB 1; FLUSHDB'),
   'a large value that moves in behind it': multi('MOVE big 1; FLUSHDB; SELECT 1; MOVE big 0; SELECT 0'),
@@ -94,6 +95,13 @@ describe.each([1, 3])('on %i nodes, a flush is as in Redis', (count) => {
   it.each(Object.keys(CASES).map((name, i) => [name, i] as const))('with %s', async (name, i) => {
     await expectSame(CASES[name], i);
     await expectSameOnEachNode();
+  });
+
+  it.runIf(count === 1)('behind a SWAPDB', async () => {
+    const flushes = script(`call('flushdb') return call('incr', 'n')`);
+    await expectSame(multi('SET b 0; SWAPDB 0 1; SET b 1; GET kept; SWAPDB 0 x; INCR b'), 0);
+    await expectSame([...lines('MULTI; SET b 0; SWAPDB 0 1'), ...flushes, ['EXEC']], 0);
+    await expectSame(multi('SWAPDB 0 1; FLUSHDB'), 0);
   });
 
   it('after a restart, with the pages that a moved value took along', async () => {

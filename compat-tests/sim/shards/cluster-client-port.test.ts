@@ -106,7 +106,7 @@ describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (shardi
     let left = KEYS.length;
     for (const client of scene.clients()) {
       scene.after(() => expect(client.ask('FLUSHALL')).toBe('OK'));
-      left -= scene.keysOf(client.node).length;
+      left = sharding === 'auto' ? 0 : left - scene.keysOf(client.node).length;
       expect(scene.ask(scene.second, 'SELECT 0', 'DBSIZE')).toBe(`OK ${left}`);
     }
     expect([left, scene.ask(scene.second, 'GET begun')]).toEqual([0, 'nil']);
@@ -225,14 +225,12 @@ describe('when the lead moves', () => {
     expect([subscriber.heard, popped]).toEqual([[['smessage', 'news', 'hello']], ['jobs,one']]);
   });
 
-  it('a flush on an older connection still deletes the keys that have moved', () => {
+  it.each(['an older', 'a new'])('a flush on %s connection still deletes the keys that have moved', (age) => {
     const scene = new Scene('auto');
-    const client = new Client(scene.first);
-    client.ask('PING');
+    const older = new Client(scene.first).connected();
     scene.after(() => scene.putFirst(scene.second));
-    const sizeAfterFlush = (by: Client) => [by.ask('FLUSHALL'), new Client(scene.second).ask('DBSIZE')];
-    expect(sizeAfterFlush(new Client(scene.first))).toEqual(['OK', KEYS.length]);
-    expect(sizeAfterFlush(client)).toEqual(['OK', 0]);
+    const client = age === 'a new' ? new Client(scene.first) : older;
+    expect([client.ask('FLUSHALL'), new Client(scene.second).ask('DBSIZE')]).toEqual(['OK', 0]);
   });
 
   it('the former master redirects only once all nodes can know', () => {

@@ -135,7 +135,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   private flush(command: QueuedCommand): ReplyBytes {
     const { executor, operation } = this;
     expectFlushStep(executor, operation!);
-    runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], command);
+    runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], this.physical, command);
     this.dropsIndexes ||=
       command.isOfScript === true && (command.db === 0 || command.row.name === 'flushall');
     // A single node has the marks even if its disk refuses the commit.

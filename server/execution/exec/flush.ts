@@ -22,13 +22,19 @@ export function erases({ row, argv }: QueuedCommand): boolean {
 
 /** Whether the flushes of a client's transaction run atomically with its other writes. */
 export function flushesInside(call: ServerCall, queued: Queue): boolean {
-  const last = queued.findLastIndex(erases);
   const topology = call.server.topology();
-  if (last === -1 || topology === null || !flushesInStep(topology)) return false;
-  if (call.client.isOnClusterPort && slotsToFlush(call).includes(0)) return false;
-  // In a cluster the commands without keys run behind the step, where a walk would miss the flushed keys.
-  const isWalkFirst = queued.some(({ row }, i) => i < last && LOOKS_AT_ALL.has(row.name));
-  return !(isWalkFirst && hasPeers(call.server)) || queued.some(({ row }) => row.hasKeys);
+  if (!queued.some(erases) || topology === null || !flushesInStep(topology)) return false;
+  return !call.client.isOnClusterPort || !slotsToFlush(call).includes(0);
+}
+
+/**
+ * Returns the places of the walks that precede a transaction's first flush. In a cluster, commands without
+ * keys run behind the step, where these would miss the flushed keys. So they run before it.
+ */
+export function earlyWalks({ server }: ExecHost, queued: Queue): number[] {
+  if (!hasPeers(server)) return [];
+  const before = queued.slice(0, queued.findIndex(erases));
+  return before.flatMap(({ row }, place) => (LOOKS_AT_ALL.has(row.name) ? place : []));
 }
 
 /** A request that writes nothing but its flushes needs no node that is down, whatever the client's level. */
@@ -49,10 +55,9 @@ export function runFlush(
   { server, coordinator }: ExecHost,
   operation: Operation,
   index: number,
+  physical: readonly number[],
   { row, argv, db }: QueuedCommand,
 ): void {
-  // An earlier SWAPDB of the same transaction counts.
-  const physical = server.physicalDatabases();
-  const dbs = row.spec.erases!(argv) === 'all' ? physical : [physical[db]];
+  const dbs = row.spec.erases!(argv) === 'all' ? server.physicalDatabases() : [physical[db]];
   if (!coordinator.flush(operation, index, dbs)) throw new Refusal(STORED_AHEAD);
 }

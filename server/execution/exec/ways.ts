@@ -58,12 +58,13 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   if (!node.ready || call.isReplayed) return 'whole';
   const { alone, unsharded } = node.topology;
   if (!alone) return queued.length > LONG_EXEC && !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
-  // With a script or SORT the keyless commands run last, which would put them behind a flush or SWAPDB.
+  // With a script or SORT the keyless commands run last, which would put them behind a flush.
   const hasEarlyFlush =
-    queued.some(isFlush) &&
+    queued.some(erases) &&
     queued.some(({ row }) => row.reaches) &&
     queued.some((command) => !command.row.hasKeys && !erases(command));
-  return queued.length > LONG_EXEC || hasEarlyFlush ? 'in pieces' : 'whole';
+  // The commands behind a SWAPDB have other stored databases.
+  return queued.length > LONG_EXEC || hasEarlyFlush || queued.some(isSwap) ? 'in pieces' : 'whole';
 }
 
 /**
@@ -83,7 +84,8 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
   if (objection !== null) return Failure.parse(objection);
   const { alone, unsharded } = executor.node.topology;
   if (alone || run.isKeyless) return null;
-  if (input.queued.some(({ row }) => row.name === 'swapdb')) return Failure.of(SWAP_WITH_KEYS);
+  if (input.queued.some(isSwap) && input.queued.some(({ row }) => row.hasKeys))
+    return Failure.of(SWAP_WITH_KEYS);
   // A cut runs on all nodes and the other commands on one, so their order could not be kept.
   if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
   if (unsharded || keys.inOneSlot) return null;
@@ -112,6 +114,10 @@ function mayBeCut(call: CommandCall, { client, queued, watches }: RunInput): boo
   const isSerial = watches.length > 0 || call.readLevel === SERIAL || call.writeLevel === SERIAL;
   const isAllowed = call.server.settings.values.multiAcrossSlots || client.isImporting;
   return isAllowed && !isSerial && !call.isReplayed && !queued.some(isFlush);
+}
+
+export function isSwap({ row }: QueuedCommand): boolean {
+  return row.name === 'swapdb';
 }
 
 function isFlush({ row }: QueuedCommand): boolean {

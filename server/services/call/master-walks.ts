@@ -51,6 +51,8 @@ function slotsToScan({ server: { masters }, client }: ServerCall, covered: Uint8
 export function slotsToFlush(call: ServerCall): Uint8Array {
   const { server, client } = call;
   const { masters } = server;
+  // Only a client with an old list of masters sends a flush to a replica, which has all slots.
+  if (masters.isReplica) return masters.listed;
   const connectedAt = server.preciseNow() - (server.nowMs() - client.createdMs);
   const losses = masters.lossesSince(Math.max(connectedAt, masters.settledMs));
   return withYielded(call, masters.withLost(losses, false)!);

@@ -1,4 +1,5 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
+import { parseInt32 } from '../../../protocol/formats/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { ExecDone } from '../../../services/client/index.js';
 import { unmeasuredKeys } from '../../../settings/config/index.js';
@@ -8,6 +9,7 @@ import type { ExecHost } from '../exec-host.js';
 import { erases } from '../flush.js';
 import { Pieces } from '../pieces/pieces.js';
 import { withScriptReports } from '../scripts/script-caller.js';
+import { isSwap } from '../ways.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './exec-attempt.js';
 import { ExecRun } from './exec-run.js';
@@ -27,6 +29,8 @@ const ARGUMENTS_AT_ONCE = 1024;
  */
 export class LongExec extends Pieces {
   private trial: Trial | null;
+  /** The stored databases at the start, and those of the next piece. Only its own SWAPDB changes them. */
+  private firstPhysical: readonly number[] | undefined;
   private physical: readonly number[] | undefined;
   private aborted = false;
   private readonly held = new WorkingSet(this.executor.server);
@@ -50,7 +54,8 @@ export class LongExec extends Pieces {
   protected begin(ran: () => void, ended: () => void): boolean {
     const { executor, input, trial, at } = this;
     if (this.aborted) return false;
-    this.physical ??= executor.server.physicalDatabases();
+    this.firstPhysical ??= executor.server.physicalDatabases();
+    this.physical ??= this.firstPhysical;
     const queued = pieceAt(input.queued, at);
     this.at += queued.length;
     // Only the first piece checks the watched keys. They are locked from then on.
@@ -72,6 +77,9 @@ export class LongExec extends Pieces {
     run.hasRun = (aborted) => {
       hasRun = true;
       this.aborted = aborted;
+      if (isSwap(queued[0]))
+        this.physical =
+          trial === null ? executor.server.physicalDatabases() : swapped(run.physical, queued[0].argv);
       ran();
     };
     run.start();
@@ -81,6 +89,7 @@ export class LongExec extends Pieces {
   protected override end(): void {
     if (this.trial === null) return super.end();
     this.trial = null;
+    this.physical = this.firstPhysical;
     this.at = 0;
     this.goOn();
   }
@@ -100,4 +109,11 @@ function pieceAt(queued: Queue, at: number): Queue {
   while (end < most && count < ARGUMENTS_AT_ONCE && !queued[end].row.isFlush)
     count += queued[end++].argv.length;
   return queued.slice(at, end);
+}
+
+/** Returns the stored databases that a SWAPDB would leave. They stay the same if its arguments are wrong. */
+function swapped(physical: readonly number[], argv: readonly string[]): readonly number[] {
+  const [a, b] = argv.slice(1).map((text) => parseInt32(text) ?? -1);
+  if (physical[a] === undefined || physical[b] === undefined) return physical;
+  return physical.with(a, physical[b]).with(b, physical[a]);
 }

@@ -2,13 +2,13 @@
 
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { Errors } from '../../../protocol/resp/index.js';
-import type { ClientState, ExecDone, WatchedKey } from '../../../services/client/index.js';
+import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
 import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
-import type { CommandCall } from '../command-call.js';
+import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
+import { earlyWalks, flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
@@ -61,6 +61,8 @@ export function startFlush(executor: ExecHost, call: CommandCall): void {
 
 /** Starts the transaction of an EXEC. */
 export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
+  const walks = input.flushesInside ? earlyWalks(executor, input.queued) : [];
+  if (walks.length > 0) return walkFirst(executor, input, new Set(walks), done);
   track(input.call, remembers(input.client, input.queued));
   executor.server.crossSlot.transaction(input, input.client);
   const way = wayOfExec(executor, input);
@@ -78,6 +80,40 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
     else startBySlot(executor, input, parts, done);
   };
   executor.work.each(input.queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), sorted);
+}
+
+/** Runs the commands at these places, and then the others as the transaction. */
+function walkFirst(executor: ExecHost, input: OwnInput, places: ReadonlySet<number>, done: ExecDone): void {
+  const { queued, call } = input;
+  const early = new Map<number, ReplyBytes>();
+  const startRest = (): void =>
+    startExec(
+      executor,
+      { ...input, queued: queued.filter((_, place) => !places.has(place)) },
+      (outcome, reports) => {
+        let next = 0;
+        done(
+          Array.isArray(outcome) ? queued.map((_, place) => early.get(place) ?? outcome[next++]) : outcome,
+          reports,
+        );
+      },
+    );
+  for (const place of places)
+    startAlone(executor, call, queued[place], (reply) => {
+      if (early.set(place, reply).size === places.size) startRest();
+    });
+}
+
+/** Starts one command of an EXEC outside its transaction. */
+function startAlone(
+  executor: ExecHost,
+  exec: CommandCall,
+  { argv, row, db }: QueuedCommand,
+  done: ReplyDone,
+): void {
+  const part = executor.partOf(exec, argv, done, row);
+  part.command.db = db;
+  executor.start(part);
 }
 
 function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPart = false): void {
@@ -125,11 +161,7 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
   const hostFor = (stage?: Stage): CrossSlotHost => ({
     executor,
     together: (part, ended) => startWhole(executor, inputOf(call, part, [], stage), ended, true),
-    alone({ argv, row, db }, answered) {
-      const part = executor.partOf(call, argv, answered, row);
-      part.command.db = db;
-      executor.start(part);
-    },
+    alone: (command, answered) => startAlone(executor, call, command, answered),
   });
   const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
   if (!queued.some(({ row }) => row.isWrite)) return run();
