@@ -26,6 +26,8 @@ export class BusWires {
   private readonly servers: Server[] = [];
   private readonly lanes = new Set<Lane>();
   private readonly sockets = new Set<Socket>();
+  /** Sockets whose node hears only at the heal that their connection has ended. */
+  private readonly untold = new Set<Socket>();
   private readonly severed = new Set<string>();
 
   /** `nodeIds`: in hex, by number of the node. */
@@ -47,6 +49,16 @@ export class BusWires {
     this.silence(others, some);
   }
 
+  /** Parts a node from the others, who lose their connections to it at once. The node itself is not told. */
+  isolate(node: number, others: readonly number[]): void {
+    this.part([node], others);
+    for (const lane of this.lanes) {
+      if (lane.receiver !== node || !others.includes(lane.sender)) continue;
+      this.untold.add(lane.to);
+      lane.from.destroy();
+    }
+  }
+
   /** What these nodes send does not arrive at those. */
   silence(senders: readonly number[], receivers: readonly number[]): void {
     for (const sender of senders) for (const receiver of receivers) this.severed.add(`${sender}>${receiver}`);
@@ -56,6 +68,8 @@ export class BusWires {
   /** Whole again. */
   heal(): void {
     this.severed.clear();
+    for (const socket of this.untold) socket.destroy();
+    this.untold.clear();
     for (const lane of this.lanes) this.regulate(lane);
   }
 
@@ -100,7 +114,7 @@ export class BusWires {
       lane.to.on('drain', () => this.regulate(lane));
       lane.from.on('close', () => {
         this.lanes.delete(lane);
-        lane.to.end();
+        if (!this.untold.has(lane.to)) lane.to.end();
       });
       this.lanes.add(lane);
       this.regulate(lane);

@@ -1,17 +1,15 @@
-import { Redis } from 'ioredis';
 import type { Reply } from '../harness/replies.js';
 import { until } from '../harness/waiting.js';
 import { type Activity, mustBe, type Round } from './activity.js';
+import { IoredisSenders, type Send } from './ioredis-senders.js';
 import { Tally } from './ledger.js';
-import { fateOf, type Outcome, type Referee, type Session } from './session.js';
+import type { Referee, Session } from './session.js';
 
 /** Enough hash tags that every node of twelve leads some. */
 const DESKS = 48;
 /** A round works at so many desks at once, on one connection. */
 const DESKS_AT_ONCE = 4;
 const BOTH_LISTS = "return {redis.call('LRANGE', KEYS[1], 0, -1), redis.call('LRANGE', KEYS[2], 0, -1)}";
-
-type Send = (name: string, ...args: string[]) => Promise<Outcome>;
 
 /** A counter that numbers tickets, a queue of them, and a list of those that were served, in one slot. */
 class Desk {
@@ -93,9 +91,11 @@ export class Tickets implements Activity {
   readonly clients = 3;
   isRestless = false;
   private readonly desks = Array.from({ length: DESKS }, (_, i) => new Desk(`{desk ${i}}`));
-  private readonly connections = new Map<string, Redis>();
+  private readonly senders: IoredisSenders;
 
-  constructor(private readonly referee: Referee) {}
+  constructor(referee: Referee) {
+    this.senders = new IoredisSenders(referee);
+  }
 
   /** By the key of each counter, the highest number that a client has seen. */
   counts(): Map<string, number> {
@@ -115,7 +115,7 @@ export class Tickets implements Activity {
   }
 
   async round({ session }: Round): Promise<void> {
-    const send = this.senderAt(session);
+    const send = this.senders.at(session);
     const anyDesk = (): Desk => this.desks[Math.floor(Math.random() * DESKS)];
     await Promise.all(Array.from({ length: DESKS_AT_ONCE }, () => anyDesk().visit(send)));
   }
@@ -125,7 +125,7 @@ export class Tickets implements Activity {
   }
 
   async end(): Promise<void> {
-    for (const client of this.connections.values()) client.disconnect();
+    this.senders.end();
   }
 
   figures(): string {
@@ -134,34 +134,5 @@ export class Tickets implements Activity {
 
   private get drawn(): number {
     return this.desks.reduce((sum, { highest }) => sum + highest, 0);
-  }
-
-  private senderAt(session: Session): Send {
-    const client = this.connectionTo(session.address);
-    return async (name, ...args) => {
-      try {
-        const reply = (await client.call(name, ...args)) as Reply;
-        this.referee.answered();
-        return { fate: 'done', reply };
-      } catch (error) {
-        const { name: kind, message } = error as Error;
-        const what = `${name} ${args[0]} at ${session.address}: ${message}`;
-        session.isSpoiled = true;
-        if (kind !== 'ReplyError') return { fate: this.referee.lost(what), reply: null };
-        const fate = fateOf(`-${message}`);
-        if (fate === 'done') throw new Error(what);
-        this.referee.failed(what);
-        return { fate, reply: null };
-      }
-    };
-  }
-
-  /** The library must not reconnect by itself, because it would send unanswered commands a second time. */
-  private connectionTo(address: string): Redis {
-    const kept = this.connections.get(address);
-    if (kept !== undefined && kept.status !== 'end') return kept;
-    const client = new Redis(`redis://${address}`, { retryStrategy: () => null }).on('error', () => {});
-    this.connections.set(address, client);
-    return client;
   }
 }
