@@ -90,6 +90,8 @@ const REPEAT_CHANCE = 0.3;
  */
 const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
+/** The refusal of a flush in a transaction or script that meets a cluster which has just been sharded. */
+const FLUSH_ALONE = /only in an unsharded cluster.*send the flush separately/;
 const STOPPED = 'ERR the node has stopped';
 
 /**
@@ -309,6 +311,7 @@ export class StepClient extends BusyClient {
       if (object.hasTag || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
       return true;
     }
+    if (FLUSH_ALONE.test(failure) && !Array.isArray(reply) && !isUnsharded()) return true;
     if (failure.startsWith(STOPPED)) return choice.step.do === 'get';
     if (failure.startsWith('ERR')) this.complain(sent, `was refused: ${failure}`);
     if (Array.isArray(reply) && isUnsharded()) this.complain(sent, `has failed in part: ${reply}`);
