@@ -17,3 +17,16 @@ describe.each([
       expect((await runSeed({ seed, nodes: 5, lines: 0, twice: false, ...options })).violations).toEqual([]);
     });
 });
+
+describe.each([
+  { name: 'an unsharded cluster', options: { nodes: 3, minutes: 0.1, steps: true } },
+  { name: 'shards', options: { growth: true } },
+  { name: 'a register for each slot', options: { growth: true, perSlot: true } },
+  { name: 'Dynamo mode', options: { minutes: 0.3, unsharded: false } },
+] as const)('any faults, and flushes: $name', ({ options }) => {
+  for (let seed = 1; seed <= 6; seed++)
+    it(`seed ${seed}`, { tags: seed <= 2 ? [] : ['long'] }, () => {
+      const usual = { seed, nodes: 5, minutes: 1, lines: 0, twice: false, flushes: true } as const;
+      expect(runSeed({ ...usual, ...options }).violations).toEqual([]);
+    });
+});
