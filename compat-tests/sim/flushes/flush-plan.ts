@@ -13,8 +13,10 @@ import { SimRandom } from '../world/sim-random.js';
 const STEP_CHANCES = [0.01, 0.03, 0.06];
 /** Weights of a flush among a plain client's requests, whose weights add up to about 100. */
 const PLAIN_WEIGHTS = [0.2, 1];
-/** Shares of `FLUSH_FAULTS` among the faults. They strike only while the other faults leave a gap. */
-const AIMED_SHARES = [0.2, 0.5, 0.9];
+/** How often one of `FLUSH_FAULTS` tries to strike. It can do so only while all nodes are connected. */
+const AIMED_EVERY_MS = [100, 300, 1500];
+/** In some seeds the other faults are rarer, and leave more such gaps. */
+const TIMES_RARER = [1, 1, 2, 5];
 const CHUNKS_CHANCE = 0.3;
 /** For plans without steps. Steps within one slot at `SERIAL` are linearizable in every kind of cluster. */
 const TAGGED: StepPlan = { clients: 3, thinkMs: 500, gapMs: 50, depth: 3, usages: ['tagged'] };
@@ -47,10 +49,18 @@ export function withFlushes(plan: Plan): Plan {
 }
 
 function withFlushFaults(troubles: Troubles, random: SimRandom): Troubles {
-  const { faults, first } = troubles;
-  const share = random.pick(AIMED_SHARES);
-  const length = Math.ceil((faults.length * share) / (1 - share));
-  const aimed = Array.from({ length }, () => random.pick([...FLUSH_FAULTS.keys()]));
-  // A first fault is mostly a ring change, which would leave few flushes to a stable cluster.
-  return { ...troubles, faults: [...faults, ...aimed], first: random.chance(0.5) ? first : undefined };
+  const { faults, everyMs, first } = troubles;
+  const usualMs = everyMs * random.pick(TIMES_RARER);
+  const aimedMs = random.pick(AIMED_EVERY_MS);
+  const length = Math.ceil((Math.max(1, faults.length) * usualMs) / aimedMs);
+  const [cutOff, ...others] = FLUSH_FAULTS.keys();
+  const names = [cutOff, cutOff, ...others];
+  const aimed = Array.from({ length }, () => random.pick(names));
+  return {
+    ...troubles,
+    faults: [...faults, ...aimed],
+    everyMs: 1 / (1 / usualMs + 1 / aimedMs),
+    // A first fault is mostly a ring change or a long cut, which would leave few flushes to a whole cluster.
+    first: random.chance(0.5) ? first : undefined,
+  };
 }

@@ -6,6 +6,8 @@ import type { MissedFlush } from '../world/sim-world.js';
 
 const LOOK_MS = 10;
 const MOST_DRAWS = 30;
+/** Texts show a fault best: a counter or list forgets by itself what is older than a flush. */
+const TEXTS_CHANCE = 0.75;
 /** Steps that leave a value in their first key. */
 const FILLING: readonly Step['do'][] = ['set', 'append', 'incr', 'pay', 'push'];
 /** Steps that write something of the value that they find in their first key. */
@@ -43,7 +45,8 @@ export class FlushWitness extends StepClient {
 
   private fill(missed: MissedFlush): void {
     this.connect();
-    this.begin((object) => {
+    this.begin((any) => {
+      const object = this.world.random.chance(TEXTS_CHANCE) ? this.bench.pick(this.isSerial, 'texts')! : any;
       const filled = this.draw(object, ({ step }) => FILLING.includes(step.do));
       this.plot = { missed, object, filled, stage: 'flush' };
       this.take(object, filled);

@@ -6,7 +6,7 @@ import type { Answer } from '../linearizability/history.js';
 import { words } from '../linearizability/step.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
-import type { Choice, SharedKeys } from './shared-keys.js';
+import type { Choice, Kind, SharedKeys } from './shared-keys.js';
 import {
   answerOf,
   callsOf,
@@ -48,7 +48,7 @@ export interface Workbench {
    * Picks a set of keys for a connection at `SERIAL`, or for one at a quorum level. Returns undefined if none
    * is usable at that level.
    */
-  pick(isSerial: boolean): SharedKeys | undefined;
+  pick(isSerial: boolean, kind?: Kind): SharedKeys | undefined;
   /**
    * The ring epoch since which the cluster has been unsharded, or undefined if the newest ring is sharded.
    */

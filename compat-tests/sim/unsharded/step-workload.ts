@@ -55,13 +55,13 @@ export class StepWorkload implements Workbench {
     return this.plan.usages.includes('default');
   }
 
-  pick(isSerial: boolean): SharedKeys | undefined {
+  pick(isSerial: boolean, wanted?: Kind): SharedKeys | undefined {
     const { random } = this.world;
     const usages = this.plan.usages.filter((usage) =>
       usage === 'default' ? !isSerial && this.unshardedSince !== undefined : isSerial || usage === 'one slot',
     );
     if (usages.length === 0) return undefined;
-    const [usage, kind] = [random.pick(usages), random.pick(this.plan.kinds ?? KINDS)];
+    const [usage, kind] = [random.pick(usages), wanted ?? random.pick(this.plan.kinds ?? KINDS)];
     const place = `${usage} ${kind} ${random.chance(QUIET_CHANCE)}`;
     const known = this.inUse.get(place);
     if (known?.isInUse && !random.chance(NEW_CHANCE)) return known;
