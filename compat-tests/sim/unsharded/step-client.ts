@@ -224,10 +224,15 @@ export class StepClient extends BusyClient {
     const { keys } = choice;
     const each = (word: string): Command[] =>
       selecting(keys.map(({ db, name }) => ({ db, command: [word, name] })));
-    const commands = [...each('WATCH'), ...each('GET')];
+    // A flush hides from `EXEC` that an absent key was written after `WATCH` (`known-differences.ts`). So
+    // beside flushes the client also reads before it watches, and gives up if the balances have changed.
+    const earlier = this.bench.flushes === undefined ? [] : each('GET');
+    const commands = [...earlier, ...each('WATCH'), ...each('GET')];
+    const readIn = (replies: readonly Reply[]): Reply[] => replies.filter((_, i) => commands[i][0] === 'GET');
+    const isSteady = (read: readonly Reply[]): boolean => `${read.slice(0, 2)}` === `${read.slice(-2)}`;
     const isFresh = this.isSerial ? () => true : this.freshnessCheck();
     const write = (replies: readonly Reply[]): void => {
-      const read = replies.filter((_, i) => commands[i][0] === 'GET').map(Number);
+      const read = readIn(replies).map(Number);
       const values = [read[0] - amount, read[1] + amount];
       const calls = keys.map(({ db, name }, i) => ({ db, command: ['SET', name, String(values[i])] }));
       const sending = sendingOf('transaction', calls, keys, this.world.random);
@@ -235,7 +240,7 @@ export class StepClient extends BusyClient {
     };
     this.link!.send(commands, (replies) =>
       this.world.queue.defer(() => {
-        if (errorIn(replies) === undefined && isFresh()) write(replies);
+        if (errorIn(replies) === undefined && isFresh() && isSteady(readIn(replies))) write(replies);
         else this.link!.send([['UNWATCH']], () => {});
         goOn();
       }),
