@@ -56,7 +56,7 @@ export class Snapshots implements NodePart {
       ...{ topology: context.topology, clock: context.clock, ask: this.ask, awaited: new Set() },
       newName: () => randomId(context.random),
       objection: (undone) =>
-        this.isStopped ? STOPPED : world.node.ready ? null : `${NOT_FORMED}; ${undone}`,
+        this.isStopped ? `${STOPPED}; ${undone}` : world.node.ready ? null : `${NOT_FORMED}; ${undone}`,
     };
     world.handoff.keepsRecords = () => this.views.isCutting;
   }

@@ -44,3 +44,9 @@ it.each(flushMutants)('the mistake $name is found', ({ make, scenario }) => {
     undo();
   }
 });
+
+it('a node that stops says what has become of a flush', () => {
+  const scene = new ThreeNodes(SEED, { sharding: 'consensus' });
+  scene.first.instance!.assembly.snapshots.stop();
+  expect(scene.ask(scene.first, 'FLUSHDB')).toContain('the node is stopping; nothing was flushed');
+});

@@ -92,6 +92,8 @@ const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
 /** The refusal of a flush in a transaction or script that meets a cluster which has just been sharded. */
 const FLUSH_ALONE = /only in an unsharded cluster.*send the flush separately/;
+/** The rest of this error says whether the flush may have taken effect. */
+const STOPPING = 'ERR the node is stopping; ';
 const STOPPED = 'ERR the node has stopped';
 
 /**
@@ -317,6 +319,7 @@ export class StepClient extends BusyClient {
       return true;
     }
     if (FLUSH_ALONE.test(failure) && !Array.isArray(reply) && !isUnsharded()) return true;
+    if (choice.step.do === 'flush' && failure.startsWith(STOPPING)) return SURELY_NOT.test(failure);
     if (failure.startsWith(STOPPED)) return choice.step.do === 'get';
     if (failure.startsWith('ERR')) this.complain(sent, `was refused: ${failure}`);
     if (Array.isArray(reply) && isUnsharded()) this.complain(sent, `has failed in part: ${reply}`);
