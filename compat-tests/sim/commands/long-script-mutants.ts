@@ -73,8 +73,11 @@ export const longScriptMutants: readonly Mutant[] = [
         notChecked(),
       ),
   ),
-  mutant('outlives a flush', 'a script goes on with what it has read before a flush', flushInTheMiddle, () =>
-    replaceGetter(Suspension.prototype, 'isIntact', () => true),
+  mutant(
+    'outlives a flush',
+    'a script goes on with what it has read before a flush',
+    flushInTheMiddle('sharded'),
+    () => replaceGetter(Suspension.prototype, 'isIntact', () => true),
   ),
   mutant('expired too soon', 'a quorum read decides an expiry without the leader', renewedUnderReaders, () =>
     replace<CommandCall, [unknown], void>(

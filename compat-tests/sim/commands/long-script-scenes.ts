@@ -268,20 +268,24 @@ export function claimantFails(outage: 'dies' | 'has a slow disk' | 'loses its ma
   };
 }
 
-/** A flush does not wait for a long script, and leaves all of its writes or none. */
-export const flushInTheMiddle: Scene = (seed) => {
-  const stage = new Stage(seed);
-  const { world, next, last } = stage;
-  stage.ask(last, 'SET {t}n 1000');
-  const script = stage.begin(last, longScript(['SET {t}early 1', ...times(CALLS, 'INCR {t}n')]));
-  world.runFor(BEGUN_MS);
-  const askedAt = world.queue.now;
-  stage.expect('the flush', stage.ask(next, 'FLUSHALL'), 'OK');
-  stage.expect('the flush waited', String(world.queue.now - askedAt > BEGUN_MS), 'false');
-  script();
-  stage.expect('the keys of the script', stage.ask(last, 'MGET {t}early {t}n'), `[1 ${CALLS}]`);
-  return stage.violations;
-};
+/** A flush that is a step waits for a long script. Any other does not, and the script starts again. */
+export function flushInTheMiddle(mode: Mode): Scene {
+  return (seed) => {
+    const stage = new Stage(seed, mode);
+    const { world, next, last } = stage;
+    const isStep = mode === 'unsharded';
+    stage.ask(last, 'SET {t}n 1000');
+    const script = stage.begin(last, longScript(['SET {t}early 1', ...times(CALLS, 'INCR {t}n')]));
+    world.runFor(BEGUN_MS);
+    const askedAt = world.queue.now;
+    stage.expect('the flush', stage.ask(next, 'FLUSHALL'), 'OK');
+    stage.expect('the flush waited', String(world.queue.now - askedAt > BEGUN_MS), String(isStep));
+    script();
+    const due = isStep ? '[nil nil]' : `[1 ${CALLS}]`;
+    stage.expect('the keys of the script', stage.ask(last, 'MGET {t}early {t}n'), due);
+    return stage.violations;
+  };
+}
 
 /** No reader finds a key or a field expired whose life a long script is about to extend. */
 export const renewedUnderReaders: Scene = (seed) => {

@@ -29,6 +29,10 @@ describe.each(['unsharded', 'sharded'] as const)('a long script in a cluster tha
     for (const seed of SEEDS) expect(leaderFails(outage, mode)(seed)).toEqual([]);
   });
 
+  it('keeps all its writes behind a flush, or none', () => {
+    expect(flushInTheMiddle(mode)(1)).toEqual([]);
+  });
+
   it('reads the keys that it computes in place', () => {
     expect(computedKeys(mode)(1)).toEqual([]);
   });
@@ -77,7 +81,6 @@ it.each(['dies', 'has a slow disk', 'loses its majority'] as const)(
 it.each([
   ['a long script that reaches the last leader finds its way to the next', lateAtOldLeader],
   ['a long script of a slow leader finds its way to the next', leftAtSlowLeader],
-  ['a flush leaves all writes of a long script or none', flushInTheMiddle],
   ['a plain write at another node is kept beside those of a long script', plainWriteElsewhere],
   ['a long script causes BUSY late, and can be killed from any node', busyAndKilled],
   ['a long script reads while the disks are full', readsWithFullDisks],

@@ -7,8 +7,8 @@ import { SICKNESSES, troubleBeside } from './sickness.js';
 it.each(Object.keys(SICKNESSES))(
   'beside a node %s clients of the others wait for a second at most, and do half of their work or more',
   (sickness) => {
-    // With half of the seeds, 30 % of lost packets make some client wait for one to two seconds.
-    expect(troubleBeside(sickness, sickness.includes('loses packets') ? 2 : 1)).toEqual([]);
+    // With a third of the seeds, 30 % of lost packets make some client wait for one to two seconds.
+    expect(troubleBeside(sickness, sickness.includes('loses packets') ? 3 : 1)).toEqual([]);
   },
 );
 
