@@ -1,7 +1,7 @@
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
 import { BUSY_TAGS } from '../faults/network-faults.js';
 import type { Flushes } from '../linearizability/flushes.js';
-import { type Event, History } from '../linearizability/history.js';
+import { type Answer, type Event, History } from '../linearizability/history.js';
 import { linearize } from '../linearizability/linearize.js';
 import type { Part, Step } from '../linearizability/step.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -187,13 +187,16 @@ export class SharedKeys {
       return [`${name}: two increments got the reply ${counted}`];
     const popped = givenTwice(events, 'pop', ({ answer }) => answer!.reply);
     if (popped !== undefined) return [`${name}: ${popped} was popped twice`];
-    // A client's steps nearly always keep their order, even where that is not promised. A search that demands
-    // it is far shorter, and any order that it finds is valid.
-    const ordered = events.map((one) => ({
-      ...one,
-      answer: one.answer && { ...one.answer, connection: one.client },
-    }));
-    if (linearize({ keys, events: ordered }).kind === 'linearizable') return [];
+    // A client's steps nearly always keep their order, and get the right replies during a flush, even where
+    // that is not promised. A search that demands it is far shorter, and any order that it finds is valid.
+    const isEasy = (more: Partial<Answer>): boolean => {
+      const ordered = events.map((one) => ({
+        ...one,
+        answer: one.answer && { ...one.answer, connection: one.client, ...more },
+      }));
+      return linearize({ keys, events: ordered }).kind === 'linearizable';
+    };
+    if ((this.flushes !== undefined && isEasy({ isUnjudged: false })) || isEasy({})) return [];
     const verdict = linearize({ keys, events }, MOST_TRIES);
     if (verdict.kind === 'anomaly') return [`${name} is not linearizable: ${verdict.why}`];
     if (verdict.kind === 'linearizable') return [];
