@@ -60,9 +60,12 @@ export function interruptedRefill(seed: number, by: (typeof INTERRUPTIONS)[numbe
         `new${i}`,
       );
   else if (by === 'a flush') {
-    // The senders learn of the flush late, and go on sending flushed records.
+    // The receiver makes a cut, so the senders learn of the flush late, and go on sending flushed records.
     world.network.delay = () => 10 * SLOW_WIRE_MS;
-    scene.expect('FLUSHDB', scene.ask(third, 'FLUSHDB'), 'OK');
+    const failures: (string | null)[] = [];
+    third.instance!.assembly.flushing.flush(COMMANDS_DB, (failure) => failures.push(failure));
+    world.runUntil(() => failures.length > 0);
+    scene.expect('the flush', String(failures[0]), 'null');
     scene.expect('the keys after the flush', String(count()), '0');
     values.clear();
   } else

@@ -84,7 +84,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'log not replayed',
     'dots used again',
     'put away early',
-    'flushed is chosen',
+    'slot without chain key',
     'twice is yes',
     'reads of the leader alone',
     'looked at and not touched',

@@ -3,12 +3,12 @@ import { PendingProposals } from '../../../cluster/consensus/acceptor/pending-pr
 import type { SavedRegisters } from '../../../cluster/consensus/acceptor/register-rows.js';
 import { Voter } from '../../../cluster/consensus/acceptor/voter.js';
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
+import { Chain } from '../../../cluster/consensus/leader/chain.js';
 import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
 import { PreparePhase } from '../../../cluster/consensus/leader/prepare-phase.js';
 import type { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
 import type { Ask, LeaderRound } from '../../../cluster/consensus/leader/rounds.js';
-import type { Proposal } from '../../../cluster/consensus/proposal.js';
 import { DamagedKeyRecovery } from '../../../cluster/consensus/recovery/damaged-key-recovery.js';
 import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.js';
 import type { AskAnswer } from '../../../cluster/consensus/register-wire.js';
@@ -72,6 +72,8 @@ interface Leading {
 }
 
 const mutant = mutantsOf((plan) => ({ ...CROWD, ...plan }), EVERY_MS);
+
+const withoutChain = (): Undo => replace(Chain.prototype, 'link', () => () => {});
 
 /** Mistakes in the rules of the registers, each of which CASPaxos and what is built upon it rest on. */
 export const registerMutants: readonly Mutant[] = [
@@ -247,15 +249,11 @@ export const registerMutants: readonly Mutant[] = [
   mutant('accepted is chosen', 'an acceptor takes whatever it has accepted for chosen', IN_ROUNDS, () =>
     replace(PendingProposals.prototype, 'judge', () => () => 'chosen'),
   ),
-  inScene('flushed is chosen', 'a lost round succeeds once a flush has voided it', overtakenAndFlushed, () =>
-    replace<Leader, [Proposal], void>(
-      Leader.prototype,
-      'flushed',
-      () =>
-        function (proposal) {
-          this.resolved(proposal, true);
-        },
-    ),
+  inScene(
+    'slot without chain key',
+    'a flush erases every proof of a lost round',
+    overtakenAndFlushed,
+    withoutChain,
   ),
   inScene(
     'put away early',
@@ -305,9 +303,14 @@ export const registerMutants: readonly Mutant[] = [
   ),
   inScene(
     'looked at and not touched',
-    'a round does not carry what it has read, only what it has written',
+    'a round carries neither what it has read nor the chain key',
     sourceChanges,
-    () => replace(Batch.prototype, 'touch', () => () => {}),
+    () => {
+      const undos = [replace(Batch.prototype, 'touch', () => () => {}), withoutChain()];
+      return () => {
+        for (const undo of undos) undo();
+      };
+    },
   ),
   inScene(
     'votes without memory',
