@@ -211,6 +211,16 @@ async function opened(master: Master): Promise<RespConnection> {
   return connection;
 }
 
+/** A former master serves a pipeline, and redirects only a command that comes alone. */
+async function oneByOne(
+  connection: { command(...argv: string[]): Promise<string> },
+  commands: readonly (readonly string[])[],
+): Promise<string[]> {
+  const replies: string[] = [];
+  for (const argv of commands) replies.push(await connection.command(...argv));
+  return replies;
+}
+
 describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with the same slots', (sharding) => {
   let cluster: RingCluster;
   let ours: Master[];
@@ -243,7 +253,10 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
       ours.sort((a, b) => Number(b.port === ports[0]) - Number(a.port === ports[0]));
       keysOf = ours.map(({ port }) => keys.filter((key) => ports[slotOf(key)] === port));
       for (const [i, master] of ours.entries()) {
-        const replies = await (await opened(master)).pipeline(keys.map((key) => ['EXISTS', key]));
+        const replies = await oneByOne(
+          await opened(master),
+          keys.map((key) => ['EXISTS', key]),
+        );
         if (keys.filter((_, at) => replies[at][0] === ':').join() !== keysOf[i].join()) return false;
       }
       return new Set(ports).size === (sharding === 'no' ? 1 : 3);
@@ -370,9 +383,10 @@ describe.each(['no', 'consensus'])('with sharding %s, as a Redis Cluster with th
     // Damaged arguments make other keys. Their masters' addresses differ between the two clusters.
     const connect = async (master: Master): Promise<RespConnection> => {
       const connection = await master.connect();
+      const lone = { command: (...argv: string[]) => pipeline([argv]).then(([reply]) => reply) };
       const pipeline = connection.pipeline.bind(connection);
       connection.pipeline = async (commands) =>
-        (await pipeline(commands)).map((reply) => reply.replace(/(?<=^-MOVED \d+) \S+/, ''));
+        (await oneByOne(lone, commands)).map((reply) => reply.replace(/(?<=^-MOVED \d+) \S+/, ''));
       return connection;
     };
     const servers = {
