@@ -65,6 +65,8 @@ export class Recounter {
   private counted = false;
   private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
   private readonly cleared: Cleared[] = [];
+  /** The `Tally.overcounted` slots since the last full recount. */
+  private readonly overcounted = new Set<number>();
   private busy = false;
   /** True if the latest recount was started only to measure bytes, or to build the key filter. */
   private isMeasuring = false;
@@ -245,7 +247,7 @@ export class Recounter {
       else {
         uncached.end();
         this.lacksFilter = false;
-        this.take(ALL_DATABASES, before, tally.found, rectified);
+        this.take(ALL_DATABASES, before, tally, rectified);
         counts.isMeasured = tally.found.counts.isMeasured;
       }
       this.ended();
@@ -274,7 +276,7 @@ export class Recounter {
       this.busy = false;
       this.counters.recounts++;
       if (error !== null) return this.retry(error, now);
-      this.take(dbs, before, tally.found, rectified);
+      this.take(dbs, before, tally, rectified);
       summaries.counts.isMeasured &&= tally.found.counts.isMeasured;
     };
     walkSlots(store, { slots }, (row, { value }) => void tally.add(row, value), end);
@@ -284,7 +286,7 @@ export class Recounter {
   private take(
     dbs: readonly number[],
     before: Summaries,
-    found: Summaries,
+    { found, overcounted }: Tally,
     rectified: readonly number[],
   ): void {
     const { summaries, bases, isRight } = this;
@@ -297,7 +299,9 @@ export class Recounter {
         found.cleared(db);
       }
     }
-    if (isRight && !areSame(before, found)) this.counters.mismatches++;
+    if (isRight && !areSame(before, found, this.overcounted)) this.counters.mismatches++;
+    if (dbs === ALL_DATABASES) this.overcounted.clear();
+    for (const slot of overcounted) this.overcounted.add(slot);
     summaries.listener?.corrected();
     summaries.addAll(before, -1, dbs);
     summaries.addAll(found, 1, dbs);
@@ -324,9 +328,11 @@ function isKnown(basis: Basis): boolean {
   return basis === 'flush' || basis === 'rows';
 }
 
-function areSame(a: Summaries, b: Summaries): boolean {
-  for (let slot = 0; slot < SLOTS; slot++)
-    if (a.trees.slotA(slot) !== b.trees.slotA(slot) || a.counts.inSlot(slot) !== b.counts.inSlot(slot))
-      return false;
+function areSame(old: Summaries, found: Summaries, overcounted: ReadonlySet<number>): boolean {
+  for (let slot = 0; slot < SLOTS; slot++) {
+    const excess = old.counts.inSlot(slot) - found.counts.inSlot(slot);
+    if (old.trees.slotA(slot) !== found.trees.slotA(slot) || excess < 0) return false;
+    if (excess > 0 && !overcounted.has(slot)) return false;
+  }
   return true;
 }

@@ -7,6 +7,11 @@ import type { Summaries } from './summaries.js';
 export class Tally {
   /** Measures the large values whose head records lack a size. The walk over the rows must wait for it. */
   readonly bodies: BodyWalk | undefined;
+  /**
+   * The slots with a large collection of which a flush has taken a part. Its head does not show whether any
+   * element is left, so it counts as a key until the recount that measures it.
+   */
+  readonly overcounted = new Set<number>();
   private readonly newer = new Set<string>();
 
   constructor(
@@ -36,8 +41,10 @@ export class Tally {
     const head = headOf(record);
     if (head === undefined) return;
     // The size in the head record includes flushed elements, until the sweeper has rewritten the collection.
-    if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db)))
+    if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db))) {
       found.counts.isMeasured = false;
+      this.overcounted.add(row.slot);
+    }
     if (bytesByHead(head) !== undefined) return;
     if (bodies === undefined) found.counts.isMeasured = false;
     else bodies.add(row, head);
