@@ -45,5 +45,6 @@ export const BENCHMARKS: Programs = {
     'bench/work/steady.ts',
     'the latency of reads and writes at a steady rate, beside three synced Redis',
   ],
+  survey: ['bench/survey/run.ts', 'the processor time of everyday commands, beside three synced Redis'],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };
