@@ -1,7 +1,17 @@
 // `npm run build`: compiles to dist/ what has changed, by the content of the sources. TypeScript does not look into dist/ for that. So what is missing there is
 // compiled again, and what has no source is deleted: nobody runs, or packs, a file of yesterday.
 import { spawnSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
 
 /** The program, and what runs in browsers; and what TypeScript remembers of each. */
 const PROJECTS = {
@@ -42,6 +52,24 @@ function copyPage() {
   cpSync('node_modules/preact/LICENSE', 'dist/server/tools/page/preact.LICENSE');
 }
 
+/** Assembles each WebAssembly text into dist/wasm. A copy of the text beside it tells whether it has changed. */
+async function assemble() {
+  const texts = readdirSync('server', { recursive: true }).filter((path) => path.endsWith('.wat'));
+  for (const path of texts) {
+    const text = readFileSync(join('server', path), 'utf8');
+    const [copy, binary] = ['wat', 'wasm'].map((end) => `dist/wasm/${basename(path, 'wat')}${end}`);
+    if (existsSync(binary) && existsSync(copy) && readFileSync(copy, 'utf8') === text) continue;
+    const { default: binaryen } = await import('binaryen');
+    const module = binaryen.parseText(text);
+    if (!module.validate()) throw new Error(`${path} is not valid WebAssembly`);
+    mkdirSync('dist/wasm', { recursive: true });
+    // A running node may read the binary.
+    writeFileSync(`${binary}.new`, module.emitBinary());
+    renameSync(`${binary}.new`, binary);
+    writeFileSync(copy, text);
+  }
+}
+
 run('build-rocksdb.js', '--if-missing');
 compile();
 const there = new Set(compiled());
@@ -53,6 +81,7 @@ if ([...wanted].some((path) => !there.has(path))) {
   compile();
 }
 copyPage();
+await assemble();
 await import('./dist/storage/engine/copy-binaries.js');
 await (await import('./dist/server/services/scripts/lua/build-binary.js')).buildBinary();
 await (await import('./dist/server/bundle/build.js')).refreshBundle();

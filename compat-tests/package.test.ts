@@ -57,6 +57,7 @@ it('holds the program, its docs, its licence and the notices of others, and noth
     'rocksdb',
     'server',
     'storage',
+    'wasm',
   ]);
   expect(files.filter((path) => /\.(ts|map)$|(^|\/)sim\b|test/.test(path))).toEqual([
     'dist/server/start-node.d.ts',

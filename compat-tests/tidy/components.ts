@@ -34,7 +34,7 @@ export const COMPONENTS: readonly string[] = [
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ flush/ table-copy/ turn.ts blocking/ node/ transport/`,
   ),
-  ...under('server', 'version.ts start-node.ts bundle/'),
+  ...under('server', 'version.ts compiled-loops.ts start-node.ts bundle/'),
   ...Object.entries(LAYERS).flatMap(([layer, components]) => under(`server/${layer}`, components)),
   // The generator of the references is no part of the program, and also reads its command line.
   'server/tools/docs/',

@@ -75,24 +75,34 @@ export class ChunkedString {
   slice(start: number, upTo: number): string {
     const end = Math.min(upTo, this.length);
     if (end <= start) return '';
-    const { tree } = this.elements;
-    const [first, last] = [this.indexAt(start), this.indexAt(end - 1)];
-    if (first === last) {
+    const first = this.indexAt(start);
+    if (first === this.indexAt(end - 1)) {
       const within = start - first * this.chunkBytes;
       return this.chunk(first)
         .slice(within, within + end - start)
         .padEnd(end - start, '\0');
     }
     const out = Buffer.alloc(end - start);
-    const to = this.countBefore(last + 1);
-    for (let at = this.countBefore(first); at < to; at += CHUNKS_AT_ONCE)
-      for (const { name, payload } of tree.slice(at, Math.min(to, at + CHUNKS_AT_ONCE))) {
-        const offset = numberIn(name) * this.chunkBytes - start;
-        out.latin1Write(offset < 0 ? payload.slice(-offset) : payload, Math.max(0, offset));
-      }
+    this.writeChunks(out, start, end);
     const text = out.latin1Slice();
     dropBuffer(out);
     return text;
+  }
+
+  /** Like `slice`, but writes the bytes to the start of `out`. The range must lie within the string. */
+  copyTo(out: Buffer, start: number, end: number): void {
+    this.writeChunks(out.fill(0, 0, end - start), start, end);
+  }
+
+  private writeChunks(zeros: Buffer, start: number, end: number): void {
+    const { tree } = this.elements;
+    const to = this.countBefore(this.indexAt(end - 1) + 1);
+    for (let at = this.countBefore(this.indexAt(start)); at < to; at += CHUNKS_AT_ONCE)
+      for (const { name, payload } of tree.slice(at, Math.min(to, at + CHUNKS_AT_ONCE))) {
+        const offset = numberIn(name) * this.chunkBytes - start;
+        const within = Math.max(0, offset);
+        zeros.latin1Write(offset < 0 ? payload.slice(-offset) : payload, within, end - start - within);
+      }
   }
 
   /**

@@ -45,6 +45,10 @@ class UnitedChunks extends ChunkedString {
     return end <= start ? '' : this.union.slice(start, end);
   }
 
+  override copyTo(out: Buffer, start: number, end: number): void {
+    out.latin1Write(this.slice(start, end));
+  }
+
   override patched(patches: Iterable<RangeWrite>, least: number, dot: Dot): ChunkedString {
     return this.writtenAs(dot).patched(patches, least, dot);
   }

@@ -211,7 +211,16 @@ export {
 } from './record.js';
 export { RecordScratch } from './record-scratch.js';
 export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-record.js';
-export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
+export {
+  cachedEstimate,
+  DamagedSketch,
+  denseRegister,
+  isDenseSketch,
+  isSketch,
+  REGISTERS,
+  SKETCH_HEADER_BYTES,
+  Sketch,
+} from './sketch.js';
 export { SLOTS } from './slots.js';
 export {
   beforeLongBuffer,

@@ -13,6 +13,12 @@ export interface Run {
   readonly isLong: boolean;
 }
 
+/** The offset of a run and its first register. Raises in rising order share one, to walk the runs once. */
+export interface Cursor {
+  at: number;
+  first: number;
+}
+
 const HIGHEST = 32;
 const MOST_OF_VALUE = 4;
 const MOST_SHORT = 64;
@@ -65,16 +71,18 @@ export function raiseSparse(
   register: number,
   value: number,
   mostBytes: number,
+  cursor: Cursor,
 ): 'raised' | 'as high' | 'too large' | 'damaged' {
   if (value > HIGHEST) return 'too large';
-  let before = 0;
-  let at = 0;
-  let first = 0;
+  // The walk must pass the run before the register's, because joining begins there.
+  if (register < cursor.first + lengthAt(bytes, cursor.at)) cursor.at = cursor.first = 0;
+  let { at, first } = cursor;
   while (at < bytes.length) {
     const next = first + lengthAt(bytes, at);
     if (register < next) break;
+    cursor.at = at;
+    cursor.first = first;
     first = next;
-    before = at;
     at += isLongAt(bytes, at) ? 2 : 1;
   }
   if (at >= bytes.length) return 'damaged';
@@ -86,7 +94,7 @@ export function raiseSparse(
   const size = run.isLong ? 2 : 1;
   if (cut.length > size && bytes.length + cut.length - size > mostBytes) return 'too large';
   bytes.splice(at, size, ...cut);
-  joinEqual(bytes, before);
+  joinEqual(bytes, cursor.at);
   return 'raised';
 }
 

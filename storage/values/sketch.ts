@@ -1,5 +1,5 @@
 import { LargeVersion } from './collections/collection-version.js';
-import { type Run, raiseSparse, runsOf, zeroRuns } from './sketch-runs.js';
+import { type Cursor, type Run, raiseSparse, runsOf, zeroRuns } from './sketch-runs.js';
 import { STRING, type VersionType } from './version-type.js';
 
 /**
@@ -8,11 +8,11 @@ import { STRING, type VersionType } from './version-type.js';
  * that is short.
  */
 export const REGISTERS = 16384;
-const HEADER_BYTES = 16;
+export const SKETCH_HEADER_BYTES = 16;
 const MAGIC = 'HYLL';
 const DENSE = 0;
 const SPARSE = 1;
-const DENSE_BYTES = HEADER_BYTES + (REGISTERS * 6) / 8;
+const DENSE_BYTES = SKETCH_HEADER_BYTES + (REGISTERS * 6) / 8;
 /** Redis's `hll-sparse-max-bytes`. */
 const MOST_SPARSE_BYTES = 3000;
 /** The header offset of the cached cardinality estimate. The estimate's highest bit marks it as stale. */
@@ -25,9 +25,28 @@ export function isSketch(version: { readonly type: VersionType; readonly payload
   // Skip large versions, because reading their payload would build the whole value.
   if (version.type !== STRING || version instanceof LargeVersion) return false;
   const { payload } = version;
-  if (payload.length < HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
+  if (payload.length < SKETCH_HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
   const encoding = payload.charCodeAt(MAGIC.length);
   return encoding === SPARSE || (encoding === DENSE && payload.length === DENSE_BYTES);
+}
+
+/** This and the next two functions take a payload that `isSketch` has accepted, and do not decode it. */
+export function isDenseSketch(payload: string): boolean {
+  return payload.charCodeAt(MAGIC.length) === DENSE;
+}
+
+/** The estimate that Redis has cached in the header, or undefined if registers have changed since. */
+export function cachedEstimate(payload: string): bigint | undefined {
+  if ((payload.charCodeAt(ESTIMATE_END - 1) & STALE) !== 0) return undefined;
+  return Buffer.from(payload.slice(ESTIMATE_AT, ESTIMATE_END), 'latin1').readBigUInt64LE();
+}
+
+/** Reads one register of a dense payload. */
+export function denseRegister(payload: string, index: number): number {
+  const bit = index * 6;
+  const at = SKETCH_HEADER_BYTES + (bit >> 3);
+  const next = at + 1 < DENSE_BYTES ? payload.charCodeAt(at + 1) : 0;
+  return ((payload.charCodeAt(at) | (next << 8)) >> (bit & 7)) & 63;
 }
 
 /** Thrown if the runs of a sparse HyperLogLog do not add up to the number of registers. */
@@ -36,51 +55,39 @@ export class DamagedSketch extends Error {}
 /** A decoded, mutable HyperLogLog. */
 export class Sketch {
   private constructor(
-    private header: Buffer,
-    /**
-     * The registers in dense encoding, or undefined if sparse. One spare byte lets the last register be read
-     * like the others.
-     */
-    private dense: Buffer | undefined,
+    /** The whole payload if the encoding is dense, and otherwise its header. */
+    private bytes: Buffer,
     /** The bytes of the sparse encoding. Empty if the encoding is dense. */
     private runs: number[],
   ) {}
 
   static empty(): Sketch {
-    const header = Buffer.alloc(HEADER_BYTES);
+    const header = Buffer.alloc(SKETCH_HEADER_BYTES);
     header.latin1Write(MAGIC);
     header[MAGIC.length] = SPARSE;
-    return new Sketch(header, undefined, zeroRuns(REGISTERS));
+    return new Sketch(header, zeroRuns(REGISTERS));
   }
 
   /** Decodes a payload that `isSketch` has accepted. */
   static of(payload: string): Sketch {
-    const bytes = Buffer.from(payload, 'latin1');
-    const header = bytes.subarray(0, HEADER_BYTES);
-    if (header[MAGIC.length] === SPARSE)
-      return new Sketch(header, undefined, [...bytes.subarray(HEADER_BYTES)]);
-    return new Sketch(header, Buffer.concat([bytes.subarray(HEADER_BYTES), Buffer.alloc(1)]), []);
+    if (isDenseSketch(payload)) return new Sketch(Buffer.from(payload, 'latin1'), []);
+    const runs = new Array<number>(payload.length - SKETCH_HEADER_BYTES);
+    for (let i = 0; i < runs.length; i++) runs[i] = payload.charCodeAt(SKETCH_HEADER_BYTES + i);
+    return new Sketch(Buffer.from(payload.slice(0, SKETCH_HEADER_BYTES), 'latin1'), runs);
   }
 
   get isDense(): boolean {
-    return this.dense !== undefined;
-  }
-
-  /** The cached cardinality estimate, or undefined if registers have changed since it was computed. */
-  get estimate(): bigint | undefined {
-    const { header } = this;
-    return (header[ESTIMATE_END - 1] & STALE) === 0 ? header.readBigUInt64LE(ESTIMATE_AT) : undefined;
+    return this.bytes[MAGIC.length] === DENSE;
   }
 
   /** Marks the cached estimate as stale. */
   forgetEstimate(): void {
-    this.header[ESTIMATE_END - 1] |= STALE;
+    this.bytes[ESTIMATE_END - 1] |= STALE;
   }
 
   get payload(): string {
-    const { header, dense, runs } = this;
-    if (dense === undefined) return header.latin1Slice() + Buffer.from(runs).latin1Slice();
-    return header.latin1Slice() + dense.latin1Slice(0, dense.length - 1);
+    const { bytes, runs } = this;
+    return (this.isDense ? bytes : Buffer.concat([bytes, new Uint8Array(runs)])).latin1Slice();
   }
 
   /** Returns the runs of the sparse encoding. A dense HyperLogLog has none. */
@@ -90,9 +97,8 @@ export class Sketch {
 
   registers(): Uint8Array {
     const all = new Uint8Array(REGISTERS);
-    const { dense } = this;
-    if (dense !== undefined) {
-      for (let i = 0; i < REGISTERS; i++) all[i] = this.denseRegister(i);
+    if (this.isDense) {
+      for (let i = 0; i < REGISTERS; i++) all[i] = (this.groupOf(i) >> (6 * (i & 3))) & 63;
       return all;
     }
     let at = 0;
@@ -106,44 +112,62 @@ export class Sketch {
   }
 
   /** Raises the register to `value`. Returns false if it was already that high. */
-  raise(register: number, value: number): boolean {
-    if (this.dense === undefined) {
-      const outcome = raiseSparse(this.runs, register, value, MOST_SPARSE_BYTES - HEADER_BYTES);
+  raise(register: number, value: number, cursor: Cursor = { at: 0, first: 0 }): boolean {
+    if (!this.isDense) {
+      const outcome = raiseSparse(
+        this.runs,
+        register,
+        value,
+        MOST_SPARSE_BYTES - SKETCH_HEADER_BYTES,
+        cursor,
+      );
       if (outcome === 'damaged') throw new DamagedSketch();
       if (outcome !== 'too large') return outcome === 'raised';
       this.makeDense();
     }
-    if (this.denseRegister(register) >= value) return false;
-    this.setDense(register, value);
+    const [group, shift] = [this.groupOf(register), 6 * (register & 3)];
+    if (((group >> shift) & 63) >= value) return false;
+    this.setGroup(register, (group & ~(63 << shift)) | (value << shift));
     return true;
   }
 
+  /** Raises all registers to these values. None may be lower than the register is already. */
+  raiseAll(values: Uint8Array): void {
+    const cursor = { at: 0, first: 0 };
+    for (let i = 0; i < REGISTERS; i++) {
+      if (values[i] === 0) continue;
+      if (this.isDense) return this.pack(values);
+      this.raise(i, values[i], cursor);
+    }
+  }
+
   makeDense(): void {
-    if (this.dense !== undefined) return;
-    const registers = this.registers();
-    this.dense = Buffer.alloc(DENSE_BYTES - HEADER_BYTES + 1);
-    registers.forEach((value, i) => {
-      if (value > 0) this.setDense(i, value);
-    });
+    if (this.isDense) return;
+    const values = this.registers();
+    this.bytes = Buffer.concat([this.bytes], DENSE_BYTES);
+    this.bytes[MAGIC.length] = DENSE;
     this.runs = [];
-    this.header[MAGIC.length] = DENSE;
+    this.pack(values);
   }
 
-  private denseRegister(index: number): number {
-    const bit = index * 6;
-    const at = bit >> 3;
-    const dense = this.dense!;
-    return ((dense[at] | (dense[at + 1] << 8)) >> (bit & 7)) & 63;
+  private pack(values: Uint8Array): void {
+    for (let i = 0; i < REGISTERS; i += 4)
+      this.setGroup(i, values[i] | (values[i + 1] << 6) | (values[i + 2] << 12) | (values[i + 3] << 18));
   }
 
-  private setDense(index: number, value: number): void {
-    const bit = index * 6;
-    const at = bit >> 3;
-    const dense = this.dense!;
-    const mask = 63 << (bit & 7);
-    const both = ((dense[at] | (dense[at + 1] << 8)) & ~mask) | (value << (bit & 7));
-    dense[at] = both;
-    dense[at + 1] = both >> 8;
+  /** In the dense encoding, four registers share a group of three bytes. */
+  private groupOf(register: number): number {
+    const { bytes } = this;
+    const at = SKETCH_HEADER_BYTES + 3 * (register >> 2);
+    return bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
+  }
+
+  private setGroup(register: number, group: number): void {
+    const { bytes } = this;
+    const at = SKETCH_HEADER_BYTES + 3 * (register >> 2);
+    bytes[at] = group;
+    bytes[at + 1] = group >> 8;
+    bytes[at + 2] = group >> 16;
   }
 }
 
@@ -153,12 +177,11 @@ export class Sketch {
 export function unionOfSketches([first, ...rest]: readonly string[]): string | undefined {
   try {
     const union = Sketch.of(first);
-    for (const payload of rest)
-      Sketch.of(payload)
-        .registers()
-        .forEach((value, register) => {
-          if (value > 0) union.raise(register, value);
-        });
+    for (const payload of rest) {
+      const [highest, values] = [union.registers(), Sketch.of(payload).registers()];
+      for (let i = 0; i < REGISTERS; i++) highest[i] = Math.max(highest[i], values[i]);
+      union.raiseAll(highest);
+    }
     union.forgetEstimate();
     return union.payload;
   } catch (error) {

@@ -1,6 +1,6 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { slicesOf, type Text } from '../../services/table/index.js';
+import { TEXT_SLICE } from '../../services/table/index.js';
 
 /** The bit offsets from `first` to `last`, inclusive. The range is empty if `last` is less than `first`. */
 export interface BitRange {
@@ -30,21 +30,9 @@ export function parseIndex(text: string): number | string {
   return parseInteger(text) ?? Errors.notInteger;
 }
 
-/**
- * Yields the bytes that hold a bit range, slice by slice. Each item is the slice, the part of the range
- * within it (relative to the slice), and the slice's bit offset in the text.
- */
-export function* partsOf(
-  text: Text,
-  { first, last }: BitRange,
-): Generator<readonly [string, BitRange, number]> {
-  if (last < first) return;
-  for (const [slice, at] of slicesOf(text, Math.floor(first / 8), Math.floor(last / 8) + 1)) {
-    const before = 8 * at;
-    yield [
-      slice,
-      { first: Math.max(0, first - before), last: Math.min(8 * slice.length - 1, last - before) },
-      before,
-    ];
-  }
+/** Cuts a bit range into slices, between which other clients get their turn. */
+export function* partsOf({ first, last }: BitRange): Generator<BitRange> {
+  const bits = 8 * TEXT_SLICE.bytes;
+  for (let from = first; from <= last; from += bits)
+    yield { first: from, last: Math.min(last, from + bits - 1) };
 }

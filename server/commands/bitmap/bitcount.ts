@@ -1,5 +1,6 @@
 import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
-import { type CommandSpec, ONE_KEY, type Text, textIn } from '../../services/table/index.js';
+import { type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
+import { type Bitmap, countBits } from './bit-loops.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 export const bitcountCommand: CommandSpec = {
@@ -40,35 +41,11 @@ function countRange(argv: readonly string[], length: number): BitRange | string 
   return bitRange(start, end, length, unit);
 }
 
-function* replyWithCount(reply: ReplyWriter, text: Text, range: BitRange): Generator<void> {
+function* replyWithCount(reply: ReplyWriter, text: Bitmap, range: BitRange): Generator<void> {
   let count = 0;
-  for (const [slice, part] of partsOf(text, range)) {
-    count += countBits(slice, part);
-    yield;
+  for (const part of partsOf(range)) {
+    count += countBits(text, part);
+    if (part.last < range.last) yield;
   }
   reply.integer(count);
-}
-
-function countBits(payload: string, { first, last }: BitRange): number {
-  const from = Math.floor(first / 8);
-  const length = Math.floor(last / 8) + 1 - from;
-  // A Uint32Array must start at a multiple of 4 bytes, so the buffer gets its own memory instead of part of
-  // the pool.
-  const bytes = Buffer.allocUnsafeSlow(Math.ceil(length / 4) * 4).fill(0, length);
-  bytes.latin1Write(payload.slice(from, from + length));
-  bytes[0] &= 0xff >> (first % 8);
-  bytes[length - 1] &= 0xff << (7 - (last % 8));
-  let count = 0;
-  for (const word of new Uint32Array(bytes.buffer, 0, bytes.length / 4)) count += bitsOf(word);
-  return count;
-}
-
-/**
- * Counts the set bits of a 32-bit word. It sums them in pairs, nibbles and bytes, and then adds the bytes
- * with one multiplication.
- */
-function bitsOf(word: number): number {
-  word -= (word >>> 1) & 0x55555555;
-  word = (word & 0x33333333) + ((word >>> 2) & 0x33333333);
-  return Math.imul((word + (word >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }

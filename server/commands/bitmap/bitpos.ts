@@ -1,6 +1,7 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
+import { firstBit } from './bit-loops.js';
 import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 export const bitposCommand: CommandSpec = {
@@ -29,10 +30,10 @@ export const bitposCommand: CommandSpec = {
     // it.
     const otherwise = bit === 0 && argv.length < 5 && range.first <= range.last ? text.length * 8 : -1;
     const search = function* (): Generator<void> {
-      for (const [slice, part, before] of partsOf(text, range)) {
-        const found = firstBit(slice, part, bit);
-        if (found >= 0) return reply.integer(before + found);
-        yield;
+      for (const part of partsOf(range)) {
+        const found = firstBit(text, part, bit);
+        if (found >= 0) return reply.integer(found);
+        if (part.last < range.last) yield;
       }
       reply.integer(otherwise);
     };
@@ -53,21 +54,4 @@ function searchRange(argv: readonly string[], length: number): BitRange | string
   const end = argv.length > 4 ? parseIndex(argv[4]) : -1;
   if (typeof end === 'string') return end;
   return bitRange(start, end, length, unit);
-}
-
-/** Returns the offset of the first bit in the range that equals `bit`, or -1 if there is none. */
-function firstBit(payload: string, { first, last }: BitRange, bit: 0 | 1): number {
-  const flip = bit === 1 ? 0 : 0xff;
-  const lastByte = Math.floor(last / 8);
-  // Read the string directly and stop at the first match. A Buffer would need a copy of all bytes first.
-  let mask = 0xff >> (first % 8);
-  for (let i = Math.floor(first / 8); i <= lastByte; i++) {
-    const hits = (payload.charCodeAt(i) ^ flip) & mask;
-    if (hits !== 0) {
-      const place = i * 8 + Math.clz32(hits) - 24;
-      return place <= last ? place : -1;
-    }
-    mask = 0xff;
-  }
-  return -1;
 }

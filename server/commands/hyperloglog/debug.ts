@@ -64,8 +64,8 @@ function selfTest(): string | null {
     const { register, value } = placeOf(`element ${count}`);
     if (sparse.raise(register, value) !== dense.raise(register, value)) return 'dense/sparse disagree';
     if (count !== next) continue;
-    const found = estimated(Sketch.of(dense.payload).registers());
-    if (found !== estimated(Sketch.of(sparse.payload).registers())) return 'dense/sparse disagree';
+    const found = estimated([dense.payload]);
+    if (found !== estimated([sparse.payload])) return 'dense/sparse disagree';
     if (Math.abs(found - count) > Math.ceil(count * MOST_ERROR))
       return `Too big error. card:${count} abserr:${Math.abs(found - count)}`;
     next *= 10;

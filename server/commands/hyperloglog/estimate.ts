@@ -1,16 +1,16 @@
 import { REGISTERS } from '../../../storage/values/index.js';
+import { countsOfUnion } from './union.js';
 
 /** The number of hash bits that do not select the register. A register's highest value is Q + 1. */
 const Q = 50;
 const ALPHA = 1 / (2 * Math.LN2);
 
 /**
- * Estimates the number of distinct elements from the HyperLogLog registers (Ertl, "New cardinality estimation
+ * Estimates the number of distinct elements in the union of HyperLogLogs (Ertl, "New cardinality estimation
  * algorithms for HyperLogLog sketches", 2017).
  */
-export function estimated(registers: Uint8Array): number {
-  const counts = new Array<number>(64).fill(0);
-  for (const value of registers) counts[value]++;
+export function estimated(payloads: Iterable<string>): number {
+  const counts = countsOfUnion(payloads);
   let z = REGISTERS * tau((REGISTERS - counts[Q + 1]) / REGISTERS);
   for (let value = Q; value >= 1; value--) z = (z + counts[value]) * 0.5;
   z += REGISTERS * sigma(counts[0] / REGISTERS);

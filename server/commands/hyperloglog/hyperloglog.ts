@@ -1,21 +1,27 @@
-import { REGISTERS, Sketch } from '../../../storage/values/index.js';
-import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
+import { cachedEstimate, denseRegister, isDenseSketch, Sketch } from '../../../storage/values/index.js';
+import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY, type Value } from '../../services/table/index.js';
 import { debugCommands } from './debug.js';
 import { placeOf } from './element-hash.js';
 import { estimated } from './estimate.js';
-import { ofSketches, readSketch, writeSketch } from './read-sketch.js';
+import { countOnce } from './known-counts.js';
+import { ofSketches, readSketch, sketchIn, writeSketch } from './read-sketch.js';
+import { highestRegisters } from './union.js';
 
 function pfadd(call: Call): void {
   const { argv, reply } = call;
-  const [, key, ...elements] = argv;
-  const before = readSketch(call, key);
-  const sketch = before ?? Sketch.empty();
-  let isChanged = before === undefined;
-  for (const element of elements) {
-    const { register, value } = placeOf(element);
+  const key = argv[1];
+  const stored = call.read(key);
+  const before = stored === undefined ? '' : sketchIn(stored);
+  let sketch = stored === undefined ? Sketch.empty() : undefined;
+  let isChanged = stored === undefined;
+  for (let i = 2; i < argv.length; i++) {
+    const { register, value } = placeOf(argv[i]);
+    // Most elements change nothing in a dense HyperLogLog, which is then not copied.
+    if (sketch === undefined && isDenseSketch(before) && denseRegister(before, register) >= value) continue;
+    sketch ??= Sketch.of(before);
     if (sketch.raise(register, value)) isChanged = true;
   }
-  if (isChanged) {
+  if (sketch !== undefined && isChanged) {
     sketch.forgetEstimate();
     writeSketch(call, key, sketch);
   }
@@ -23,44 +29,43 @@ function pfadd(call: Call): void {
 }
 
 function pfcount(call: Call): void {
-  const { argv, reply } = call;
-  const [, ...keys] = argv;
-  if (keys.length > 1) return reply.integer(estimated(highest(call, keys).registers));
-  const sketch = readSketch(call, keys[0]);
-  if (sketch === undefined) return reply.integer(0);
-  reply.integer(sketch.estimate ?? estimated(sketch.registers()));
+  const values = readValues(call);
+  if (values.length === 0) return call.reply.integer(0);
+  const cached = call.argv.length === 2 ? cachedEstimate(sketchIn(values[0])) : undefined;
+  call.reply.integer(cached ?? countOnce(values, () => estimated(sketchesIn(values))));
 }
 
 function pfmerge(call: Call): void {
-  const { argv, reply } = call;
-  const [, ...keys] = argv;
-  const { registers, isDense } = highest(call, keys);
-  const merged = readSketch(call, keys[0]) ?? Sketch.empty();
-  if (isDense) merged.makeDense();
-  registers.forEach((value, register) => {
-    if (value > 0) merged.raise(register, value);
-  });
+  const key = call.argv[1];
+  const values = readValues(call);
+  const registers = highestRegisters(sketchesIn(values));
+  const merged = readSketch(call, key) ?? Sketch.empty();
+  if (values.some((value) => isDenseSketch(sketchIn(value)))) merged.makeDense();
+  merged.raiseAll(registers);
   merged.forgetEstimate();
-  writeSketch(call, keys[0], merged);
-  reply.ok();
+  writeSketch(call, key, merged);
+  call.reply.ok();
 }
 
-/**
- * Returns the maximum of each HyperLogLog register over the keys, and whether any key has the dense encoding.
- */
-function highest(call: Call, keys: readonly string[]): { registers: Uint8Array; isDense: boolean } {
-  const registers = new Uint8Array(REGISTERS);
-  let isDense = false;
-  // Check the keys in order, so that the first invalid one determines the error.
-  for (const key of keys) {
-    const sketch = readSketch(call, key);
-    if (sketch === undefined) continue;
-    isDense ||= sketch.isDense;
-    sketch.registers().forEach((value, i) => {
-      if (value > registers[i]) registers[i] = value;
-    });
+/** Returns the strings of all the command's keys that exist. The first invalid key determines the error. */
+function readValues(call: Call): Value[] {
+  const values: Value[] = [];
+  try {
+    for (let i = 1; i < call.argv.length; i++) {
+      const value = call.read(call.argv[i]);
+      if (value !== undefined) values.push(value);
+    }
+  } catch (error) {
+    // An earlier string may be no HyperLogLog, or a damaged one.
+    highestRegisters(sketchesIn(values));
+    throw error;
   }
-  return { registers, isDense };
+  return values;
+}
+
+/** Checks each value only when its turn comes, for the same reason. */
+function* sketchesIn(values: readonly Value[]): Generator<string> {
+  for (const value of values) yield sketchIn(value);
 }
 
 const COMMON = { since: '2.8.9', group: 'hyperloglog' } as const;

@@ -1,6 +1,6 @@
 import { DamagedSketch, isSketch, Sketch } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
-import { type Call, KEEP_EXPIRY, shortText } from '../../services/table/index.js';
+import { type Call, KEEP_EXPIRY, shortText, type Value } from '../../services/table/index.js';
 
 /**
  * Returns the key's HyperLogLog, or undefined if the key is missing. Throws WRONGTYPE if the key holds
@@ -8,11 +8,15 @@ import { type Call, KEEP_EXPIRY, shortText } from '../../services/table/index.js
  */
 export function readSketch(call: Call, key: string): Sketch | undefined {
   const value = call.read(key);
-  if (value === undefined) return undefined;
+  return value && Sketch.of(sketchIn(value));
+}
+
+/** Returns the bytes of a HyperLogLog. Throws WRONGTYPE if the value is another string. */
+export function sketchIn(value: Value): string {
   const payload = shortText(value);
   if (!isSketch({ type: value.type, payload }))
     throw new CommandError('WRONGTYPE Key is not a valid HyperLogLog string value.');
-  return Sketch.of(payload);
+  return payload;
 }
 
 /** Stores the HyperLogLog as the key's value, and keeps the key's expiry. */

@@ -1,3 +1,4 @@
+import type { ChunkedString } from '../../../storage/values/index.js';
 import type { Call, Value } from './spec.js';
 
 /**
@@ -13,7 +14,7 @@ export interface Text {
 export const TEXT_SLICE = { bytes: 256 * 1024 };
 
 /** Returns a string value as `Text`. A missing key counts as an empty string. */
-export function textIn(value: Value | undefined): Text {
+export function textIn(value: Value | undefined): string | ChunkedString {
   return value?.chunks ?? value?.payload ?? '';
 }
 
