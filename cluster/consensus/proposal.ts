@@ -21,12 +21,10 @@ import {
   type CollectionChange,
   canBuildOn,
   decodeChange,
-  encodeChange,
-  encodeKeptString,
   encodeOnVersion,
+  encodeProposedChange,
   isHuge,
   isNeverWhole,
-  keepsString,
 } from '../replication/index.js';
 import { mayBeIn, slotOf } from '../ring/index.js';
 
@@ -44,10 +42,12 @@ export interface ProposalKey {
   readonly writer: number;
   readonly hlc: number;
   /**
-   * The earlier record of a large value that the new record builds on. A replica that has this base
-   * needs only the difference. Undefined if the record must be sent whole.
+   * The earlier record that the new record builds on. A replica that has this base needs only the
+   * difference. Undefined if the record must be sent whole.
    */
   readonly base?: KeyRecord | undefined;
+  /** Whether the cluster's level lets the difference name single bytes. It is set only on the leader. */
+  readonly mayEdit?: boolean;
   /**
    * Set if the value moves here from another key of the proposal, as in `RENAME`. `base` is then that key's
    * record.
@@ -101,14 +101,12 @@ export function travelMs({ keys }: Proposal, encodedLength: number): number {
 }
 
 /**
- * Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. A kept string
- * counts whole, because its data row is written again.
+ * Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. A value
+ * whose base is stored whole counts whole, because it is written to the disk again.
  */
 export function bytesToSend({ record, base }: ProposalKey): number {
   const bytes = encodedBytes(record);
-  return base === undefined || record instanceof SingleRecord
-    ? bytes
-    : Math.max(0, bytes - encodedBytes(base));
+  return base === undefined || base instanceof SingleRecord ? bytes : Math.max(0, bytes - encodedBytes(base));
 }
 
 const COUNT_BYTES = 4;
@@ -131,10 +129,9 @@ const LENGTH = HAS_SOURCE - 1;
  * (`replication/large/collection-change.ts`). Throws `UnreadablePage`.
  */
 export function encodeProposal({ keys }: Proposal, writers: WriterTable, withChanges = false): Buffer {
-  const changes = keys.map(({ base, record, key }) => {
-    if (!withChanges || base === undefined) return undefined;
-    return (keepsString(base, record) ? encodeKeptString : encodeChange)(base, record, fnv1a(key), writers);
-  });
+  const changes = keys.map(({ base, record, key, mayEdit = false }) =>
+    withChanges && base ? encodeProposedChange(base, record, mayEdit, fnv1a(key), writers) : undefined,
+  );
   return encodeKeys(keys, changes, writers);
 }
 

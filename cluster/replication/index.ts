@@ -12,10 +12,10 @@ export {
   type CollectionChange,
   canBuildOn,
   decodeChange,
-  encodeChange,
-  encodeKeptString,
   encodeOnVersion,
+  encodeProposedChange,
   keepsString,
+  mayKeepPayload,
   withChange,
 } from './large/collection-change.js';
 export { type CopyOrder, LONG_COPY_MS, type Pace } from './large/copies.js';

@@ -57,6 +57,10 @@ export const ClusterLevel = {
   ShardStreams: 22,
   /** From this level, an unsharded cluster flushes in a step, and every proposal names the flush marks. */
   FlushSteps: 23,
+  /** From this level, a change may hold only the edited bytes of a payload (`large/payload-edit.ts`). */
+  PayloadEdits: 24,
+  /** From this level, a step may name the value that its sender holds (`exec/held-value.ts`). */
+  HeldValues: 24,
 } as const;
 
 /**

@@ -1,14 +1,17 @@
 import {
   advanced,
+  ChunkedString,
   chunkedVersion,
   chunksOf,
   countedFrom,
   isCollection,
+  isWorthChunking,
   type KeyRecord,
   LargeVersion,
   makeRecord,
   SingleRecord,
   stampsOf,
+  type TextType,
   TOMBSTONE,
   together,
   type Version,
@@ -35,12 +38,22 @@ export function keptUntil(
 ): Content {
   const shown = record instanceof SingleRecord ? record : visible(record, now, writers)!;
   if (isCollection(shown.type)) return edited(record, now, dot, shown.type, [], writers, expireAt);
-  const chunks = chunksOf(shown);
+  const chunks = chunksOf(shown) ?? chunksToRenew(record, dot);
   if (chunks && !isNumber(record.siblings, now, dot, writers))
     return chunked(record, now, dot, chunks, expireAt, 'expiry', writers);
   const { type, payload } = unchanged(record, now, dot, writers);
   const stamps = newStamps(record, now, dot, { type, payload, expireAt }, 'expiry', writers);
   return { type, payload, expireAt, stamps };
+}
+
+/**
+ * Turns a string whose expiry changes again into chunks, so that further changes do not write it to the disk.
+ * A first expiry is usually the only one, and a `SET` follows.
+ */
+function chunksToRenew(record: KeyRecord, dot: NewDot): ChunkedString | undefined {
+  if (!(record instanceof SingleRecord) || record.expireAt === 0 || !isWorthChunking(record))
+    return undefined;
+  return ChunkedString.of(record.payload, dot, record.type as TextType);
 }
 
 /**

@@ -78,6 +78,7 @@ export class TestBench {
       move: (key, { payload, expireAt }) => write(key, payload, expireAt),
       patch: (key, patches, length) =>
         write(key, patchedText(read(key)?.payload ?? '', patches, length), KEEP_EXPIRY),
+      replyWithValue: (text) => reply.bulk(text),
       replyFromText: (_, slices) => void Array.from({ [Symbol.iterator]: () => slices }),
       increment: (key, amount, db = current) => {
         const { payload = '0', expireAt = 0 } = read(key, db) ?? {};

@@ -15,6 +15,8 @@ export const CHUNKS = {
   above: 512 * 1024,
   /** So is a shorter one that one command pads with more zeros than this, because chunks leave zeros out. */
   abovePadding: 64 * 1024,
+  /** So is a shorter one of more bytes than this when a write keeps most of it, as `SETBIT` does. */
+  aboveKept: 8192,
   /**
    * Each item changes about ten scattered bits of a Bloom filter, so its chunks are small and begin early.
    */

@@ -217,6 +217,7 @@ export {
   denseRegister,
   isDenseSketch,
   isSketch,
+  isWorthChunking,
   REGISTERS,
   SKETCH_HEADER_BYTES,
   Sketch,

@@ -1,6 +1,7 @@
+import { CHUNKS } from './chunked-string.js';
 import { LargeVersion } from './collections/collection-version.js';
 import { type Cursor, type Run, raiseSparse, runsOf, zeroRuns } from './sketch-runs.js';
-import { STRING, type VersionType } from './version-type.js';
+import { isText, STRING, type VersionType } from './version-type.js';
 
 /**
  * A HyperLogLog has 16,384 registers of 6 bits, stored in a string in Redis's format (`src/hyperloglog.c`). A
@@ -47,6 +48,14 @@ export function denseRegister(payload: string, index: number): number {
   const at = SKETCH_HEADER_BYTES + (bit >> 3);
   const next = at + 1 < DENSE_BYTES ? payload.charCodeAt(at + 1) : 0;
   return ((payload.charCodeAt(at) | (next << 8)) >> (bit & 7)) & 63;
+}
+
+/**
+ * Whether a write that keeps most of this whole value should turn it into chunks, so that later ones write
+ * only their changes. A HyperLogLog stays whole, because concurrent ones are united only in that form.
+ */
+export function isWorthChunking(value: { readonly type: VersionType; readonly payload: string }): boolean {
+  return isText(value.type) && value.payload.length > CHUNKS.aboveKept && !isSketch(value);
 }
 
 /** Thrown if the runs of a sparse HyperLogLog do not add up to the number of registers. */

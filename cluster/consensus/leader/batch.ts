@@ -14,10 +14,11 @@ import {
   hasLargeValue,
   isHuge,
   keepsString,
+  mayKeepPayload,
   type Operation,
   Overlay,
 } from '../../replication/index.js';
-import { ONLY_GROUP } from '../../ring/index.js';
+import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
 import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
 import {
   contextDominates,
@@ -320,15 +321,16 @@ export abstract class Batch {
     assert(this.isOwn(entry), 'a proposal holds only keys of its own shard');
     assert(hlc > seenOf(own, writer), 'no dot is issued twice');
     // Either form gives the same record. A replica that lacks the base of a change does not vote for it.
-    const isChange = isHuge(record)
-      ? own !== null && canBuildOn(own, record)
-      : (isLarge(record) && isLarge(own)) || (keepsString(own, record) && this.mayLeaveOutString);
-    this.add(entry, { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry });
+    const mayEdit = this.world.topology().clusterLevel >= ClusterLevel.PayloadEdits;
+    const isChange =
+      (this.mayLeaveOutPayload && (mayEdit ? mayKeepPayload : keepsString)(own, record)) ||
+      (isHuge(record) ? own !== null && canBuildOn(own, record) : isLarge(record) && isLarge(own));
+    this.add(entry, { db, key, record, writer, hlc, base: isChange ? own! : undefined, mayEdit, entry });
     if (isLarge(record) || largeSiblings(own) !== undefined) this.findMoves(entry, record);
   }
 
-  /** The length of a proposal paces the replicas, so only its first strings are left out. */
-  private get mayLeaveOutString(): boolean {
+  /** The length of a proposal paces the replicas, so only its first whole values are left out. */
+  private get mayLeaveOutPayload(): boolean {
     return this.bytes < PROPOSAL_BYTES;
   }
 

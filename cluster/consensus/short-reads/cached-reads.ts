@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
+import { largeOf, PIECES, type RecordEntry } from '../../../storage/records/index.js';
 import {
   hasExpired,
   haveFieldsExpired,
@@ -7,7 +7,7 @@ import {
   type Version,
 } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
-import { type Coordinator, hasLargeValue } from '../../replication/index.js';
+import { type Coordinator, hasLargeValue, ifReadable } from '../../replication/index.js';
 import { ClusterLevel, DEFAULT, type Level, NOBODY, QUORUM } from '../../ring/index.js';
 import { type PeerId, SELF } from '../../rpc/index.js';
 import type { LeasedReads } from '../read-lease/leased-reads.js';
@@ -82,7 +82,7 @@ export class CachedReads {
     const { store } = this.context;
     const entry = store.pinForRead(db, slot, key);
     store.unpin(entry);
-    if (!this.isAtHand(entry, this.now)) return undefined;
+    if (!this.isAtHand(entry, this.now) || !areChunksReadable(entry.record!)) return undefined;
     return !this.isLocal && entry.record !== null && this.leased.needsWriteBack(entry.record!)
       ? undefined
       : entry;
@@ -152,8 +152,15 @@ export class CachedReads {
 
 export type ReadKind = 'localReads' | 'leasedReads' | 'quorumReads';
 
-/** Returns undefined if the record has siblings, or a value whose pages may be on the disk. */
+/** Returns undefined if the record has siblings, a large collection or a string too long to read at once. */
 export function onlyVersionOf(record: KeyRecord): Version | undefined {
   if (record instanceof SingleRecord) return record;
-  return record.siblings.length === 1 && !hasLargeValue(record) ? record.siblings[0] : undefined;
+  const isShort = !hasLargeValue(record) || (largeOf(record)?.chunks?.length ?? Infinity) <= PIECES.bytes;
+  return record.siblings.length === 1 && isShort ? record.siblings[0] : undefined;
+}
+
+/** Loads the pages of a short string that is stored in chunks. The usual way deals with a damaged one. */
+function areChunksReadable(record: KeyRecord | null): boolean {
+  const tree = largeOf(record)?.collection.elements.tree;
+  return tree === undefined || ifReadable(() => tree.slice(0, tree.size)) !== undefined;
 }

@@ -1,11 +1,14 @@
-import { largeOf, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
+import { largeOf, largeSiblings, PIECES, type RecordEntry } from '../../../storage/records/index.js';
 import {
+  BLOOM_FILTER,
+  bytesOf,
   ChunkedString,
   type Context,
   checksumOf,
   collectionOf,
   collectionVersion,
   type Difference,
+  elementOf,
   flagged,
   isCollection,
   isHead,
@@ -22,6 +25,7 @@ import {
   SingleRecord,
   STAMPED,
   STAMPS_BYTES,
+  STRING,
   type Stamps,
   stampsBytes,
   stampsOf,
@@ -34,6 +38,7 @@ import {
 } from '../../../storage/values/index.js';
 import { contextDominates, digestA, digestB } from '../../versions/index.js';
 import { areNear, isHuge } from './huge.js';
+import { editBetween, replacingEdit, withEdit } from './payload-edit.js';
 import { ifReadable } from './readable.js';
 
 /**
@@ -54,6 +59,11 @@ export interface CollectionChange {
   /** The causal context of the collection's elements after the change. */
   readonly collectionContext: Context;
   readonly differences: readonly Difference[];
+  /**
+   * Whether the payloads of the differences are edits of those in the base (`payload-edit.ts`). A value that
+   * is stored whole has one difference, and no `collectionContext`.
+   */
+  readonly hasEdits: boolean;
 }
 
 interface Digests {
@@ -67,8 +77,12 @@ interface Digests {
  */
 export const NO_BASE: Digests = { a: 0, b: 0 };
 
-/** A shorter string is sent again, which costs a replica less than to look for its base. */
-const KEPT_STRING_BYTES = 8192;
+/** A shorter payload is sent again, which costs a replica less than to look for its base. */
+const KEPT_PAYLOAD_BYTES = 2048;
+/** A change of more chunks than this writes them in bulk, so they are not compared. */
+const MOST_EDITED_CHUNKS = 256;
+/** Flag in the type byte of a change that `hasEdits`. Frozen. */
+const EDITS = 0x40;
 
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
@@ -80,7 +94,7 @@ const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
  * Layout:
  * - u32 crc32 of the rest, seeded with the key's hash
  * - u32 a, u32 b: the digests of the base
- * - u8 type, f64 hlc, f64 expireAt, u16 index of the writer in the record's context
+ * - u8 type with its flags, f64 hlc, f64 expireAt, u16 index of the writer in the record's context
  * - the record's context: u16 count, then an 18-byte id and an f64 hlc per writer
  * - the collection's context, in the same form
  * - the version's stamps, if the type has that flag (`stamps.ts`)
@@ -105,6 +119,79 @@ export function encodeChange(
 }
 
 /**
+ * Whether `next` may have kept most bytes of `base`, which is stored whole. So it is after `EXPIRE` or an
+ * edit, but not after `SET`.
+ */
+export function mayKeepPayload(base: KeyRecord | null, next: KeyRecord): boolean {
+  if (!(base instanceof SingleRecord) || base.payload.length < KEPT_PAYLOAD_BYTES) return false;
+  const after = next instanceof SingleRecord ? next : isText(base.type) ? largeOf(next) : undefined;
+  if (after?.type !== base.type || !(isText(base.type) || isCollection(base.type))) return false;
+  return stampsOf(after).begunAt <= base.hlc;
+}
+
+/**
+ * Like `encodeChange`, for a proposal, whose base may also be stored whole. With `mayEdit`, the change holds
+ * only the bytes that differ. Older builds cannot read that form.
+ */
+export function encodeProposedChange(
+  base: KeyRecord,
+  next: KeyRecord,
+  mayEdit: boolean,
+  keyHash: number,
+  writers: WriterTable,
+): Buffer | undefined {
+  if (keepsString(base, next)) return encode(digestsOf(base, writers), next, [], [], keyHash, writers);
+  const edits = mayEdit ? ifReadable(() => editsBetween(base, next, writers)) : undefined;
+  if (edits === undefined) return encodeChange(base, next, keyHash, writers);
+  const context = largeOf(next)?.collection.context ?? [];
+  return encode(digestsOf(base, writers), next, context, edits, keyHash, writers, EDITS);
+}
+
+/** Returns the differences for a change that `hasEdits`, or undefined if that form would save little. */
+function editsBetween(base: KeyRecord, next: KeyRecord, writers: WriterTable): Difference[] | undefined {
+  if (next instanceof SingleRecord) {
+    const edit = base instanceof SingleRecord ? editBetween(base.payload, next.payload) : undefined;
+    const { writer, hlc } = next;
+    return edit === undefined ? undefined : [holding('', { writer, hlc, type: STRING, expireAt: 0 }, edit)];
+  }
+  const [before, after] = [base instanceof SingleRecord ? base : largeOf(base), largeOf(next)];
+  // The chunks of a Bloom filter are short already.
+  if (before === undefined || after === undefined || !isText(after.type) || after.type === BLOOM_FILTER)
+    return undefined;
+  if (before instanceof LargeVersion && !areNear(before, after)) return undefined;
+  if (Math.abs(after.bytes - bytesOf(before)) > PIECES.bytes) return undefined;
+  const old = treeOf(before, after.type, writers);
+  const differences = old?.differencesTo(after.collection.elements);
+  if (differences === undefined || differences.length > MOST_EDITED_CHUNKS) return undefined;
+  return differences.map((difference) => {
+    const { name, element } = difference;
+    if (element === undefined) return difference;
+    const { payload } = element;
+    return holding(
+      name,
+      element,
+      editBetween(old!.get(name)?.payload ?? '', payload) ?? replacingEdit(payload),
+    );
+  });
+}
+
+/** Returns the differences that these edits stand for, or undefined if they were made for other chunks. */
+function withoutEdits(old: LargeElements, edits: readonly Difference[]): Difference[] | undefined {
+  const differences: Difference[] = [];
+  for (const { name, element } of edits) {
+    const payload = element && withEdit(old.get(name)?.payload ?? '', element.payload);
+    if (element !== undefined && payload === undefined) return undefined;
+    differences.push(element === undefined ? { name, element } : holding(name, element, payload!));
+  }
+  return differences;
+}
+
+function holding(name: string, rest: Omit<Version, 'payload'>, payload: string): Difference {
+  const { writer, hlc, type, expireAt } = rest;
+  return { name, element: elementOf(name, true, { writer, hlc, type, expireAt, payload }) };
+}
+
+/**
  * Encodes a change that builds on one version of `base`, so a replica can apply it whatever other siblings it
  * has. If `next` only has a longer context, the change builds on all of `base`. Older builds treat such a
  * change as one whose base they lack.
@@ -123,19 +210,9 @@ export function encodeOnVersion(
 
 /** Whether `next` has kept the unchunked string of `base`, as in `EXPIRE`, and it is worth leaving out. */
 export function keepsString(base: KeyRecord | null, next: KeyRecord): boolean {
-  if (!(next instanceof SingleRecord) || next.payload.length < KEPT_STRING_BYTES) return false;
+  if (!(next instanceof SingleRecord) || next.payload.length < KEPT_PAYLOAD_BYTES) return false;
   if (!(base instanceof SingleRecord) || !isText(base.type) || next.type !== base.type) return false;
   return stampsOf(next).valueAt < next.hlc && base.payload === next.payload;
-}
-
-/** Encodes a change for which `keepsString` holds. It has no elements, and no context for them. */
-export function encodeKeptString(
-  base: KeyRecord,
-  next: KeyRecord,
-  keyHash: number,
-  writers: WriterTable,
-): Buffer {
-  return encode(digestsOf(base, writers), next, [], [], keyHash, writers);
 }
 
 function digestsOf(record: KeyRecord | null, writers: WriterTable): Digests {
@@ -214,6 +291,7 @@ function encode(
   differences: readonly Difference[],
   keyHash: number,
   writers: WriterTable,
+  flags = 0,
 ): Buffer {
   const after =
     next.siblings.find((one) => isCollection(one.type) || one instanceof LargeVersion || isHead(one)) ??
@@ -222,7 +300,7 @@ function encode(
   const room = HEAD_BYTES + contexts + stampsBytes(after);
   const bytes = packDifferences(room, differences, writers);
   let at = bytes.writeUInt32BE(builtOn.b, bytes.writeUInt32BE(builtOn.a, 4));
-  at = bytes.writeDoubleBE(after.hlc, bytes.writeUInt8(flagged(after.type, after), at));
+  at = bytes.writeDoubleBE(after.hlc, bytes.writeUInt8(flagged(after.type | flags, after), at));
   at = bytes.writeUInt16BE(next.context.indexOf(after.writer) >> 1, bytes.writeDoubleBE(after.expireAt, at));
   at = writeContext(collectionContext, writers, bytes, writeContext(next.context, writers, bytes, at));
   writeStamps(after, bytes, at);
@@ -247,7 +325,7 @@ export function decodeChange(
 ): CollectionChange | undefined {
   if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32BE(0) !== checksumOf(bytes.subarray(4), keyHash))
     return undefined;
-  const type = bytes[12] & ~STAMPED;
+  const type = bytes[12] & ~(STAMPED | EDITS);
   if (!isVersionType(type) || !(isCollection(type) || isText(type))) return undefined;
   let at = HEAD_BYTES - 4;
   const readContext = (): Context => {
@@ -259,7 +337,7 @@ export function decodeChange(
   };
   const context = readContext();
   const collectionContext = readContext();
-  const stamps = type === bytes[12] ? undefined : readStamps(bytes, at);
+  const stamps = (bytes[12] & STAMPED) === 0 ? undefined : readStamps(bytes, at);
   if (stamps !== undefined) at += STAMPS_BYTES;
   const differences = unpackDifferences(bytes.subarray(at), liesByName(type), writers);
   if (differences === undefined) return undefined;
@@ -274,6 +352,7 @@ export function decodeChange(
     stamps,
     collectionContext,
     differences,
+    hasEdits: (bytes[12] & EDITS) !== 0,
   };
 }
 
@@ -303,20 +382,25 @@ export function withChange(
   const version = isBase(record) ? siblings.at(0) : siblings.find((one) => isBase(alone(one)));
   if (version === undefined) return undefined;
   const { type, expireAt, collectionContext: context } = change;
-  if (isText(type) && context.length === 0) return withKeptString(version, change);
+  if ((isText(type) || change.hasEdits) && context.length === 0) return withKeptPayload(version, change);
   const large = treeOf(version, type, writers);
   if (large === undefined) return undefined;
   return ifReadable(() => {
-    const elements = large.withDifferences(change.differences);
+    const differences = change.hasEdits ? withoutEdits(large, change.differences) : change.differences;
+    if (differences === undefined) return undefined;
+    const elements = large.withDifferences(differences);
     const next = collectionVersion(change, type, expireAt, { context, elements }, writers);
     return makeRecord(change.context, [next]);
   });
 }
 
-function withKeptString(version: Version, change: CollectionChange): KeyRecord | undefined {
+function withKeptPayload(version: Version, change: CollectionChange): KeyRecord | undefined {
   if (version.type !== change.type || version instanceof LargeVersion) return undefined;
   const { context, writer, hlc, type, expireAt, stamps } = change;
-  return makeRecord(context, [{ writer, hlc, type, expireAt, stamps, payload: version.payload }]);
+  const edit = change.hasEdits ? change.differences[0].element!.payload : undefined;
+  const payload = edit === undefined ? version.payload : withEdit(version.payload, edit);
+  if (payload === undefined) return undefined;
+  return makeRecord(context, [{ writer, hlc, type, expireAt, stamps, payload }]);
 }
 
 /**

@@ -39,15 +39,12 @@ function bytesSentFor(scene: ThreeNodes, line: string): number {
 it.each([
   [`EXPIREAT session ${LATER + 1}`, LATER + 1],
   ['PERSIST session', 0],
+  ['GETEX session PERSIST', 0],
   ["EVAL return(redis.call('persist',KEYS[1])) 1 session", 0],
 ])('%s does not send the value to the other nodes', (line, expiry) => {
   const scene = new ThreeNodes(1);
   expect(bytesSentFor(scene, line)).toBeLessThan(LENGTH / 10);
   expect(copies(scene)).toEqual(Array(3).fill(`a ${LENGTH} ${expiry}`));
-});
-
-it('GETEX sends the value to each follower only once, as its saved reply', () => {
-  expect(bytesSentFor(new ThreeNodes(1), 'GETEX session PERSIST')).toBeLessThan(2.1 * LENGTH);
 });
 
 it.each([

@@ -2,6 +2,7 @@ import type { FoundRecord, ReadKind } from '../../../cluster/consensus/index.js'
 import type { Assembly } from '../../../cluster/node/index.js';
 import { DEFAULT, type Level, ONE } from '../../../cluster/ring/index.js';
 import { SELF } from '../../../cluster/rpc/index.js';
+import { largeOf } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import {
   argumentBytes,
@@ -209,16 +210,18 @@ export class ShortWay implements CallOwner {
       const { db, slot, key } = keys.at(i);
       const entry = cached.find(db, slot, key);
       if (entry === undefined) return false;
-      const { record = null, bytes } = entry;
+      const { record = null } = entry;
+      const bytes = entry.bytes + (largeOf(record)?.chunks?.length ?? 0);
       const leader = cached.checker;
       this.records[i] = record;
       allBytes += bytes;
+      if (allBytes > LONG_RECORD_BYTES) return false;
       if (leader === SELF) continue;
       if (!checks.mayAsk(leader)) return false;
       this.unconfirmed.push({ db, key, record, bytes, leader, read: this.waiting.length });
     }
     if (this.unconfirmed.length > 0) this.waitingBytes += allBytes;
-    return allBytes <= LONG_RECORD_BYTES;
+    return true;
   }
 
   /** Runs the loaded command, and adds its reply to the reader's. */

@@ -95,7 +95,7 @@ export interface ExecRequest {
 
 /** A forwarded request. A command has a `visit` if it is an attempt of a blocking command. */
 export type RemoteRequest = { settings: RemoteSettings } & (
-  | { kind: 'command'; argv: string[]; visit?: Visit }
+  | { kind: 'command'; argv: string[]; visit?: Visit; heldName?: string }
   | { kind: 'watch'; keys: string[] }
   | ({ kind: 'exec' } & ExecRequest)
 );
@@ -113,6 +113,8 @@ const CALLED_EXEC = 's';
 const FIRST_KEY = 'k';
 /** Precedes `FIRST_KEY`, with the request's `drawn` values. */
 const DRAWN = 'd';
+/** Message type of a command whose third part names the value that its sender holds (`held-value.ts`). */
+const HOLDING = 'h';
 const WATCH = 'w';
 const VISIT = 'b';
 /** The flags `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
@@ -122,6 +124,10 @@ export function encodeCommand(settings: RemoteSettings, argv: readonly string[],
   if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
   const { id, ticket, takes, slot } = visit;
   return packStrings([VISIT, encodeSettings(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
+}
+
+export function encodeHolding(settings: RemoteSettings, argv: readonly string[], heldName: string): Payload {
+  return packInParts([HOLDING, encodeSettings(settings), heldName, ...argv]);
 }
 
 export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): string | undefined {
@@ -153,6 +159,8 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
   if (parts === undefined || settings === undefined) return undefined;
   if (parts[0] === COMMAND && parts.length > 2) return { kind: 'command', settings, argv: parts.slice(2) };
+  if (parts[0] === HOLDING && parts.length > 3)
+    return { kind: 'command', settings, argv: parts.slice(3), heldName: parts[2] };
   if (parts[0] === VISIT && parts.length > 3) {
     const [id, ticket, takes, slot] = parts[2].split(' ').map(Number);
     const visit = { id, ticket, takes: takes === 1, slot };

@@ -1,5 +1,5 @@
 import type { Coordinator, Operation, WriteOrder } from '../../../cluster/replication/index.js';
-import { SERIAL } from '../../../cluster/ring/index.js';
+import { ClusterLevel, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
@@ -7,9 +7,16 @@ import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { type CommandRow, isSerial, type Levels, namedElements } from '../../services/table/index.js';
 import { KeyTrace, type TraceMode, type TrackedRequest, withUses } from '../../services/tracking/index.js';
-import { encodeCommand, encodeReply, type Payload, type RemoteSettings } from './call-codec.js';
+import {
+  encodeCommand,
+  encodeHolding,
+  encodeReply,
+  type Payload,
+  type RemoteSettings,
+} from './call-codec.js';
 import { CommandRun } from './command-run.js';
 import { restsOnExpiry } from './expired-read.js';
+import { HELD, type HeldValue, isWorthHolding, nameOf, valueToHold } from './held-value.js';
 import { Routable } from './routable.js';
 import { runHandler } from './run-handler.js';
 import { modeToForward, takeUses } from './tracked-calls.js';
@@ -88,6 +95,8 @@ export class CommandCall extends Routable implements OwnCall {
   askLeader: ((call: CommandCall) => void) | null = null;
   /** Set if the last run had no effect, and `storeLong` or `askLeader` is to take the call over. */
   private takeOver: ((call: CommandCall) => void) | null = null;
+  /** It never changes during a call, because any earlier attempt may turn out to be the one that ran. */
+  held: HeldValue | undefined;
   private isLate = false;
   /** Undefined until a command has something to count. Most commands have nothing. */
   private ownWorkingSet: WorkingSet | undefined;
@@ -118,12 +127,14 @@ export class CommandCall extends Routable implements OwnCall {
     this.keepHot = null;
     this.mayReplyInSlices = false;
     this.isLate = false;
+    this.held = undefined;
     this.leaveRoute();
   }
 
   /** Drops the references to the arguments and keys, so that an unused call does not keep them in memory. */
   letGo(): void {
     this.command.letGo();
+    this.held = undefined;
     this.tracked = this.uses = undefined;
     this.leaveRoute();
   }
@@ -294,7 +305,21 @@ export class CommandCall extends Routable implements OwnCall {
   }
 
   encode(): Payload {
-    return encodeCommand(this.settings, this.command.argv);
+    const { row, argv } = this.command;
+    if (row.spec.repliesWithValue && this.server.topology()!.clusterLevel >= ClusterLevel.HeldValues) {
+      const { db, key } = this.keys.at(0);
+      this.held ??= valueToHold(this.coordinator.store.peek(db, key)?.record);
+      if (this.held !== undefined) return encodeHolding(this.settings, argv, this.held.name);
+    }
+    return encodeCommand(this.settings, argv);
+  }
+
+  holds(text: string): boolean {
+    const mayHold = this.step !== undefined && this.incoming === undefined && isWorthHolding(text);
+    if (this.held === undefined && !mayHold) return false;
+    const name = nameOf(this.command.record(0)!, text);
+    this.held ??= { text, name };
+    return this.held.name === name;
   }
 
   /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
@@ -325,6 +350,10 @@ export class CommandCall extends Routable implements OwnCall {
       if (this.isWrite) command.reply.error((this.doubtful ? failure.doubted() : failure).line);
       else if (this.fallsBack(failure)) return this.coordinator.begin(this);
       else command.reply.error(failure.ofRead().line);
+    }
+    if (this.held?.text !== undefined && command.reply.short === HELD) {
+      command.reply.take();
+      command.reply.bulk(this.held.text);
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null) this.noteWrite();

@@ -3,6 +3,7 @@ import { ReplyWriter } from '../../protocol/resp/index.js';
 import { type LateReply, MARKS_DB, type ServerCall, withInternal } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import type { CommandRow, Elements } from '../../services/table/index.js';
+import { HELD } from './held-value.js';
 import { KeyAccess } from './key-access.js';
 import { type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
@@ -90,6 +91,11 @@ export class CommandRun extends KeyAccess implements ServerCall {
 
   replyFromText(bytes: number, slices: Iterator<void>, isShort = false): void {
     replyFromText(this, bytes, slices, isShort);
+  }
+
+  replyWithValue(text: string): void {
+    if (this.call?.holds(text)) this.reply.raw(HELD);
+    else this.reply.bulk(text);
   }
 
   replyLater(bytes: number, slices: Iterator<void>): boolean {

@@ -31,6 +31,7 @@ import {
   type ElementMap,
   isCollection,
   isKind,
+  isWorthChunking,
   type KeyRecord,
   LargeElements,
   LargeVersion,
@@ -322,7 +323,7 @@ export abstract class KeyAccess {
     let padding = length - oldLength;
     for (const patch of patches) padding -= patch[1].length;
     const isLong = Math.max(length, oldLength) > longestWhole(type) || padding > CHUNKS.abovePadding;
-    if (value?.chunks === undefined && !isLong) {
+    if (value?.chunks === undefined && !isLong && !(value !== undefined && isWorthChunking(value))) {
       if (padding > 0) this.whole.workingSet.pad(padding);
       const text = patchedText(value?.payload ?? '', patches, length);
       return this.writeText(this.placeOf(key), type, text, KEEP_EXPIRY, value);

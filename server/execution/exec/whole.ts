@@ -39,4 +39,6 @@ export interface OwnCall extends Whole, Pick<Request, 'keys' | 'now' | 'isWrite'
   readonly maySlice: boolean;
   readonly mayStageOnDisk: boolean;
   finishLater(): () => void;
+  /** Whether the client's node holds this value of the command's key, so that the reply need not have it. */
+  holds(text: string): boolean;
 }

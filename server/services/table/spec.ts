@@ -175,6 +175,8 @@ export interface Call {
    * reply is only a number.
    */
   replyFromText(bytes: number, slices: Iterator<void>, isShort?: boolean): void;
+  /** Replies with the whole string of the command's only key, before a write. See `repliesWithValue`. */
+  replyWithValue(text: string): void;
   /**
    * Has `slices` write the rest of the reply, about `bytes` bytes, as the client reads it. If this is missing
    * or returns false, the handler must write the reply itself.
@@ -327,6 +329,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly script?: 'writes' | 'reads';
   /** Set if the reply may be long although the command writes or has `hasShortReply`. */
   readonly returnsValues?: true | ((argv: readonly string[]) => boolean);
+  /** Set if the handler calls `replyWithValue`. A node that forwards the command then uses its own copy. */
+  readonly repliesWithValue?: true;
   /** Returns true if the reply may be far longer than the key's value, because it repeats or pads parts. */
   readonly magnifies?: (argv: readonly string[]) => boolean;
   /** Set if the command can create a long string from short arguments, by padding it. */

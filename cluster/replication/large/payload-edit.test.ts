@@ -1,0 +1,42 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { editBetween, replacingEdit, withEdit } from './payload-edit.js';
+
+const TEXT = Array.from({ length: 20_000 }, (_, i) => String.fromCharCode(((i * i) >> 3) & 0xff)).join('');
+
+function spliced(text: string, at: number, removed: number, added: string): string {
+  return text.slice(0, at) + added + text.slice(at + removed);
+}
+
+it('an edit gives the payload that it was made for', () => {
+  const splice = fc.tuple(fc.nat(2100), fc.nat(40), fc.string({ maxLength: 40 }));
+  fc.assert(
+    fc.property(fc.nat(2000), fc.array(splice, { maxLength: 4 }), (length, splices) => {
+      const before = TEXT.slice(0, length);
+      const after = splices.reduce((text, one) => spliced(text, ...one), before);
+      expect(withEdit(before, editBetween(before, after) ?? replacingEdit(after))).toBe(after);
+    }),
+  );
+});
+
+it.each([
+  ['nothing', TEXT],
+  ['two bytes far apart', spliced(spliced(TEXT, 15, 1, 'x'), 19_000, 1, 'y')],
+  ['an added end', `${TEXT}more`],
+  ['a head and an insertion', spliced(spliced(TEXT, 15, 1, 'x'), 9000, 0, 'inserted')],
+  ['a removal', spliced(TEXT, 9000, 3000, '')],
+])('the edit for %s is short', (_, after) => {
+  const edit = editBetween(TEXT, after)!;
+  expect([edit.length < 200, withEdit(TEXT, edit)]).toEqual([true, after]);
+});
+
+it('another value has no edit', () => {
+  expect(editBetween(TEXT, 'x'.repeat(TEXT.length))).toBeUndefined();
+  expect(editBetween(TEXT, TEXT + TEXT)).toBeUndefined();
+});
+
+it('an edit does not apply to another payload', () => {
+  const edit = editBetween(TEXT, `${TEXT}more`)!;
+  expect(withEdit(spliced(TEXT, 15, 1, 'x'), edit)).toBeUndefined();
+  expect(withEdit(TEXT.slice(0, 100), edit)).toBeUndefined();
+});

@@ -1,0 +1,46 @@
+// Keeps the value of `GETEX` off the bus and out of the reply log. The node that sends a step holds its own
+// copy of the value and names it. If the step finds that value, its reply is only `HELD`.
+
+import { ifReadable } from '../../../cluster/replication/index.js';
+import {
+  checksumOf,
+  chunksOf,
+  firstVersion,
+  type KeyRecord,
+  STRING,
+  stampsOf,
+} from '../../../storage/values/index.js';
+import { LONG_REPLY } from './long-reply.js';
+
+/** The reply of a step that has found the held value. It is stored in reply logs: frozen. */
+export const HELD = '+HELD\r\n';
+/** A shorter value costs less to send than to name. */
+const LEAST_BYTES = 512;
+
+export interface HeldValue {
+  /** Undefined on the node that runs the step for another. */
+  readonly text?: string;
+  readonly name: string;
+}
+
+/** Returns the string of the record, unless it is not worth holding or cannot be read. */
+export function valueToHold(record: KeyRecord | null | undefined): HeldValue | undefined {
+  const version = firstVersion(record);
+  if (version?.type !== STRING) return undefined;
+  const stored = chunksOf(version) ?? version.payload;
+  const text = isWorthHolding(stored) ? ifReadable(() => stored.slice(0, stored.length)) : undefined;
+  return text === undefined ? undefined : { text, name: nameOf(record!, text) };
+}
+
+export function isWorthHolding({ length }: { readonly length: number }): boolean {
+  return length >= LEAST_BYTES && length <= LONG_REPLY.bytes;
+}
+
+/**
+ * Names the record's value by the time of its write, which a change of the expiry keeps. The checksum tells
+ * apart the values that two nodes wrote at the same time, and a value that was merged from siblings.
+ */
+export function nameOf(record: KeyRecord, text: string): string {
+  const { valueAt } = stampsOf(firstVersion(record)!);
+  return `${valueAt} ${text.length} ${checksumOf(Buffer.from(text, 'latin1'), 0)}`;
+}
