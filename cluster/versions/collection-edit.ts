@@ -6,10 +6,12 @@ import {
   changed,
   collectionVersion,
   contextDominates,
+  contextIn,
   type Dot,
   type ElementMap,
   encodeCollection,
   gathered,
+  isCollection,
   joinContexts,
   type KeyRecord,
   LargeElements,
@@ -18,6 +20,7 @@ import {
   makeRecord,
   naming,
   ordered,
+  SingleRecord,
   STRING,
   TOMBSTONE,
   type Version,
@@ -177,6 +180,20 @@ export function removed(
   writers: WriterTable,
 ): Content {
   return tombstone(contextOf(record, shown, dot, writers), writers);
+}
+
+/** For a key that exists: returns the maker of its tombstone, or undefined if it is no collection. */
+export function removalOf(
+  record: KeyRecord | null,
+  now: number,
+  writers: WriterTable,
+): ((dot: Dot) => Content) | undefined {
+  // The elements of a short collection need no decoding if the record's context covers theirs.
+  const isShort = record instanceof SingleRecord && isCollection(record.type);
+  if (isShort && contextDominates(record.context, contextIn(record.payload, writers)))
+    return (dot) => tombstone(advanced(record.context, dot, writers), writers);
+  const shown = visibleCollection(record, now, writers);
+  return shown && ((dot) => removed(record, shown.collection, dot, writers));
 }
 
 export type NewElement = readonly [name: string, payload: string, expireAt?: number];

@@ -10,7 +10,7 @@ export {
   inherited,
   type NewElement,
   neededEdits,
-  removed,
+  removalOf,
   versionsOf,
 } from './collection-edit.js';
 export { keptUntil, outliving, renewed } from './expiry-edit.js';

@@ -11,6 +11,10 @@ import type { LoadWaiter, RecordEntry } from './record-cache.js';
  */
 const LOADS_PER_BATCH = { least: 64, most: 512 };
 
+const NOBODY: LoadWaiter = { loaded: (): void => {} };
+
+const rowKeyOf = ({ slot, db, hash, key }: RecordEntry): Buffer => dataKey(slot, db, hash, key);
+
 /** The part of the record store that `RecordLoads` needs. */
 export interface LoadHost {
   readonly raw: Pick<RawRows, 'isUnlogged' | 'whenLogged'>;
@@ -90,19 +94,39 @@ export class RecordLoads {
     this.host.plan();
   }
 
-  /** See `RecordStore.loadNow`. Damage and errors are left for `load` to find again, and to report. */
-  loadNow(entry: RecordEntry): void {
-    if (this.host.raw.isUnlogged(entry.slot)) return;
-    let value: Buffer | undefined;
+  /**
+   * Reads the entries that are neither loaded nor being loaded, and returns the bytes read. It calls
+   * `isLarge` for each large value, which needs `load`. Damage and errors are left for `load` to find again,
+   * and to report.
+   */
+  loadNow(all: readonly RecordEntry[], isLarge?: (entry: RecordEntry) => void): number {
+    const { host } = this;
+    const entries = all.filter(
+      ({ record, waiters, corrupt, slot }) =>
+        record === undefined && waiters === null && !corrupt && !host.raw.isUnlogged(slot),
+    );
+    if (entries.length === 0) return 0;
+    let values: (Buffer | undefined)[];
     try {
-      [value] = this.engine.getManyNow([dataKey(entry.slot, entry.db, entry.hash, entry.key)]);
+      values = this.engine.getManyNow(entries.map(rowKeyOf));
     } catch {
-      return;
+      return 0;
     }
-    this.host.counters.loads++;
-    const record = this.decode(entry, value);
-    if (record === null || (record !== CORRUPT && headOf(record) === undefined))
-      this.host.install(entry, record, value);
+    host.counters.loads += entries.length;
+    let bytes = 0;
+    for (const [i, entry] of entries.entries()) {
+      bytes += values[i]?.length ?? 0;
+      const record = this.decode(entry, values[i]);
+      if (record === CORRUPT) continue;
+      if (record === null || headOf(record) === undefined) host.install(entry, record, values[i]);
+      else isLarge?.(entry);
+    }
+    return bytes;
+  }
+
+  /** Reads pinned entries at once, and begins to `load` the large ones. Returns the bytes read. */
+  loadAhead(entries: readonly RecordEntry[]): number {
+    return this.loadNow(entries, (entry) => this.load(entry, NOBODY));
   }
 
   private decode(entry: RecordEntry, value: Buffer | undefined): KeyRecord | null | typeof CORRUPT {
@@ -132,8 +156,7 @@ export class RecordLoads {
   }
 
   private readAll(entries: readonly RecordEntry[], done: () => void): void {
-    const keys = entries.map((entry) => dataKey(entry.slot, entry.db, entry.hash, entry.key));
-    this.engine.getMany(keys, (error, values) => {
+    this.engine.getMany(entries.map(rowKeyOf), (error, values) => {
       if (error !== null && isCorruption(error) && entries.length > 1) {
         // At least one row is damaged. Read each half of the keys separately, so that the other rows still
         // load.

@@ -71,7 +71,7 @@ export class RecordStore implements CommitHost {
   readonly upkeep: BodyUpkeep;
   readonly derived: DerivedRows;
   readonly raw: RawRows;
-  private readonly loads: RecordLoads;
+  readonly loads: RecordLoads;
   private flushPlanned = false;
   /**
    * The callback of `seal`, which runs once no read or write is pending. Null before `seal`, and after the
@@ -251,7 +251,7 @@ export class RecordStore implements CommitHost {
    * a large value, is being loaded already, or cannot be read.
    */
   loadNow(entry: RecordEntry): boolean {
-    if (entry.record === undefined && entry.waiters === null && !entry.corrupt) this.loads.loadNow(entry);
+    if (entry.record === undefined) this.loads.loadNow([entry]);
     return entry.record !== undefined;
   }
 

@@ -15,6 +15,7 @@ import { erases, expectFlushStep, runFlush } from './flush.js';
 import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
+import type { ReadAhead } from './scripts/read-ahead.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import type { Whole } from './whole.js';
@@ -66,6 +67,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   operation: Operation | null = null;
+  /** Set while a script runs or is paused. */
+  readAhead: ReadAhead | undefined;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
   /** True until an attempt uses a key, if an earlier attempt has found the first key of a keyless request. */
@@ -314,10 +317,26 @@ export abstract class AtomicRun extends Routable implements Whole {
       const [db, slot] = [this.storedDb(ref), slotOf(ref.key)];
       // Fetching many keys together is quicker than reading them one by one.
       if (refs.length > READ_IN_PLACE && !store.isAtHand(db, slot, ref.key)) throw new NotAtHand();
+      this.readAheadFrom(db, slot, ref.key);
       operation.reach(db, slot, ref.key);
     }
     this.wanted = NO_KEYS;
     if (portion < refs.length) this.reach(refs.slice(portion).filter((ref) => this.indexOf(ref) === -1));
+  }
+
+  /** Reads ahead only where the run reads this node's disk. Its first key decides which node that is. */
+  private readAheadFrom(db: number, slot: number, key: string): void {
+    const { node, coordinator } = this.executor;
+    const { alone, allowsCrossSlot } = node.topology;
+    if (!alone && (this.keys.count === 0 || !(this.isWrite || this.operation!.mayWait))) return;
+    if (this.readAhead === undefined || coordinator.store.isAtHand(db, slot, key)) return;
+    this.readAhead.readFrom(coordinator.store, db, key, allowsCrossSlot ? undefined : slot);
+  }
+
+  /** Call when a script has ended or is dropped. */
+  endReadAhead(): void {
+    this.readAhead?.release(this.executor.coordinator.store);
+    this.readAhead = undefined;
   }
 
   /** Adds the `wanted` keys without their records, which the operation's owner then fetches. */

@@ -17,7 +17,7 @@ import {
   keptUntil,
   type NewDot,
   neededEdits,
-  removed,
+  removalOf,
   rewritten,
 } from '../../../cluster/versions/index.js';
 import { PIECES } from '../../../storage/records/index.js';
@@ -479,9 +479,9 @@ export abstract class KeyAccess {
   remove(key: string, db = this.db): boolean {
     const index = this.placeOf(key, db);
     if (!this.isThere(index, db)) return false;
-    const shown = visibleCollection(this.record(index), this.expiredUpTo, this.writers);
-    if (shown === undefined) this.writeAt(index, TOMBSTONE, '', 0);
-    else this.changeAt(index, (record, dot) => removed(record, shown.collection, dot, this.writers));
+    const removal = removalOf(this.record(index), this.expiredUpTo, this.writers);
+    if (removal === undefined) this.writeAt(index, TOMBSTONE, '', 0);
+    else this.changeAt(index, (_, dot) => removal(dot));
     return true;
   }
 

@@ -9,6 +9,7 @@ export type { PausedScript } from './lua/engine.js';
 export type { Numbers } from './lua/number-sequence.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
 export { emptied, LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
+export { bulksOf } from './reply-bulks.js';
 export { ScriptNeeds } from './script-needs.js';
 export { needsMemory } from './script-text.js';
 export { LIBRARIES, type Program, Scripts, SHA_LENGTH, YES } from './scripts.js';

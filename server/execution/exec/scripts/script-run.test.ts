@@ -34,6 +34,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     executor: { server },
     traces: [],
     expectRoom: () => {},
+    endReadAhead: () => {},
   } as unknown as AtomicRun;
   let lacks: NotAtHand | undefined;
   return {

@@ -25,6 +25,7 @@ import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settin
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
 import { erases } from '../flush.js';
+import { ReadAhead } from './read-ahead.js';
 import { ScriptTrace } from './script-caller.js';
 import type { ScriptPace } from './script-pace.js';
 
@@ -152,9 +153,13 @@ export class ScriptRun implements ScriptCalls {
   goOn(): ReplyBytes | undefined {
     const { program, paused } = this;
     this.paused = undefined;
-    if (typeof program === 'string') this.reply.error(program);
-    else if (paused === undefined) this.start(program);
-    else if (!paused.resume()) this.paused = paused;
+    try {
+      if (typeof program === 'string') this.reply.error(program);
+      else if (paused === undefined) this.start(program);
+      else if (!paused.resume()) this.paused = paused;
+    } finally {
+      if (this.paused === undefined) this.atomic.endReadAhead();
+    }
     if (this.paused !== undefined) return undefined;
     const error = typeof program === 'string' ? undefined : this.reply.errorLine;
     // Redis would not have given an error of RingKV, so a script that does not catch it leaves nothing.
@@ -166,7 +171,9 @@ export class ScriptRun implements ScriptCalls {
 
   /** Ends a paused script. Returns the line at which it was, or '' if that is unknown. */
   drop(): string {
-    const place = this.paused?.drop() ?? '';
+    if (this.paused === undefined) return '';
+    const place = this.paused.drop();
+    this.atomic.endReadAhead();
     this.paused = undefined;
     return place;
   }
@@ -179,6 +186,7 @@ export class ScriptRun implements ScriptCalls {
     this.lacksMemory = atomic.input.caller?.isOutOfMemory === true && flags === null;
     const keys = countedKeys(2, request.argv);
     const input = { keys, args: request.argv.slice(3 + keys.length) };
+    atomic.readAhead = new ReadAhead(input.args);
     this.paused = this.server.scripts.run(program, input, this, this.reply, atomic.rights);
   }
 
@@ -227,6 +235,7 @@ export class ScriptRun implements ScriptCalls {
     this.atomic.expectRoom(reply.length * COPIES.intoLua);
     this.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
+    this.atomic.readAhead?.guesses.replied(reply);
     return reply;
   }
 
