@@ -14,7 +14,7 @@ import {
   type WriterTable,
 } from '../values/index.js';
 import type { Bodies } from './bodies.js';
-import { hasOneExpiry, isProlonged, neverExpires } from './commit/expiry-rules.js';
+import { isProlonged, neverExpires, withOneExpiry } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
 import { OwedRows } from './commit/owed-rows.js';
 import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
@@ -192,8 +192,8 @@ export class GroupCommit {
     const isInLog = entry.indexed || entry.dirtySeq <= this.committedSeq;
     entry.indexed = isInLog && isProlonged(before, record);
     if (entry.indexed || before === null || neverExpires(before)) return;
-    if (record === null && hasOneExpiry(before))
-      return this.putFirst(this.keys.writeExpiry(before.expireAt, entry), null);
+    const only = record === null ? withOneExpiry(before) : undefined;
+    if (only !== undefined) return this.putFirst(this.keys.writeExpiry(only.expireAt, entry), null);
     for (const version of before.siblings) this.dropExpiry(entry, version, record);
   }
 

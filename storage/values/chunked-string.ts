@@ -1,3 +1,4 @@
+import { textBuffer } from './bytes/text-buffer.js';
 import type { Difference } from './collections/element.js';
 import { elementOf, LargeElements } from './collections/large-elements.js';
 import { lazyDifferences } from './collections/lazy-differences.js';
@@ -84,9 +85,9 @@ export class ChunkedString {
         .slice(within, within + end - start)
         .padEnd(end - start, '\0');
     }
-    const out = Buffer.alloc(end - start);
+    const out = textBuffer(end - start).fill(0, 0, end - start);
     this.writeChunks(out, start, end);
-    const text = out.latin1Slice();
+    const text = out.latin1Slice(0, end - start);
     dropBuffer(out);
     return text;
   }

@@ -14,6 +14,7 @@ export {
 export { checksum, crc32 } from './bytes/checksum.js';
 export { nativeCrc } from './bytes/native-crc.js';
 export { Slices } from './bytes/slices.js';
+export { checksumOfText, textBuffer } from './bytes/text-buffer.js';
 export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {

@@ -1,6 +1,6 @@
 // Writes a payload as an edit of an earlier one, so that a change carries only the bytes that differ.
 
-import { checksumOf } from '../../../storage/values/index.js';
+import { checksumOf, checksumOfText, textBuffer } from '../../../storage/values/index.js';
 
 /**
  * An edit builds the new payload from pieces, each a part of the old payload and then some new bytes. Frozen:
@@ -47,7 +47,8 @@ export function replacingEdit(after: string): string {
 /** Returns undefined if the edit was made for another payload. */
 export function withEdit(before: string, edit: string): string | undefined {
   const bytes = Buffer.from(edit, 'latin1');
-  const out = Buffer.allocUnsafe(bytes.readUInt32BE(0));
+  const length = bytes.readUInt32BE(0);
+  const out = textBuffer(length).subarray(0, length);
   let end = 0;
   for (let at = HEAD_BYTES; at < bytes.length; ) {
     const start = bytes.readUInt32BE(at);
@@ -63,7 +64,7 @@ function encode(pieces: readonly Piece[], after: string): string {
   const out = Buffer.allocUnsafe(
     pieces.reduce((sum, one) => sum + PIECE_BYTES + one.added.length, HEAD_BYTES),
   );
-  let at = out.writeUInt32BE(checksumOf(Buffer.from(after, 'latin1'), 0), out.writeUInt32BE(after.length, 0));
+  let at = out.writeUInt32BE(checksumOfText(after), out.writeUInt32BE(after.length, 0));
   for (const { start, kept, added } of pieces) {
     at = out.writeUInt32BE(added.length, out.writeUInt32BE(kept, out.writeUInt32BE(start, at)));
     at += out.latin1Write(added, at);

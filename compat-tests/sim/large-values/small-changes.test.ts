@@ -36,6 +36,17 @@ const setrange: Change = (i) => `SETRANGE k ${4090 + i} changed${i}`;
 const append: Change = (i) => `APPEND k line${i}`;
 const pfadd: Change = (i) => `PFADD k new${i} more${i} other${i}`;
 
+function onPut({ disk }: SimNode, see: (key: Buffer, value: Buffer) => void): void {
+  disk.filter = (batch) => {
+    const put = batch.put.bind(batch);
+    batch.put = (key, value) => {
+      see(key, value);
+      put(key, value);
+    };
+    return batch;
+  };
+}
+
 /** The mean bytes of a change on the bus and on one disk. Each has its own commits, as with many keys. */
 function bytesOf(scene: ThreeNodes, node: SimNode, change: Change, from = 0): { bus: number; disk: number } {
   const { world } = scene;
@@ -44,14 +55,9 @@ function bytesOf(scene: ThreeNodes, node: SimNode, change: Change, from = 0): { 
     bytes.bus += frame.length / ROUNDS;
     return frame;
   };
-  scene.third.disk.filter = (batch) => {
-    const put = batch.put.bind(batch);
-    batch.put = (key, value) => {
-      bytes.disk += (key.length + value.length) / ROUNDS;
-      put(key, value);
-    };
-    return batch;
-  };
+  onPut(scene.third, (key, value) => {
+    bytes.disk += (key.length + value.length) / ROUNDS;
+  });
   for (let i = from; i < from + ROUNDS; i++) {
     expect(scene.ask(node, change(i))).not.toMatch(/^[A-Z]{3,} /);
     world.runFor(10);
@@ -108,6 +114,25 @@ describe('once a value is in chunks or pages, the disk gets', () => {
     scene.world.runFor(500);
     expect(bytesOf(scene, scene.second, change, 2).disk).toBeLessThan(most);
   });
+});
+
+it('a string in chunks keeps its row in the expiry index while it is renewed, and is swept in the end', () => {
+  const scene = holding('string of 20 KB');
+  const { first, world } = scene;
+  const rowsPut: string[] = [];
+  onPut(first, (key) => rowsPut.push(key.latin1Slice(0, 1) + key.latin1Slice(key.length - 1)));
+  for (let i = 0; i < 5; i++) {
+    scene.ask(first, 'EXPIRE k 20');
+    world.runFor(1000);
+  }
+  expect(rowsPut.filter((row) => row === 'xk')).toHaveLength(1);
+  const swept = (): number[] =>
+    world.nodes.map(({ instance }) => instance!.assembly.sweeper.counters.expired);
+  world.runFor(18_000);
+  const before = swept();
+  expect(scene.ask(first, 'STRLEN k')).toBe('20000');
+  world.runFor(10_000);
+  expect(swept()).toEqual(before.map((count) => count + 1));
 });
 
 it('a string in chunks is read on the short way, on the leader and on a follower', () => {

@@ -16,7 +16,7 @@ import {
 } from './call-codec.js';
 import { CommandRun } from './command-run.js';
 import { restsOnExpiry } from './expired-read.js';
-import { HELD, type HeldValue, isWorthHolding, nameOf, valueToHold } from './held-value.js';
+import { HELD, type HeldValue, heldValue, isWorthHolding, nameOf, valueToHold } from './held-value.js';
 import { Routable } from './routable.js';
 import { runHandler } from './run-handler.js';
 import { modeToForward, takeUses } from './tracked-calls.js';
@@ -96,7 +96,9 @@ export class CommandCall extends Routable implements OwnCall {
   /** Set if the last run had no effect, and `storeLong` or `askLeader` is to take the call over. */
   private takeOver: ((call: CommandCall) => void) | null = null;
   /** It never changes during a call, because any earlier attempt may turn out to be the one that ran. */
-  held: HeldValue | undefined;
+  private held: HeldValue | undefined;
+  /** On the node that runs the step for another: the name of the value that the sender holds. */
+  heldName: string | undefined;
   private isLate = false;
   /** Undefined until a command has something to count. Most commands have nothing. */
   private ownWorkingSet: WorkingSet | undefined;
@@ -127,7 +129,7 @@ export class CommandCall extends Routable implements OwnCall {
     this.keepHot = null;
     this.mayReplyInSlices = false;
     this.isLate = false;
-    this.held = undefined;
+    this.held = this.heldName = undefined;
     this.leaveRoute();
   }
 
@@ -309,17 +311,17 @@ export class CommandCall extends Routable implements OwnCall {
     if (row.spec.repliesWithValue && this.server.topology()!.clusterLevel >= ClusterLevel.HeldValues) {
       const { db, key } = this.keys.at(0);
       this.held ??= valueToHold(this.coordinator.store.peek(db, key)?.record);
-      if (this.held !== undefined) return encodeHolding(this.settings, argv, this.held.name);
+      if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held));
     }
     return encodeCommand(this.settings, argv);
   }
 
   holds(text: string): boolean {
-    const mayHold = this.step !== undefined && this.incoming === undefined && isWorthHolding(text);
-    if (this.held === undefined && !mayHold) return false;
-    const name = nameOf(this.command.record(0)!, text);
-    this.held ??= { text, name };
-    return this.held.name === name;
+    if (!isWorthHolding(text)) return false;
+    const found = heldValue(this.command.record(0)!, text);
+    if (this.incoming !== undefined) return this.heldName !== undefined && this.heldName === nameOf(found);
+    if (this.step !== undefined) this.held ??= found;
+    return this.held?.text === text;
   }
 
   /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
@@ -351,7 +353,7 @@ export class CommandCall extends Routable implements OwnCall {
       else if (this.fallsBack(failure)) return this.coordinator.begin(this);
       else command.reply.error(failure.ofRead().line);
     }
-    if (this.held?.text !== undefined && command.reply.short === HELD) {
+    if (this.held !== undefined && command.reply.short === HELD) {
       command.reply.take();
       command.reply.bulk(this.held.text);
     }

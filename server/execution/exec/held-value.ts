@@ -3,7 +3,7 @@
 
 import { ifReadable } from '../../../cluster/replication/index.js';
 import {
-  checksumOf,
+  checksumOfText,
   chunksOf,
   firstVersion,
   type KeyRecord,
@@ -18,9 +18,9 @@ export const HELD = '+HELD\r\n';
 const LEAST_BYTES = 512;
 
 export interface HeldValue {
-  /** Undefined on the node that runs the step for another. */
-  readonly text?: string;
-  readonly name: string;
+  readonly text: string;
+  /** When the value was written. A change of the expiry keeps that time. */
+  readonly valueAt: number;
 }
 
 /** Returns the string of the record, unless it is not worth holding or cannot be read. */
@@ -29,18 +29,18 @@ export function valueToHold(record: KeyRecord | null | undefined): HeldValue | u
   if (version?.type !== STRING) return undefined;
   const stored = chunksOf(version) ?? version.payload;
   const text = isWorthHolding(stored) ? ifReadable(() => stored.slice(0, stored.length)) : undefined;
-  return text === undefined ? undefined : { text, name: nameOf(record!, text) };
+  return text === undefined ? undefined : heldValue(record!, text);
+}
+
+export function heldValue(record: KeyRecord, text: string): HeldValue {
+  return { text, valueAt: stampsOf(firstVersion(record)!).valueAt };
 }
 
 export function isWorthHolding({ length }: { readonly length: number }): boolean {
   return length >= LEAST_BYTES && length <= LONG_REPLY.bytes;
 }
 
-/**
- * Names the record's value by the time of its write, which a change of the expiry keeps. The checksum tells
- * apart the values that two nodes wrote at the same time, and a value that was merged from siblings.
- */
-export function nameOf(record: KeyRecord, text: string): string {
-  const { valueAt } = stampsOf(firstVersion(record)!);
-  return `${valueAt} ${text.length} ${checksumOf(Buffer.from(text, 'latin1'), 0)}`;
+/** The checksum tells apart values that were written at the same time, or merged from siblings. */
+export function nameOf({ text, valueAt }: HeldValue): string {
+  return `${valueAt} ${text.length} ${checksumOfText(text)}`;
 }

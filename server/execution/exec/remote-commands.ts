@@ -91,7 +91,7 @@ export class RemoteCommands implements CallOwner {
     const call = this.free.pop() ?? this.executor.newCall();
     call.init(argv, row, this.clientOf(from), this, server.nowMs());
     call.applySettings(settings);
-    if (request.heldName !== undefined) call.held = { name: request.heldName };
+    call.heldName = request.heldName;
     call.command.takeOwnKeys();
     return call;
   }

@@ -1,6 +1,14 @@
 // When a put may leave the expiry index alone.
 
-import { firstFieldExpiry, hlcToMs, type KeyRecord, SingleRecord, TOMBSTONE } from '../../values/index.js';
+import {
+  firstFieldExpiry,
+  hlcToMs,
+  type KeyRecord,
+  SingleRecord,
+  TOMBSTONE,
+  type Version,
+} from '../../values/index.js';
+import { largeOf } from '../large-records.js';
 
 /**
  * When an expiry is extended, its old index row is kept if the row is due within this time (ms). If the key
@@ -16,12 +24,15 @@ export function neverExpires(record: KeyRecord): boolean {
   return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;
 }
 
-export function isProlonged(before: KeyRecord | null, after: KeyRecord | null): boolean {
-  if (!hasOneExpiry(before) || !hasOneExpiry(after) || after.expireAt < before.expireAt) return false;
+export function isProlonged(old: KeyRecord | null, young: KeyRecord | null): boolean {
+  const [before, after] = [withOneExpiry(old), withOneExpiry(young)];
+  if (before === undefined || after === undefined || after.expireAt < before.expireAt) return false;
   return after.expireAt === before.expireAt || before.expireAt <= hlcToMs(after.hlc) + EARLY_ROW_MS;
 }
 
-export function hasOneExpiry(record: KeyRecord | null): record is SingleRecord {
-  if (!(record instanceof SingleRecord)) return false;
-  return record.expireAt !== 0 && record.type !== TOMBSTONE && firstFieldExpiry(record) === 0;
+/** Returns the record's only version, if the key expires and none of its fields does. */
+export function withOneExpiry(record: KeyRecord | null): Version | undefined {
+  const version = record instanceof SingleRecord ? record : largeOf(record);
+  if (version === undefined || version.expireAt === 0 || version.type === TOMBSTONE) return undefined;
+  return firstFieldExpiry(version) === 0 ? version : undefined;
 }
