@@ -2,6 +2,7 @@
 // paged, and gives nearly every string chunks.
 
 import '../suites/unbundled.js';
+import { TALLY_SLICE } from '../../server/commands/streams/tallied.js';
 import { LONG_SET } from '../../server/execution/exec/pieces/long-set.js';
 import { TEXT_SLICE } from '../../server/services/table/text.js';
 import { useTinyChunks, useTinyPages } from '../../storage/records/index.js';
@@ -10,3 +11,4 @@ useTinyPages();
 useTinyChunks();
 Object.assign(LONG_SET, { aboveBytes: 12, pieceBytes: 64 });
 Object.assign(TEXT_SLICE, { bytes: 5 });
+Object.assign(TALLY_SLICE, { bytes: 5 });

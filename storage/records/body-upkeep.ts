@@ -1,5 +1,6 @@
 import { type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type BodyHost, type BodyOwner, bodiesOf } from './bodies.js';
+import { TallyUpkeep } from './journal/tally-upkeep.js';
 import type { DataKey } from './key-layout.js';
 import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 
@@ -61,6 +62,7 @@ export class BodyUpkeep implements BodyHost {
   private readonly due = new WeakSet<BodyOwner>();
   /** Entries with a damaged page that wait for a reload, each with the number of the damaged body. */
   private readonly suspects = new Map<RecordEntry, number>();
+  private readonly tallies = new TallyUpkeep();
 
   constructor(
     private readonly cache: RecordCache,
@@ -106,6 +108,7 @@ export class BodyUpkeep implements BodyHost {
   /** Updates the entry's size and checkpoint state after its body was read or written. */
   changed(entry: RecordEntry): void {
     this.cache.resize(entry);
+    this.tallies.changed(entry);
     if (changedBytesOf(entry) > UNSAVED.negligibleBytes || isCheckpointing(entry)) this.unsaved.add(entry);
     else this.unsaved.delete(entry);
     // A body in the old format without pages had to be read whole. Commit the record again to convert it.
@@ -122,6 +125,7 @@ export class BodyUpkeep implements BodyHost {
     }
     this.cache.unsavedBytes = 0;
     if (this.unsaved.size > 0) this.checkpointSome();
+    this.tallies.tick();
   }
 
   /**

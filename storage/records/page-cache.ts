@@ -1,3 +1,5 @@
+import type { Summaries } from '../values/index.js';
+
 /** Limits of the page cache. Tests lower them. */
 export const PAGE_CACHE = {
   mostBytes: Number.POSITIVE_INFINITY,
@@ -12,6 +14,8 @@ export const PAGE_CACHE = {
  * two behind.
  */
 const RETIRED = 128;
+/** The summaries of leaves may take this fraction of the cache, and those of branches as much again. */
+const SUMMARY_SHARE = 1 / 16;
 
 /** A tree node that is in memory and can be evicted, because it can be rebuilt from disk. */
 export interface CachedPage {
@@ -32,6 +36,7 @@ export class PageCache {
   private readonly retired: (CachedPage | undefined)[] = [];
   private nextRetired = 0;
   private hand = this.pages.keys();
+  private ownSummaries: SummaryCache | undefined;
 
   constructor(
     readonly limit: () => number,
@@ -48,6 +53,11 @@ export class PageCache {
     return (
       this.bytes + this.unsaved() < PAGE_CACHE.decodedShare * Math.min(this.whole(), PAGE_CACHE.mostBytes)
     );
+  }
+
+  get summaries(): Summaries {
+    this.ownSummaries ??= new SummaryCache(() => SUMMARY_SHARE * this.whole());
+    return this.ownSummaries;
   }
 
   add(page: CachedPage, bytes: number): void {
@@ -79,11 +89,50 @@ export class PageCache {
   }
 
   trim(): void {
-    for (const limit = Math.min(this.limit(), PAGE_CACHE.mostBytes); this.bytes > limit; ) {
+    const room = Math.max(0, this.limit() - (this.ownSummaries?.bytes ?? 0));
+    for (const limit = Math.min(room, PAGE_CACHE.mostBytes); this.bytes > limit; ) {
       const { done, value: page } = this.hand.next();
       if (done === true) this.hand = this.pages.keys();
       else if (page.isHot) page.isHot = false;
       else this.remove(page);
     }
+  }
+}
+
+interface Summary extends CachedPage {
+  readonly value: unknown;
+}
+
+/**
+ * Keeps summaries apart from the pages, so that a scan does not evict them. For the same reason the many
+ * summaries of leaves cannot evict those of branches, which take far longer to compute again.
+ */
+class SummaryCache implements Summaries {
+  private readonly byKey = new Map<string, Summary>();
+  private readonly ofLeaves: PageCache;
+  private readonly ofBranches: PageCache;
+
+  constructor(limit: () => number) {
+    this.ofLeaves = new PageCache(limit);
+    this.ofBranches = new PageCache(limit);
+  }
+
+  get bytes(): number {
+    return this.ofLeaves.bytes + this.ofBranches.bytes;
+  }
+
+  get(key: string): unknown {
+    const summary = this.byKey.get(key);
+    if (summary !== undefined) summary.isHot = true;
+    return summary?.value;
+  }
+
+  set(key: string, value: unknown, bytes: number, isOfLeaf: boolean): void {
+    if (this.byKey.has(key)) return;
+    const summary = { value, isHot: true, unload: () => void this.byKey.delete(key) };
+    const cache = isOfLeaf ? this.ofLeaves : this.ofBranches;
+    this.byKey.set(key, summary);
+    cache.add(summary, bytes);
+    cache.trim();
   }
 }

@@ -17,6 +17,7 @@ import {
   preparePage,
   readAhead,
   readPage,
+  type Summaries,
   UnreadablePage,
   type WriterTable,
   writePage,
@@ -141,6 +142,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
 
   get hasRoom(): boolean {
     return this.file.disk.cache.hasRoom;
+  }
+
+  get summaries(): Summaries {
+    return this.file.disk.cache.summaries;
   }
 
   cachedLeaf(page: number): BTreeNode<K, E> | undefined {

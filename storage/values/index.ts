@@ -54,7 +54,6 @@ export {
   MOST_IN_RUN,
   ownName,
   runFrom,
-  sizeOfRun,
 } from './collections/delivery-runs.js';
 export {
   BY_PLACE,
@@ -86,6 +85,16 @@ export {
 export { lastMove, NAMED_ONLY, naming, withMove } from './collections/inherited.js';
 export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
 export { lazyComparison, lazyDifferences } from './collections/lazy-differences.js';
+export {
+  type Counting,
+  countPending,
+  isOlder,
+  type Pending,
+  type PendingFilter,
+  PendingRange,
+  type StreamNode,
+  Tally,
+} from './collections/pending-tally.js';
 export {
   BY_SCORE,
   type Ranked,
@@ -142,8 +151,10 @@ export {
   isSaved,
   isShared,
   itemsIn,
+  leaf,
   type Patch,
   readAhead,
+  type Summaries,
   UnreadablePage,
 } from './collections/tree-nodes.js';
 export {

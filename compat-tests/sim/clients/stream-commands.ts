@@ -27,12 +27,14 @@ export interface StreamAnswer {
 /**
  * Runs one of the server's stream commands on the elements of a single stream. `line` has the arguments,
  * separated by spaces. The real commands are used because the guarantees of streams depend on them as much as
- * on the merging of versions.
+ * on the merging of versions. If `pause` is given, a reply may be written in slices, and it is called before
+ * each.
  */
 export function runStreamCommand(
   line: string,
   elements: ElementMap | undefined,
   { now, runId }: Moment,
+  pause?: () => void,
 ): StreamAnswer {
   const argv = line.split(' ');
   const name = argv[0].toLowerCase();
@@ -49,6 +51,12 @@ export function runStreamCommand(
       nowMs: () => now,
     },
     elements: () => view,
+    replyLater(_bytes: number, slices: Iterator<void>): boolean {
+      if (pause === undefined) return false;
+      do pause();
+      while (slices.next().done !== true);
+      return true;
+    },
     edit: (_key: string, _type: unknown, made: readonly Edit[]) => {
       edits = made;
     },

@@ -1,6 +1,6 @@
-import { FIRST_ID } from '../../../storage/values/index.js';
+import type { PendingFilter } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
-import { Errors } from '../../protocol/resp/index.js';
+import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -8,21 +8,14 @@ import {
   INVALID_ID,
   idText,
   noGroup,
-  type Pending,
   parseId,
   parseInterval,
 } from '../../services/streams/index.js';
-import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../services/table/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
+import { FEW_PENDING, firstOf, replyTallied } from './tallied.js';
 
-function summary({ reply }: Call, group: ConsumerGroup): void {
-  let count = 0;
-  let [first, last] = ['', ''];
-  const byConsumer = new Map<string, number>();
-  for (const { id, consumer } of group.pendingFrom(FIRST_ID)) {
-    if (count++ === 0) first = id;
-    last = id;
-    if (consumer !== undefined) byConsumer.set(consumer, (byConsumer.get(consumer) ?? 0) + 1);
-  }
+function summary(reply: ReplyWriter, group: ConsumerGroup): void {
+  const { count, byConsumer } = group.tally;
   reply.array(4);
   reply.integer(count);
   if (count === 0) {
@@ -30,13 +23,13 @@ function summary({ reply }: Call, group: ConsumerGroup): void {
     reply.null();
     return reply.nullArray();
   }
-  reply.bulk(idText(first));
-  reply.bulk(idText(last));
-  reply.array(byConsumer.size);
-  for (const [name, own] of [...byConsumer].sort(([a], [b]) => (a < b ? -1 : 1))) {
+  for (const id of group.pendingEnds) reply.bulk(idText(id));
+  const names = [...byConsumer.keys()].filter((name) => name !== undefined).sort();
+  reply.array(names.length);
+  for (const name of names) {
     reply.array(2);
     reply.bulk(name);
-    reply.bulk(String(own));
+    reply.bulk(String(byConsumer.get(name)));
   }
 }
 
@@ -45,7 +38,8 @@ function xpending(call: Call): void {
   const [, key, name] = argv;
   if (argv.length === 3) {
     const group = groupOf(call, key, name);
-    return group === undefined ? reply.error(noGroup(key, name)) : summary(call, group);
+    if (group === undefined) return reply.error(noGroup(key, name));
+    return replyTallied(call, [group], ([own]) => summary(reply, own));
   }
   if (argv.length < 6 || argv.length > 9) return reply.error(Errors.syntax);
   const hasIdle = argv[3].toLowerCase() === 'idle';
@@ -60,15 +54,21 @@ function xpending(call: Call): void {
   if (typeof interval === 'string') return reply.error(interval);
   const group = groupOf(call, key, name);
   if (group === undefined) return reply.error(noGroup(key, name));
-  const found: Pending[] = [];
-  if (count > 0)
-    for (const one of group.pendingFrom(interval.from)) {
-      if (one.id > interval.to || found.length >= count) break;
-      const isOther = consumer !== undefined && one.consumer !== consumer;
-      if (isOther || (least !== 0 && now - one.time < least)) continue;
-      countCopy(group.stream.elements, one.id.length);
-      found.push(one);
-    }
+  const filter = { ...interval, consumer, until: least > 0 ? now - Number(least) : undefined };
+  const write = ([own]: readonly ConsumerGroup[]): void => list(reply, own, filter, Number(count), now);
+  const isSearch = consumer !== undefined || least > 0;
+  if (isSearch && count <= FEW_PENDING) replyTallied(call, [group], write);
+  else write([group]);
+}
+
+function list(
+  reply: ReplyWriter,
+  group: ConsumerGroup,
+  filter: PendingFilter,
+  count: number,
+  now: number,
+): void {
+  const found = firstOf(group, group.pendingWhere(filter), count);
   reply.array(found.length);
   for (const one of found) {
     reply.array(4);
@@ -117,7 +117,7 @@ export const pendingCommands: readonly CommandSpec[] = [
     since: '5.0.0',
     group: 'stream',
     summary: 'Shows the entries that a group has delivered and nobody has acknowledged',
-    complexity: 'O(N) for N pending entries that it looks at',
+    complexity: 'O(N) for N entries or consumers in the reply',
     syntax: 'XPENDING key group [[IDLE min-idle-time] start end count [consumer]]',
     run: xpending,
   },

@@ -1,4 +1,4 @@
-import { FIRST_ID, type Group, MISSED, STREAM } from '../../../storage/values/index.js';
+import { type Group, MISSED, STREAM } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
@@ -13,8 +13,9 @@ import {
   parseId,
   streamOf,
 } from '../../services/streams/index.js';
-import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../services/table/index.js';
+import type { Call, CommandSpec, KeyPositions } from '../../services/table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
+import { firstOf } from './tallied.js';
 
 const NO_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
@@ -97,14 +98,12 @@ const createConsumer = withGroup((call, key, group) => {
 
 const deleteConsumer = withGroup((call, key, group) => {
   const [, , , , name] = call.argv;
-  const own: string[] = [];
-  for (const { id, consumer } of group.pendingFrom(FIRST_ID)) {
-    if (consumer !== name) continue;
-    countCopy(group.stream.elements, id.length);
-    own.push(id);
-  }
+  const own = firstOf(group, group.pendingWhere({ consumer: name }), Number.POSITIVE_INFINITY);
   if (group.consumer(name) !== undefined)
-    editStream(call, key, group.stream, [group.withoutConsumer(name), ...own.map((id) => group.done(id))]);
+    editStream(call, key, group.stream, [
+      group.withoutConsumer(name),
+      ...own.map(({ id }) => group.done(id)),
+    ]);
   call.reply.integer(own.length);
 });
 
@@ -186,6 +185,7 @@ export const xgroupCommand: ServerCommandSpec = {
       arity: 5,
       flags: ['write'],
       summary: 'Takes a consumer and its pending entries out of a group',
+      complexity: 'O(N) for N pending entries of the consumer',
       syntax: 'XGROUP DELCONSUMER key group consumer',
       run: deleteConsumer,
     },

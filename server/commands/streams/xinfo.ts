@@ -16,8 +16,9 @@ import {
   writeEntries,
   writeEntry,
 } from '../../services/streams/index.js';
-import { type CommandSpec, countCopy, type KeyPositions } from '../../services/table/index.js';
+import type { CommandSpec, KeyPositions } from '../../services/table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
+import { FEW_PENDING, firstOf, replyTallied } from './tallied.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };
 /**
@@ -84,23 +85,8 @@ function writeDeliveries(reply: ReplyWriter, deliveries: readonly Pending[], wit
   }
 }
 
-/** The number of pending entries of a group or consumer, and the first of them, which XINFO shows. */
-interface Tally {
-  count: number;
-  readonly first: Pending[];
-}
-
 function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number): void {
-  const all: Tally = { count: 0, first: [] };
-  const byConsumer = new Map<string | undefined, Tally>();
-  for (const one of group.pendingFrom(FIRST_ID)) {
-    if (!byConsumer.has(one.consumer)) byConsumer.set(one.consumer, { count: 0, first: [] });
-    for (const tally of [all, byConsumer.get(one.consumer)!]) {
-      if (tally.count++ >= most) continue;
-      countCopy(group.stream.elements, one.id.length);
-      tally.first.push(one);
-    }
-  }
+  const { count, byConsumer } = group.tally;
   reply.map(8);
   reply.bulk('name');
   reply.bulk(group.name);
@@ -108,16 +94,16 @@ function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number):
   reply.bulk(idText(group.state.lastId));
   writeLag(reply, group);
   reply.bulk('pel-count');
-  reply.integer(all.count);
+  reply.integer(count);
   reply.bulk('nacked-count');
-  reply.integer(byConsumer.get(undefined)?.count ?? 0);
+  reply.integer(byConsumer.get(undefined) ?? 0);
   reply.bulk('pending');
-  writeDeliveries(reply, all.first, true);
+  writeDeliveries(reply, firstOf(group, group.pendingFrom(FIRST_ID), most), true);
   const { consumers } = group;
   reply.bulk('consumers');
   reply.array(consumers.length);
   for (const { name, seen, active } of consumers) {
-    const own = byConsumer.get(name);
+    const own = byConsumer.get(name) ?? 0;
     reply.map(5);
     reply.bulk('name');
     reply.bulk(name);
@@ -126,9 +112,13 @@ function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number):
     reply.bulk('active-time');
     reply.integer(active);
     reply.bulk('pel-count');
-    reply.integer(own?.count ?? 0);
+    reply.integer(own);
     reply.bulk('pending');
-    writeDeliveries(reply, own?.first ?? [], false);
+    writeDeliveries(
+      reply,
+      firstOf(group, group.pendingWhere({ consumer: name }), Math.min(own, most)),
+      false,
+    );
   }
 }
 
@@ -177,7 +167,11 @@ const streamRow: CommandSpec = {
     if (!stream.exists) return reply.error(Errors.noKey);
     if (argv.length > 3) {
       const most = parseFull(argv);
-      return typeof most === 'string' ? reply.error(most) : writeFull(reply, stream, most);
+      if (typeof most === 'string') return reply.error(most);
+      if (most > FEW_PENDING) return writeFull(reply, stream, most);
+      return replyTallied(call, groupsOf(stream), (groups) =>
+        writeFull(reply, groups.at(0)?.stream ?? stream, most),
+      );
     }
     writeStreamFacts(reply, stream, 3);
     reply.bulk('groups');
@@ -189,6 +183,22 @@ const streamRow: CommandSpec = {
   },
 };
 
+function writeGroups(reply: ReplyWriter, groups: readonly ConsumerGroup[]): void {
+  reply.array(groups.length);
+  for (const group of groups) {
+    reply.map(6);
+    reply.bulk('name');
+    reply.bulk(group.name);
+    reply.bulk('consumers');
+    reply.integer(group.consumerCount);
+    reply.bulk('pending');
+    reply.integer(group.pendingCount);
+    reply.bulk('last-delivered-id');
+    reply.bulk(idText(group.state.lastId));
+    writeLag(reply, group);
+  }
+}
+
 const groupsRow: CommandSpec = {
   ...COMMON,
   name: 'xinfo|groups',
@@ -199,22 +209,24 @@ const groupsRow: CommandSpec = {
     const { argv, reply } = call;
     const stream = streamOf(call, argv[2]);
     if (!stream.exists) return reply.error(Errors.noKey);
-    const groups = groupsOf(stream);
-    reply.array(groups.length);
-    for (const group of groups) {
-      reply.map(6);
-      reply.bulk('name');
-      reply.bulk(group.name);
-      reply.bulk('consumers');
-      reply.integer(group.consumers.length);
-      reply.bulk('pending');
-      reply.integer(group.pendingCount);
-      reply.bulk('last-delivered-id');
-      reply.bulk(idText(group.state.lastId));
-      writeLag(reply, group);
-    }
+    replyTallied(call, groupsOf(stream), (groups) => writeGroups(reply, groups));
   },
 };
+
+function writeConsumers(reply: ReplyWriter, { consumers, tally }: ConsumerGroup, now: number): void {
+  reply.array(consumers.length);
+  for (const consumer of consumers) {
+    reply.map(4);
+    reply.bulk('name');
+    reply.bulk(consumer.name);
+    reply.bulk('pending');
+    reply.integer(tally.byConsumer.get(consumer.name) ?? 0);
+    reply.bulk('idle');
+    reply.integer(Math.max(0, now - consumer.seen));
+    reply.bulk('inactive');
+    reply.integer(consumer.active < 0 ? -1 : Math.max(0, now - consumer.active));
+  }
+}
 
 const consumersRow: CommandSpec = {
   ...COMMON,
@@ -229,22 +241,7 @@ const consumersRow: CommandSpec = {
     if (!stream.exists) return reply.error(Errors.noKey);
     const group = groupIn(stream, name);
     if (group === undefined) return reply.error(noGroupOf(key, name));
-    const counts = new Map<string | undefined, number>();
-    for (const { consumer } of group.pendingFrom(FIRST_ID))
-      counts.set(consumer, (counts.get(consumer) ?? 0) + 1);
-    const { consumers } = group;
-    reply.array(consumers.length);
-    for (const consumer of consumers) {
-      reply.map(4);
-      reply.bulk('name');
-      reply.bulk(consumer.name);
-      reply.bulk('pending');
-      reply.integer(counts.get(consumer.name) ?? 0);
-      reply.bulk('idle');
-      reply.integer(Math.max(0, now - consumer.seen));
-      reply.bulk('inactive');
-      reply.integer(consumer.active < 0 ? -1 : Math.max(0, now - consumer.active));
-    }
+    replyTallied(call, [group], ([own]) => writeConsumers(reply, own, now));
   },
 };
 

@@ -1,4 +1,4 @@
-import { entriesFor, FIRST_ID, STREAM } from '../../../storage/values/index.js';
+import { entriesFor, STREAM } from '../../../storage/values/index.js';
 import type { Reading, ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type ConsumerGroup,
@@ -17,7 +17,6 @@ import {
 } from '../../services/streams/index.js';
 import { type Call, countCopy, type Edit } from '../../services/table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
-import { leading } from '../collections/many-elements.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 import { type Found, writeStreams } from './xread.js';
 
@@ -46,14 +45,11 @@ export function seen(call: Call, group: ConsumerGroup, name: string, isActive: b
   return [group.consumerEdit({ name, seen: now, active: isActive ? now : (before?.active ?? -1) })];
 }
 
-function isClaimable({ now }: Call, group: ConsumerGroup, { id, time }: Pending, claim: number): boolean {
-  return now - time >= claim && group.stream.entry(id) !== undefined;
-}
-
 function hasClaimable(call: Call, key: string, name: string, claim: number): boolean {
   const group = groupOf(call, key, name);
   if (group === undefined) return false;
-  for (const one of group.pendingFrom(FIRST_ID)) if (isClaimable(call, group, one, claim)) return true;
+  for (const { id } of group.pendingWhere({ until: call.now - claim }))
+    if (group.stream.entry(id) !== undefined) return true;
   return false;
 }
 
@@ -62,12 +58,15 @@ function hasClaimable(call: Call, key: string, name: string, claim: number): boo
  * Without CLAIM it returns none.
  */
 function waiting(call: Call, group: ConsumerGroup, { claim, count }: ReadRequest): readonly Pending[] {
-  if (claim === undefined) return [];
-  function* claimable(idleMs: number): Iterable<Pending> {
-    for (const one of group.pendingFrom(FIRST_ID)) if (isClaimable(call, group, one, idleMs)) yield one;
+  const found: Pending[] = [];
+  if (claim === undefined) return found;
+  for (const one of group.pendingByAge(call.now - claim)) {
+    const payload = group.stream.entry(one.id);
+    if (payload === undefined) continue;
+    countCopy(group.stream.elements, payload.length);
+    if (found.push(one) >= count) break;
   }
-  const keep = ({ id }: Pending): void => countCopy(group.stream.elements, group.stream.entry(id)!.length);
-  return leading(claimable(claim), count, (a, b) => a.time - b.time, keep);
+  return found;
 }
 
 /**
@@ -122,14 +121,13 @@ function takeAgain(after: string): Take {
     const edits: Edit[] = [];
     const found: (readonly [id: string, payload: string | undefined])[] = [];
     const first = nextId(after);
-    for (const one of first === undefined ? [] : group.pendingFrom(first)) {
-      if (found.length >= count) break;
-      if (one.consumer !== consumer) continue;
+    for (const one of first === undefined ? [] : group.pendingWhere({ from: first, consumer })) {
       const payload = stream.entry(one.id);
       countCopy(stream.elements, payload?.length ?? 0);
       found.push([one.id, payload]);
       if (payload !== undefined)
         edits.push(group.delivery(one.id, { consumer, time: now, count: oneMore(one.count) }));
+      if (found.length >= count) break;
     }
     editStream(call, key, stream, [...edits, ...seen(call, group, consumer, false)]);
     return {

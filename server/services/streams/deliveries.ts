@@ -1,5 +1,6 @@
 import {
   behind,
+  type Counting,
   type Delivery,
   decodeDelivery,
   deliveryOfRun,
@@ -9,23 +10,25 @@ import {
   idIn,
   idsOfRun,
   isInRun,
+  isOlder,
+  LAST_ID,
   lastOfRun,
+  leaf,
   MOST_IN_RUN,
   ofGroup,
   ownName,
   PENDING,
+  type Pending,
+  type PendingFilter,
+  PendingRange,
   RUN,
   runFrom,
   STREAM,
-  sizeOfRun,
+  type StreamNode,
+  Tally,
 } from '../../../storage/values/index.js';
 import { ahead, type Call, type Edit, walk } from '../table/index.js';
 import type { Stream } from './stream.js';
-
-/** An entry that was delivered and has yet to be acknowledged. */
-export interface Pending extends Delivery {
-  readonly id: string;
-}
 
 /** This many elements of a range are read first, on their own, because most callers need no more. */
 const FIRST_ELEMENTS = 64;
@@ -47,10 +50,31 @@ export class PendingEntries {
   }
 
   get pendingCount(): number {
-    const { row } = this.stream;
-    let count = row.countBefore(behind(this.prefix)) - row.countBefore(this.prefix);
-    for (const [, payload] of this.elementsFrom(this.runPrefix, FIRST_ID)) count += sizeOfRun(payload);
-    return count;
+    return this.countUnder(this.prefix) + this.rangeOf(this.runPrefix).tally.count;
+  }
+
+  /** The number of pending entries, in all and by consumer. */
+  get tally(): Tally {
+    return new Tally().join(this.rangeOf(this.prefix).tally).join(this.rangeOf(this.runPrefix).tally);
+  }
+
+  /** The lowest and the highest pending id. The group must have pending entries. */
+  get pendingEnds(): readonly [first: string, last: string] {
+    const { row, elements } = this.stream;
+    const ids = [this.prefix, this.runPrefix].flatMap((prefix) => {
+      const [start, end] = [row.countBefore(prefix), row.countBefore(behind(prefix))];
+      if (start === end) return [];
+      const last = row.nameAt(end - 1)!;
+      return [idIn(row.nameAt(start)!), prefix === this.prefix ? idIn(last) : lastOfRun(elements.get(last)!)];
+    });
+    ids.sort();
+    return [ids[0], ids.at(-1)!];
+  }
+
+  /** Does in steps the counting that `tally`, `pendingCount` or a search would otherwise do at once. */
+  *prepare(): Counting {
+    yield* this.rangeOf(this.prefix).prepare();
+    yield* this.rangeOf(this.runPrefix).prepare();
   }
 
   pending(id: string): Pending | undefined {
@@ -72,23 +96,53 @@ export class PendingEntries {
   }
 
   /** Yields the pending entries in id order, starting at `id` inclusive. It reads them lazily. */
-  *pendingFrom(id: string): Generator<Pending> {
-    const runs = this.inRunsFrom(id);
-    let next = runs.next();
-    for (const [name, payload] of this.elementsFrom(this.prefix, id)) {
-      const own = idIn(name);
-      for (; !next.done && next.value.id < own; next = runs.next()) yield next.value;
-      yield { id: own, ...decodeDelivery(payload) };
-    }
-    for (; !next.done; next = runs.next()) yield next.value;
+  pendingFrom(id: string): Generator<Pending> {
+    return merged(this.singlesFrom(id), this.inRunsFrom(id), hasLowerId);
+  }
+
+  /** Yields the pending entries that match, in id order. It reads few of the others. */
+  pendingWhere({
+    from = FIRST_ID,
+    to = LAST_ID,
+    consumer,
+    until,
+  }: Partial<PendingFilter>): Generator<Pending> {
+    const filter = { from, to, consumer, until };
+    const inRuns = this.rangeOf(this.runPrefix).find(filter, this.runStart(from));
+    return merged(this.rangeOf(this.prefix).find(filter), inRuns, hasLowerId);
+  }
+
+  /** Yields the pending entries that were delivered up to `until`, in Unix ms, the longest idle first. */
+  pendingByAge(until: number): Generator<Pending> {
+    return merged(this.rangeOf(this.prefix).byAge(until), this.rangeOf(this.runPrefix).byAge(until), isOlder);
+  }
+
+  protected countUnder(prefix: string): number {
+    const { row } = this.stream;
+    return row.countBefore(behind(prefix)) - row.countBefore(prefix);
+  }
+
+  private rangeOf(prefix: string): PendingRange {
+    const { large } = this.stream.elements;
+    if (large !== undefined) return new PendingRange(large.tree.root, prefix);
+    const own = Array.from(this.elementsFrom(prefix, FIRST_ID), ([name, payload]) => ({ name, payload }));
+    return new PendingRange(leaf(own, 0) as StreamNode, prefix);
+  }
+
+  private *singlesFrom(id: string): Generator<Pending> {
+    for (const [name, payload] of this.elementsFrom(this.prefix, id))
+      yield { id: idIn(name), ...decodeDelivery(payload) };
+  }
+
+  /** Returns the id from which runs may hold `id` or later ones: the preceding run may extend that far. */
+  private runStart(id: string): string {
+    const { row } = this.stream;
+    const before = row.nameAt(row.countBefore(this.runPrefix + id) - 1);
+    return before?.startsWith(this.runPrefix) === true ? idIn(before) : id;
   }
 
   private *inRunsFrom(id: string): Generator<Pending> {
-    const { row } = this.stream;
-    // The preceding run of deliveries may extend to `id` or beyond.
-    const before = row.nameAt(row.countBefore(this.runPrefix + id) - 1);
-    const start = before?.startsWith(this.runPrefix) === true ? idIn(before) : id;
-    for (const [, payload] of this.elementsFrom(this.runPrefix, start)) {
+    for (const [, payload] of this.elementsFrom(this.runPrefix, this.runStart(id))) {
       if (lastOfRun(payload) < id) continue;
       const delivery = decodeDelivery(deliveryOfRun(payload));
       for (const one of idsOfRun(payload)) if (one >= id) yield { id: one, ...delivery };
@@ -125,6 +179,24 @@ export class PendingEntries {
     }
     return edits;
   }
+}
+
+/** Merges two sorted sequences. */
+function* merged(
+  some: Iterable<Pending>,
+  others: Iterator<Pending>,
+  precedes: (a: Pending, b: Pending) => boolean,
+): Generator<Pending> {
+  let next = others.next();
+  for (const one of some) {
+    for (; !next.done && precedes(next.value, one); next = others.next()) yield next.value;
+    yield one;
+  }
+  for (; !next.done; next = others.next()) yield next.value;
+}
+
+function hasLowerId(a: Pending, b: Pending): boolean {
+  return a.id < b.id;
 }
 
 /**

@@ -51,6 +51,10 @@ export class ConsumerGroup extends PendingEntries {
     );
   }
 
+  get consumerCount(): number {
+    return this.countUnder(this.consumerPrefix);
+  }
+
   consumer(name: string): Consumer | undefined {
     const payload = this.stream.elements.get(this.consumerPrefix + name);
     return payload === undefined ? undefined : consumerOf(name, payload);

@@ -8,6 +8,12 @@ interface Exchange<K, E extends K> {
   readonly come: readonly E[] | BTreeNode<K, E>;
 }
 
+/** A bounded cache of values that were computed from saved nodes. They outlast the nodes' eviction. */
+export interface Summaries {
+  get(key: string): unknown;
+  set(key: string, value: unknown, bytes: number, isOfLeaf: boolean): void;
+}
+
 /** Where saved nodes are read from. */
 export interface PageSource<K, E extends K> {
   /**
@@ -15,6 +21,7 @@ export interface PageSource<K, E extends K> {
    * refers to the same content.
    */
   readonly body: number;
+  readonly summaries: Summaries;
   /**
    * Reads the content of these unloaded nodes synchronously, and may evict other saved nodes. Throws
    * `UnreadablePage`.

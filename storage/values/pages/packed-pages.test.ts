@@ -16,6 +16,7 @@ const codec: PageCodec<Pick<Element, 'name' | 'hash'>, Element> = {
   format: IN_NAME_ORDER,
   out: new PageWriter(writers),
   body: 1,
+  summaries: new Map(),
   hasRoom: false,
   load() {},
   cachedLeaf: () => undefined,

@@ -1,0 +1,56 @@
+import type { Counting } from '../../../storage/values/index.js';
+import { type ConsumerGroup, groupIn, type Pending, Stream } from '../../services/streams/index.js';
+import { type Call, CollectionView, countCopy } from '../../services/table/index.js';
+
+/** A read counts about this many bytes of pending entries before it lets other clients run. */
+export const TALLY_SLICE = { bytes: 256 * 1024 };
+/** A reply that may list more pending entries is written at once, so that its memory is counted. */
+export const FEW_PENDING = 10_000;
+
+/**
+ * Has `write` reply with what it finds in the tallies of these groups. If many pending entries have to be
+ * counted first, as after a start, other clients are served meanwhile. So `write` may run later, and must use
+ * only the reply and the groups that it is given.
+ */
+export function replyTallied(
+  call: Call,
+  groups: readonly ConsumerGroup[],
+  write: (groups: readonly ConsumerGroup[]) => void,
+): void {
+  const large = groups.at(0)?.stream.elements.large;
+  if (large === undefined) return write(groups);
+  const counting = prepareAll(groups);
+  if (countSlice(counting)) return write(groups);
+  // The command's memory is no longer counted when the reply is written.
+  const later = new Stream(new CollectionView(large));
+  function* slices(): Generator<void> {
+    while (!countSlice(counting)) yield;
+    write(groups.map(({ name }) => groupIn(later, name)!));
+  }
+  if (call.replyLater?.(0, slices()) !== true) write(groups);
+}
+
+/** Returns the first `count` of a group's pending entries, and counts their memory. */
+export function firstOf({ stream }: ConsumerGroup, all: Iterable<Pending>, count: number): Pending[] {
+  const found: Pending[] = [];
+  if (count <= 0) return found;
+  for (const one of all) {
+    countCopy(stream.elements, one.id.length);
+    if (found.push(one) >= count) break;
+  }
+  return found;
+}
+
+function* prepareAll(groups: readonly ConsumerGroup[]): Counting {
+  for (const group of groups) yield* group.prepare();
+}
+
+/** Returns true if all is counted. */
+function countSlice(counting: Counting): boolean {
+  for (let room = TALLY_SLICE.bytes; room > 0; ) {
+    const step = counting.next();
+    if (step.done === true) return true;
+    room -= step.value;
+  }
+  return false;
+}

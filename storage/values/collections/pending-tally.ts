@@ -1,0 +1,312 @@
+// Finds a stream's pending entries by consumer and by age, from a *tally* of each node of the stream's tree.
+//
+// A tally follows from the content of its node, which never changes. So it is never updated, stored or sent:
+// it is right for every version, merge and folder, and a write does nothing for it. After a change only the
+// new nodes are counted.
+
+import { countWork } from '../work.js';
+import { deliveryOfRun, idsOfRun, lastOfRun, sizeOfRun } from './delivery-runs.js';
+import { MinHeap } from './min-heap.js';
+import {
+  behind,
+  type Delivery,
+  decodeDelivery,
+  FIRST_ID,
+  ID_BYTES,
+  idIn,
+  LAST_ID,
+  MISSED,
+  PENDING,
+  PRODUCED,
+  RUN,
+} from './stream-layout.js';
+import { type BTreeNode, childrenIn, isSaved, itemsOf, readAhead } from './tree-nodes.js';
+
+/** An entry that was delivered and has yet to be acknowledged. */
+export interface Pending extends Delivery {
+  readonly id: string;
+}
+
+/** A summary of some pending entries of one group. */
+export class Tally {
+  count = 0;
+  /** The earliest time of a delivery, in Unix ms. */
+  oldest = Number.POSITIVE_INFINITY;
+  /** The entries that were given back are counted under undefined. */
+  readonly byConsumer = new Map<string | undefined, number>();
+
+  add({ consumer, time }: Delivery, count: number): void {
+    const before = this.byConsumer.get(consumer);
+    this.byConsumer.set(before === undefined ? copyOf(consumer) : consumer, (before ?? 0) + count);
+    this.count += count;
+    this.oldest = Math.min(this.oldest, time);
+  }
+
+  join(other: Tally): this {
+    const { byConsumer } = this;
+    for (const [consumer, count] of other.byConsumer)
+      byConsumer.set(consumer, (byConsumer.get(consumer) ?? 0) + count);
+    this.count += other.count;
+    this.oldest = Math.min(this.oldest, other.oldest);
+    return this;
+  }
+}
+
+/** Which pending entries a search wants. Both ids are inclusive. */
+export interface PendingFilter {
+  readonly from: string;
+  readonly to: string;
+  /** Undefined matches all entries. */
+  readonly consumer?: string | undefined;
+  /** The latest time of delivery, in Unix ms. */
+  readonly until?: number | undefined;
+}
+
+interface Named {
+  readonly name: string;
+}
+
+interface Stored extends Named {
+  readonly payload: string;
+}
+
+export type StreamNode = BTreeNode<Named, Stored>;
+
+/** A node, and a name that sorts after all of its elements. */
+interface Subtree {
+  readonly node: StreamNode;
+  readonly end: string;
+}
+
+/** Work that may be interrupted. It yields the bytes of the elements that it has read meanwhile. */
+export type Counting<T = void> = Generator<number, T>;
+
+/** No element of a stream has a name from this one on. */
+const BEHIND_ALL = '\xff';
+/** The approximate bytes of memory of a cached tally, and of each of its consumers without the name. */
+const TALLY_BYTES = 500;
+const CONSUMER_BYTES = 60;
+
+/** The tallies of nodes without a page, by prefix. The key is the node's content, so they leave with it. */
+const ofUnsaved = new WeakMap<object, Map<string, Tally>>();
+
+/** One group's single deliveries, or its runs: the elements of a stream whose names begin with `prefix`. */
+export class PendingRange {
+  private readonly whole: Subtree;
+  private readonly end: string;
+  private readonly areRuns: boolean;
+
+  constructor(
+    root: StreamNode,
+    private readonly prefix: string,
+  ) {
+    this.whole = { node: root, end: BEHIND_ALL };
+    this.end = behind(prefix);
+    this.areRuns = prefix.startsWith(RUN);
+  }
+
+  get tally(): Tally {
+    return this.tallyOf(this.whole);
+  }
+
+  /** Counts the branches that have no tally yet. Afterwards the other methods read only a few pages. */
+  *prepare(): Counting {
+    if (this.known(this.whole.node) === undefined) yield* countAhead(this.whole, this.prefix, this.end);
+  }
+
+  /**
+   * Yields the entries that match, in id order, and skips the nodes whose tallies rule them out. `start` is
+   * the id in the name of the first element that may match: a run may begin before `filter.from`.
+   */
+  *find(filter: PendingFilter, start = filter.from): Generator<Pending> {
+    const tally = this.known(this.whole.node);
+    if (tally === undefined || mayMatch(tally, filter))
+      yield* this.search(this.whole, filter, this.prefix + start, `${this.prefix}${filter.to}\0`);
+  }
+
+  /**
+   * Returns whether it has found anything. It counts only the nodes that it has read in vain, so that the
+   * next search skips them. The others often change at once, because their entries are delivered again.
+   */
+  private *search(
+    subtree: Subtree,
+    filter: PendingFilter,
+    from: string,
+    end: string,
+  ): Generator<Pending, boolean> {
+    const { node } = subtree;
+    let isFound = false;
+    if (node.height === 0) {
+      for (const one of this.inLeaf(node, filter)) {
+        isFound = true;
+        yield one;
+      }
+    } else {
+      const children = childrenBetween(subtree, from, end);
+      for (let i = 0; i < children.length; i++) {
+        const tally = this.known(children[i].node);
+        if (tally === undefined) this.readAhead(children, i);
+        else if (!mayMatch(tally, filter)) continue;
+        if (yield* this.search(children[i], filter, from, end)) isFound = true;
+      }
+    }
+    // A branch at either end of the range changes with most writes, and its tally would be used only once.
+    if (!isFound && (node.height === 0 || isWithin(subtree, from, end))) this.tallyOf(subtree);
+    return isFound;
+  }
+
+  /** Yields the entries that were delivered up to `until`, the oldest first. Equal times go by id. */
+  *byAge(until: number): Generator<Pending> {
+    const filter = { from: FIRST_ID, to: LAST_ID, until };
+    // A subtree waits with a time and an id that none of its entries precedes.
+    const heap = new MinHeap<Pending | (Subtree & Pick<Pending, 'time' | 'id'>)>(isOlder);
+    const open = (subtree: Subtree): void => {
+      const { node } = subtree;
+      if (node.height === 0) for (const one of this.inLeaf(node, filter)) heap.push(one);
+      else for (const child of childrenBetween(subtree, this.prefix, this.end)) offer(child);
+    };
+    const offer = (subtree: Subtree): void => {
+      const { node } = subtree;
+      const isAtEnd = node.height > 0 && !isWithin(subtree, this.prefix, this.end);
+      const time = (isAtEnd ? this.known(node) : this.tallyOf(subtree))?.oldest;
+      if (time === undefined) return open(subtree);
+      if (time > until) return;
+      heap.push({ ...subtree, time, id: node.first.name < this.prefix ? FIRST_ID : idIn(node.first.name) });
+    };
+    offer(this.whole);
+    for (let next = heap.pop(); next !== undefined; next = heap.pop()) {
+      if ('node' in next) open(next);
+      else yield next;
+    }
+  }
+
+  /** Returns the subtree's tally, after counting its nodes that have none. */
+  *counted(subtree: Subtree): Counting<Tally> {
+    const { node } = subtree;
+    const known = this.known(node);
+    if (known !== undefined) return known;
+    const tally = new Tally();
+    if (node.height === 0) {
+      for (const { name, payload } of itemsOf(node)) {
+        if (!name.startsWith(this.prefix)) continue;
+        countWork();
+        tally.add(this.deliveryIn(payload), this.areRuns ? sizeOfRun(payload) : 1);
+      }
+    } else {
+      const children = childrenBetween(subtree, this.prefix, this.end);
+      for (let i = 0; i < children.length; i++) {
+        this.readAhead(children, i);
+        tally.join(this.known(children[i].node) ?? (yield* this.counted(children[i])));
+      }
+    }
+    this.keep(node, tally);
+    if (node.height === 0) yield node.weight;
+    return tally;
+  }
+
+  private tallyOf(subtree: Subtree): Tally {
+    const known = this.known(subtree.node);
+    if (known !== undefined) return known;
+    for (const counting = this.counted(subtree); ; ) {
+      const step = counting.next();
+      if (step.done === true) return step.value;
+    }
+  }
+
+  private *inLeaf(leaf: StreamNode, { from, to, consumer, until }: PendingFilter): Generator<Pending> {
+    for (const { name, payload } of itemsOf(leaf)) {
+      if (!name.startsWith(this.prefix) || !payload.endsWith(consumer ?? '')) continue;
+      if (this.areRuns && lastOfRun(payload) < from) continue;
+      const delivery = this.deliveryIn(payload);
+      if (consumer !== undefined && delivery.consumer !== consumer) continue;
+      if (until !== undefined && delivery.time > until) continue;
+      for (const id of this.areRuns ? idsOfRun(payload) : [idIn(name)])
+        if (id >= from && id <= to) yield { id, ...delivery };
+    }
+  }
+
+  private deliveryIn(payload: string): Delivery {
+    return decodeDelivery(this.areRuns ? deliveryOfRun(payload) : payload);
+  }
+
+  /** If the leaf at this index has to be read for its tally, reads the later such leaves with it. */
+  private readAhead(children: readonly Subtree[], at: number): void {
+    const isCold = ({ node }: Subtree): boolean =>
+      node.height === 0 && node.parts === undefined && this.known(node) === undefined;
+    if (!isCold(children[at])) return;
+    const cold = children.slice(at).flatMap((child) => (isCold(child) ? [child.node] : []));
+    readAhead(cold, 0, cold.length);
+  }
+
+  private known(node: StreamNode): Tally | undefined {
+    const { parts } = node;
+    const own = parts === undefined ? undefined : ofUnsaved.get(parts);
+    if (!isSaved(node)) return own?.get(this.prefix);
+    if (own !== undefined) {
+      ofUnsaved.delete(parts!);
+      for (const [prefix, tally] of own) this.keep(node, tally, prefix);
+    }
+    return node.home!.summaries.get(this.keyOf(node)) as Tally | undefined;
+  }
+
+  private keep(node: StreamNode, tally: Tally, prefix = this.prefix): void {
+    const { parts } = node;
+    if (isSaved(node)) {
+      let bytes = TALLY_BYTES + prefix.length;
+      for (const name of tally.byConsumer.keys()) bytes += CONSUMER_BYTES + (name?.length ?? 0);
+      node.home!.summaries.set(this.keyOf(node, prefix), tally, bytes, node.height === 0);
+    } else if (parts !== undefined)
+      ofUnsaved.set(parts, (ofUnsaved.get(parts) ?? new Map()).set(prefix, tally));
+  }
+
+  private keyOf({ home, page }: StreamNode, prefix = this.prefix): string {
+    return `${home!.body} ${page} ${prefix}`;
+  }
+}
+
+/** Counts the pending entries of all groups of a stream, so that no command has to count many. */
+export function* countPending(root: StreamNode): Counting {
+  const whole = { node: root, end: BEHIND_ALL };
+  yield* countAhead(whole, PENDING, MISSED);
+  yield* countAhead(whole, RUN, PRODUCED);
+}
+
+/** Gives a tally to each branch between the two names that holds only one group's deliveries or runs. */
+function* countAhead(subtree: Subtree, from: string, end: string): Counting {
+  const { node } = subtree;
+  if (node.height === 0) return;
+  const { name } = node.first;
+  const prefix = name.slice(0, -ID_BYTES);
+  if (name >= from && isWithin(subtree, prefix, behind(prefix)))
+    yield* new PendingRange(node, prefix).counted(subtree);
+  else if (node.height > 1)
+    for (const child of childrenBetween(subtree, from, end)) yield* countAhead(child, from, end);
+}
+
+/** Returns the children of a branch that may hold names from `from` up to, but excluding, `end`. */
+function childrenBetween(subtree: Subtree, from: string, end: string): Subtree[] {
+  const children = childrenIn(subtree.node);
+  const found: Subtree[] = [];
+  for (let i = 0, first = children.keyAt(0).name; i < children.length && first < end; i++) {
+    first = i + 1 < children.length ? children.keyAt(i + 1).name : subtree.end;
+    if (first > from) found.push({ node: children.at(i), end: first });
+  }
+  return found;
+}
+
+function isWithin(subtree: Subtree, from: string, end: string): boolean {
+  return subtree.node.first.name >= from && subtree.end <= end;
+}
+
+function mayMatch({ count, byConsumer, oldest }: Tally, { consumer, until }: PendingFilter): boolean {
+  return (consumer === undefined ? count > 0 : byConsumer.has(consumer)) && oldest <= (until ?? oldest);
+}
+
+export function isOlder(a: Pick<Pending, 'time' | 'id'>, b: Pick<Pending, 'time' | 'id'>): boolean {
+  return a.time === b.time ? a.id < b.id : a.time < b.time;
+}
+
+/** A name that was cut from a page would keep the whole page in memory. */
+function copyOf(name: string | undefined): string | undefined {
+  return name && Buffer.from(name, 'latin1').toString('latin1');
+}
