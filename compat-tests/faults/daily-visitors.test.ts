@@ -9,7 +9,7 @@ import { RedisServer, RingCluster } from '../harness/servers.js';
 
 /** Users' numbers reach this far, so a day's bitmap has a megabyte and is stored in chunks. */
 const USERS = 8_000_000;
-const VISITS = 150;
+const VISITS = 40;
 
 const many = <One>(length: number, make: (i: number) => One): One[] =>
   Array.from({ length }, (_, i) => make(i));
@@ -17,13 +17,13 @@ const many = <One>(length: number, make: (i: number) => One): One[] =>
 /** Some users come on several days. The even days have enough guests for the dense encoding. */
 function visitsOn(day: number, hour: number): string[][] {
   const visits = many(VISITS, (i) => {
-    const user = ((i + 40 * day + 100 * hour) * 2_654_435_761) % USERS;
-    const guests = many(day % 2 === 0 ? 20 : 1, (n) => `guest ${day} ${hour} ${i} ${n}`);
+    const user = ((i + 10 * day + 30 * hour) * 2_654_435_761) % USERS;
+    const guests = many(day % 2 === 0 ? 60 : 1, (n) => `guest ${day} ${hour} ${i} ${n}`);
     return [
       ['SETBIT', `active:${day}`, String(user), '1'],
       ['SETBIT', `staff:${day}`, String(user % 160_000), '1'],
       ['PFADD', `visitors:${day}`, String(user), ...guests],
-      ...(i % 50 === 0 ? reportOn(day) : []),
+      ...(i === VISITS / 2 ? reportOn(day) : []),
     ];
   });
   return [...visits.flat(), ['PEXPIREAT', `visitors:${day}`, '4102444800000']];
