@@ -1,7 +1,8 @@
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { KEEP_EXPIRY, ONE_KEY, type Value } from '../../services/table/index.js';
+import { KEEP_EXPIRY, ONE_KEY } from '../../services/table/index.js';
 import { ExpiryOption, writeUntil } from '../strings/expiry.js';
+import { isEqual } from '../strings/value-condition.js';
 import { isVersionText, versionText } from './dots.js';
 
 const BAD_VERSION = 'ERR invalid version, expected a version returned by KV.GET';
@@ -39,16 +40,12 @@ export const casCommand: ServerCommandSpec = {
     if (typeof expireAt === 'string') return reply.error(expireAt);
 
     const old = call.read(key);
-    if (old === undefined || !(byVersion ? isVersion(call, key, argv[3]) : isValue(old, argv[2])))
+    if (old === undefined || !(byVersion ? isVersion(call, key, argv[3]) : isEqual(old, argv[2])))
       return reply.integer(0);
     writeUntil(call, key, argv[at], expiry.keyword ? KEEP_EXPIRY : expireAt);
     reply.integer(1);
   },
 };
-
-function isValue({ payload }: Value, expected: string): boolean {
-  return payload === expected;
-}
 
 function isVersion(call: ServerCall, key: string, expected: string): boolean {
   return versionText(call.recordOf(key), call.server.writers) === expected;

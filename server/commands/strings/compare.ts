@@ -2,7 +2,7 @@ import { STRING } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
 import { digestOf } from './digest.js';
-import { holdsFor, valueCondition } from './value-condition.js';
+import { holdsFor, isEqual, valueCondition } from './value-condition.js';
 
 const NO_CONDITION = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';
 const NO_STRING = 'ERR Key should be of string type if conditions are specified';
@@ -17,7 +17,7 @@ function delex(call: Call): void {
   if (old.type !== STRING) return reply.error(NO_STRING);
   const condition = valueCondition(word);
   if (condition === undefined) return reply.error(NO_CONDITION);
-  const holds = holdsFor(condition, expected, old.payload);
+  const holds = holdsFor(condition, expected, old);
   if (typeof holds === 'string') return reply.error(holds);
   reply.integer(holds && call.remove(key) ? 1 : 0);
 }
@@ -41,7 +41,7 @@ export const compareCommands: readonly CommandSpec[] = [
     syntax: 'DELIFEQ key value',
     run(call) {
       const [, key, expected] = call.argv;
-      call.reply.integer(call.read(key)?.payload === expected && call.remove(key) ? 1 : 0);
+      call.reply.integer(isEqual(call.read(key), expected) && call.remove(key) ? 1 : 0);
     },
   },
   {

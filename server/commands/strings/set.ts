@@ -66,7 +66,7 @@ function takeOption(options: SetOptions, argv: readonly string[], i: number): nu
 function isToBeSet(call: Call, { presence, condition, expected }: SetOptions): boolean | string {
   const key = call.argv[1];
   if (presence !== undefined && call.exists(key) !== (presence === 'XX')) return false;
-  return condition === undefined || holdsFor(condition, expected, call.read(key)?.payload);
+  return condition === undefined || holdsFor(condition, expected, call.read(key));
 }
 
 const setWithOptions: Handler = (call) => {

@@ -1,3 +1,4 @@
+import { textIn, type Value } from '../../services/table/index.js';
 import { digestOf } from './digest.js';
 
 const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
@@ -13,6 +14,11 @@ export function valueCondition(word: string): ValueCondition | undefined {
   return CONDITIONS.find((one) => one === wanted);
 }
 
+/** Compares the lengths first, because a long string has to be put together from its chunks. */
+export function isEqual(value: Value | undefined, expected: string): boolean {
+  return textIn(value).length === expected.length && value?.payload === expected;
+}
+
 /**
  * Returns whether the condition holds, or an error line if the digest has the wrong length. `value` is
  * undefined for a missing key, which equals nothing.
@@ -20,11 +26,11 @@ export function valueCondition(word: string): ValueCondition | undefined {
 export function holdsFor(
   condition: ValueCondition,
   expected: string,
-  value: string | undefined,
+  value: Value | undefined,
 ): boolean | string {
   const wantsEqual = condition === 'IFEQ' || condition === 'IFDEQ';
   if (value === undefined) return !wantsEqual;
-  if (condition === 'IFEQ' || condition === 'IFNE') return (value === expected) === wantsEqual;
+  if (condition === 'IFEQ' || condition === 'IFNE') return isEqual(value, expected) === wantsEqual;
   if (expected.length !== 16) return 'ERR must be exactly 16 hexadecimal characters';
-  return (digestOf(value) === expected.toLowerCase()) === wantsEqual;
+  return (digestOf(value.payload) === expected.toLowerCase()) === wantsEqual;
 }
