@@ -1,5 +1,5 @@
 import { MISSED, ofGroup } from '../../../storage/values/index.js';
-import { groupsOf, type Stream } from '../../services/streams/index.js';
+import { type ConsumerGroup, groupsOf, type Stream } from '../../services/streams/index.js';
 import type { Edit } from '../../services/table/index.js';
 
 /**
@@ -18,12 +18,12 @@ export function parseReferences(text: string): References | undefined {
  * Returns true if any consumer group has yet to deliver the entry, or has it pending. The pending list of the
  * group `except` is ignored, because the current command acknowledges the entry there.
  */
-export function isAwaited(stream: Stream, id: string, except?: string): boolean {
-  return groupsOf(stream).some(
+export function isAwaited(groups: readonly ConsumerGroup[], id: string, except?: string): boolean {
+  return groups.some(
     (group) =>
       id > group.state.lastId ||
       (group.name !== except && group.pending(id) !== undefined) ||
-      stream.elements.has(ofGroup(MISSED, group.name) + id),
+      group.stream.elements.has(ofGroup(MISSED, group.name) + id),
   );
 }
 

@@ -1,7 +1,9 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import {
+  type ConsumerGroup,
   type Entry,
+  groupsOf,
   INVALID_ID,
   inWholeNodes,
   type NodeLimits,
@@ -194,9 +196,10 @@ export function trimmed(
 ): readonly string[] {
   if (trim === undefined || count === 0) return [];
   if (trim.references === 'acked') {
-    const found = acknowledged(trim, stream, count);
+    const groups = groupsOf(stream);
+    const found = acknowledged(trim, stream, groups, count);
     // If no consumer group needs the new entry, it can be trimmed too.
-    const goesToo = found.length < count && added !== undefined && !isAwaited(stream, added);
+    const goesToo = found.length < count && added !== undefined && !isAwaited(groups, added);
     return goesToo && (trim.minId === undefined || added < trim.minId) ? [...found, added] : found;
   }
   const ids = stream.slice(0, Math.min(count, stream.length)).map(([id]: Entry) => id);
@@ -205,13 +208,22 @@ export function trimmed(
 
 /**
  * Returns the IDs of up to `count` of the oldest entries that no consumer group still needs. It skips needed
- * entries, and stops at `minId`.
+ * entries, and stops at `minId`, or where a group has stopped reading.
  */
-function acknowledged({ minId }: Trim, stream: Stream, count: number): readonly string[] {
+function acknowledged(
+  { minId }: Trim,
+  stream: Stream,
+  groups: readonly ConsumerGroup[],
+  count: number,
+): readonly string[] {
+  const end = groups.reduce(
+    (least, { state }) => Math.min(least, stream.countBefore(`${state.lastId}\0`)),
+    stream.length,
+  );
   const found: string[] = [];
-  for (const [id] of stream.walk(0, stream.length)) {
+  for (const [id] of stream.walk(0, end)) {
     if (found.length === count || (minId !== undefined && id >= minId)) return found;
-    if (isAwaited(stream, id)) continue;
+    if (isAwaited(groups, id)) continue;
     countCopy(stream.elements, id.length);
     found.push(id);
   }

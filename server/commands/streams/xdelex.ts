@@ -4,6 +4,7 @@ import {
   type ConsumerGroup,
   editStream,
   groupIn,
+  groupsOf,
   INVALID_ID,
   parseId,
   streamOf,
@@ -57,6 +58,7 @@ function deleteEntries(call: Call, words: readonly string[], groupName?: string)
   const isNowhere = !stream.exists || (groupName !== undefined && group === undefined);
   const ids = isNowhere ? [] : texts.map((text) => parseId(text));
   if (ids.includes(undefined)) return reply.error(INVALID_ID);
+  const groups = references === 'acked' ? groupsOf(stream) : [];
   const seen = new Set<string>();
   const gone: string[] = [];
   const edits: Edit[] = [];
@@ -64,10 +66,10 @@ function deleteEntries(call: Call, words: readonly string[], groupName?: string)
     const isThere = !seen.has(id) && has(id, group);
     seen.add(id);
     // A consumer group may still need an ID whose entry has been deleted, or has not been added yet.
-    if (!isThere && group === undefined && references === 'acked' && isAwaited(stream, id)) return KEPT;
+    if (!isThere && group === undefined && references === 'acked' && isAwaited(groups, id)) return KEPT;
     if (!isThere) return ABSENT;
     if (group !== undefined) edits.push(group.done(id));
-    if (references === 'acked' && isAwaited(stream, id, group?.name)) return KEPT;
+    if (references === 'acked' && isAwaited(groups, id, group?.name)) return KEPT;
     if (stream.entry(id) !== undefined) gone.push(id);
     return DELETED;
   });

@@ -175,7 +175,7 @@ const streamRow: CommandSpec = {
     }
     writeStreamFacts(reply, stream, 3);
     reply.bulk('groups');
-    reply.integer(groupsOf(stream).length);
+    reply.integer(stream.groupCount);
     reply.bulk('first-entry');
     writeOrNull(reply, stream.slice(0, 1)[0]);
     reply.bulk('last-entry');

@@ -1,4 +1,5 @@
 import {
+  behind,
   decodeEntry,
   decodeFacts,
   ENTRY,
@@ -6,6 +7,7 @@ import {
   endOfEntries,
   FACTS,
   FIRST_ID,
+  GROUP,
   idIn,
   lastIdIn,
   type Row,
@@ -49,6 +51,10 @@ export class Stream {
   /** The number of entries ever added, including deleted and trimmed ones. */
   get added(): number {
     return this.length + this.facts.removed;
+  }
+
+  get groupCount(): number {
+    return this.row.countBefore(behind(GROUP)) - this.row.countBefore(GROUP);
   }
 
   /** The first entry of a large stream, as an object that later versions of the stream share. */
