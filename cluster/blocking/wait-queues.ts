@@ -120,9 +120,15 @@ class Queue {
     readonly slot: number,
   ) {}
 
-  add(place: Place): void {
+  /** Adds the place, instead of `before` if the client has one already. */
+  add(place: Place, before?: Place): void {
+    // Waiting clients queue again now and then. They stay where they are, or each would cause a sort.
+    const stays = before?.ticket === place.ticket;
+    if (stays) this.uncount(before);
+    else if (before !== undefined) this.delete(before);
     this.places.set(nameOf(place), place);
     this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + place.most);
+    if (stays) return;
     // A client that queues again, as after a change of coordinator, keeps its old ticket (its number in the
     // order of arrival), so the queue needs sorting.
     if (place.ticket < this.lastTicket) this.isSorted = false;
@@ -131,6 +137,10 @@ class Queue {
 
   delete(place: Place): void {
     this.places.delete(nameOf(place));
+    this.uncount(place);
+  }
+
+  private uncount(place: Place): void {
     const others = this.waiting.get(place.of)! - place.most;
     if (others > 0) this.waiting.set(place.of, others);
     else this.waiting.delete(place.of);
@@ -197,7 +207,7 @@ export class WaitQueues {
       if (this.queues.size === 1) this.host.watch(true);
     }
     const before = queue.places.get(nameOf(waiter));
-    if (before !== undefined) this.remove(before);
+    if (before !== undefined) this.placesOf.get(nameOf(waiter))!.delete(before);
     const { peer, id } = waiter;
     const { type, of = '' } = key;
     const place = {
@@ -211,7 +221,7 @@ export class WaitQueues {
       calledAt: 0,
       wasCalled: false,
     };
-    queue.add(place);
+    queue.add(place, before);
     const places = this.placesOf.get(nameOf(waiter));
     if (places === undefined) this.placesOf.set(nameOf(waiter), new Set([place]));
     else places.add(place);
@@ -348,11 +358,6 @@ export class WaitQueues {
     if (queue.places.size > 0) return this.plan(queue);
     this.queues.delete(queue.name);
     if (this.queues.size === 0) this.host.watch(false);
-  }
-
-  private remove(place: Place): void {
-    place.queue.delete(place);
-    this.placesOf.get(nameOf(place))!.delete(place);
   }
 
   private nextTicket(): number {
