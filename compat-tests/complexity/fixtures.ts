@@ -1,0 +1,59 @@
+interface Fixture {
+  /** The commands that fill it, in the notation of `cases.ts`. */
+  readonly fill: string;
+  /** A small write before each trial, so that nothing that a read has cached can hide its cost. */
+  readonly touch?: string;
+  /** Each command of the fill comes from a client of its own. */
+  readonly isOfOthers?: true;
+}
+
+const entries = (key: string): string => `<XADD =${key} #-0 f v;>`;
+const touchStream = (key: string): string => `XADD =${key} * f v`;
+
+/** The data of the trials. Each grows in one way. */
+export const FIXTURES: Readonly<Record<string, Fixture>> = {
+  /** The larger size of `text` goes into chunks when it is edited, and that of `long` when it is set. */
+  text: { fill: 'SET =text $TEXT', touch: 'APPEND =text x' },
+  long: { fill: 'SET =long $LONG', touch: 'APPEND =long x' },
+  whole: { fill: 'SET =whole $TEXT', touch: 'SET =whole $TEXT' },
+  zeros: { fill: 'SET =zeros $ZEROS' },
+  words: { fill: 'SET =words $WORDS' },
+  hash: { fill: 'HSET =hash <e# #>', touch: 'HINCRBY =hash e1 1' },
+  timed: { fill: 'HSETEX =timed EX 90000 FIELDS $N <e# #>', touch: 'HINCRBY =timed e1 1' },
+  /** One long value beside short ones. */
+  wide: { fill: 'HSET =wide e1 1 e2 2 body $TEXT', touch: 'HINCRBY =wide e1 1' },
+  list: { fill: 'RPUSH =list <e#>', touch: 'RPUSH =list last' },
+  set: { fill: 'SADD =set <e#>', touch: 'SADD =set other; SREM =set other' },
+  numbers: { fill: 'SADD =numbers <#>', touch: 'SADD =numbers 0; SREM =numbers 0' },
+  few: { fill: 'SADD =few e1 e2 e3 none' },
+  ranks: { fill: 'ZADD =ranks <# e#>', touch: 'ZINCRBY =ranks 0.0001 e1' },
+  ties: { fill: 'ZADD =ties <0 e#>', touch: 'ZADD =ties 0 other; ZREM =ties other' },
+  /** A crowd, and far from it `home` and `shop`. */
+  places: {
+    fill: 'GEOADD =places <13.# 52.# e#> 20 40 home 20.001 40 shop',
+    touch: 'GEOADD =places 1 1 other; ZREM =places other',
+  },
+  log: { fill: `${entries('log')} XGROUP CREATE =log team 0`, touch: touchStream('log') },
+  /** All entries are pending for `ann`, and none for `bob`. */
+  tasks: {
+    fill: `${entries('tasks')} XGROUP CREATE =tasks team 0; XGROUP CREATECONSUMER =tasks team bob;
+      XREADGROUP GROUP team ann STREAMS =tasks >`,
+    touch: touchStream('tasks'),
+  },
+  consumers: {
+    fill: 'XGROUP CREATE =consumers team 0 MKSTREAM; <XGROUP CREATECONSUMER =consumers team e#;>',
+    touch: touchStream('consumers'),
+  },
+  groups: { fill: '<XGROUP CREATE =groups e# 0 MKSTREAM;>', touch: touchStream('groups') },
+  producers: { fill: '<XADD =producers IDMP e# first * f v;>' },
+  sketch: { fill: 'PFADD =sketch <e#>' },
+  doc: { fill: 'JSON.SET =doc $ $OBJECT; JSON.ARRAPPEND =doc $.all <#>', touch: 'JSON.TOGGLE =doc $.b' },
+  filter: { fill: 'BF.RESERVE =filter 0.01 $CAPACITY; BF.MADD =filter <e#>' },
+  keys: { fill: 'MSETEX $N <=keys# #> EX 90000', touch: 'SET =keys1 1' },
+  indexed: {
+    fill: 'FT._CREATEIFNX index PREFIX 1 =indexed SCHEMA e1 NUMERIC; HSET =indexed <e# #>',
+    touch: 'HINCRBY =indexed e1 1',
+  },
+  waiters: { fill: '<BLPOP =waiters 0;>', isOfOthers: true },
+  channels: { fill: 'HELLO 3; <SUBSCRIBE e#; SSUBSCRIBE e#;>' },
+};
