@@ -77,5 +77,5 @@ it("a snapshot's failure comes in place of its length", async () => {
   await follower.command('JSON.SET', 'document', '$', '1');
   onTestFinished(async () => void (await follower.command('DEL', 'document')));
   const [replica, tool] = [ask(follower, 'PSYNC ? -1'), ask(follower, 'SYNC')];
-  await until(() => /\n-ERR .*add json to/.test(replica.text) && tool.text.includes('document'));
+  await until(() => /^-ERR .*add json to/m.test(replica.text) && tool.text.includes('document'));
 });
