@@ -97,12 +97,13 @@ describe.each([1, 3])('on %i nodes, a flush is as in Redis', (count) => {
     await expectSameOnEachNode();
   });
 
-  it.runIf(count === 1)('behind a SWAPDB', async () => {
-    const flushes = script(`call('flushdb') return call('incr', 'n')`);
-    await expectSame(multi('SET b 0; SWAPDB 0 1; SET b 1; GET kept; SWAPDB 0 x; INCR b'), 0);
-    await expectSame([...lines('MULTI; SET b 0; SWAPDB 0 1'), ...flushes, ['EXEC']], 0);
-    await expectSame(multi('SWAPDB 0 1; FLUSHDB'), 0);
-  });
+  if (count === 1)
+    it('behind a SWAPDB', async () => {
+      const flushes = script(`call('flushdb') return call('incr', 'n')`);
+      await expectSame(multi('SET b 0; SWAPDB 0 1; SET b 1; GET kept; SWAPDB 0 x; INCR b'), 0);
+      await expectSame([...lines('MULTI; SET b 0; SWAPDB 0 1'), ...flushes, ['EXEC']], 0);
+      await expectSame(multi('SWAPDB 0 1; FLUSHDB'), 0);
+    });
 
   it('after a restart, with the pages that a moved value took along', async () => {
     await expectSame(CASES['large values that leave before it'], 1);

@@ -22,6 +22,10 @@ function cluster(seed = 1): [SimWorld, ...SimNode[]] {
   return [world, ...world.replicasOf(KEY)];
 }
 
+/** The slot's only other internal key is its chain key. */
+const replyLogsOf = ({ instance }: SimNode): number =>
+  instance!.assembly.records.counts.slot(INTERNAL_DB, slotOf(KEY)) - 1;
+
 /** `meanwhile` is called each ms. */
 function pipeline(
   world: SimWorld,
@@ -93,12 +97,12 @@ describe('scripts that follow each other on one connection and slot', () => {
     world.form();
     expect(repair(world, away)).toEqual([]);
     expect(differingSlots(world)).toEqual([]);
-    expect(away.instance!.assembly.records.trees.isEmpty(INTERNAL_DB, slotOf(KEY))).toBe(false);
+    expect(replyLogsOf(away)).toBe(1);
   });
 
   it('need no reply log if each is sent singly to the leader', () => {
     const [world, leader] = cluster();
     for (const add of adds(3)) pipeline(world, leader, [add]);
-    expect(leader.instance!.assembly.records.trees.isEmpty(INTERNAL_DB, slotOf(KEY))).toBe(true);
+    expect(replyLogsOf(leader)).toBe(0);
   });
 });
