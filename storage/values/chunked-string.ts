@@ -1,6 +1,6 @@
 import { textBuffer } from './bytes/text-buffer.js';
-import type { Difference } from './collections/element.js';
-import { elementOf, LargeElements } from './collections/large-elements.js';
+import { type Difference, Element } from './collections/element.js';
+import { LargeElements } from './collections/large-elements.js';
 import { lazyDifferences } from './collections/lazy-differences.js';
 import type { Dot } from './context.js';
 import { dropBuffer } from './spare-buffers.js';
@@ -18,6 +18,8 @@ export const CHUNKS = {
   abovePadding: 64 * 1024,
   /** So is a shorter one of more bytes than this when a write keeps most of it, as `SETBIT` does. */
   aboveKept: 8192,
+  /** A value of named elements is paged above this many bytes, because most writes change few elements. */
+  elementsAbove: 1024,
   /**
    * Each item changes about ten scattered bits of a Bloom filter, so its chunks are small and begin early.
    */
@@ -59,7 +61,7 @@ export class ChunkedString {
   ) {}
 
   static of(text: string, dot: Dot, type: TextType = STRING): ChunkedString {
-    const empty = LargeElements.inOrder([element(nameOf(LENGTH, 0), '', dot)], true);
+    const empty = LargeElements.inOrder([chunkElement(nameOf(LENGTH, 0), '', dot)], true);
     return new ChunkedString(empty, type).patched([[0, text]], text.length, dot);
   }
 
@@ -223,11 +225,11 @@ function numberIn(name: string): number {
   return number;
 }
 
-function element(name: string, payload: string, { writer, hlc }: Dot): NonNullable<Difference['element']> {
-  return elementOf(name, true, { writer, hlc, type: STRING, expireAt: 0, payload });
+export function chunkElement(name: string, payload: string, { writer, hlc }: Dot): Element {
+  return new Element(name, 0, writer, hlc, STRING, 0, payload);
 }
 
 function written(kind: number, number: number, payload: string, dot: Dot): Difference {
   const name = nameOf(kind, number);
-  return { name, element: element(name, payload, dot) };
+  return { name, element: chunkElement(name, payload, dot) };
 }

@@ -1,0 +1,102 @@
+// The stored form of a kind whose value is a collection of named elements.
+
+import { ChunkedString, chunkElement } from './chunked-string.js';
+import type { Difference } from './collections/element.js';
+import { LargeElements } from './collections/large-elements.js';
+import type { Dot } from './context.js';
+import { copyOf } from './string-list.js';
+import type { TextType } from './version-type.js';
+
+export interface NamedElement {
+  readonly name: string;
+  readonly payload: string;
+}
+
+/** The bytes of an element's kind and dot in an encoded collection, which the string leaves out. */
+const DOT_BYTES = 11;
+
+/**
+ * Returns an element's bytes in the string, where the elements follow each other in the order of their names.
+ * A length has seven bits in each byte, the lowest first. Frozen:
+ *
+ *     length, name | length, payload
+ */
+export function elementText({ name, payload }: NamedElement): string {
+  return lengthText(name.length) + name + lengthText(payload.length) + payload;
+}
+
+function lengthText(length: number): string {
+  if (length <= 0x7f) return String.fromCharCode(length);
+  return String.fromCharCode((length & 0x7f) | 0x80) + lengthText(length >>> 7);
+}
+
+export function elementsInText(text: string): NamedElement[] {
+  let at = 0;
+  const next = (): string => {
+    let length = 0;
+    for (let scale = 1, byte = 0x80; byte > 0x7f; scale *= 0x80) {
+      byte = text.charCodeAt(at++) || 0;
+      length += (byte & 0x7f) * scale;
+    }
+    at += length;
+    return text.slice(at - length, at);
+  };
+  const elements: NamedElement[] = [];
+  while (at < text.length) elements.push({ name: next(), payload: next() });
+  return elements;
+}
+
+/**
+ * A long string whose chunks are its named elements, instead of pieces of a fixed size. So an element that is
+ * added, removed or resized moves no other chunk. In return the tree knows no offsets, and a string of this
+ * form cannot be patched.
+ */
+export class ElementString extends ChunkedString {
+  static override of(text: string, dot: Dot, type: TextType): ElementString {
+    const all = elementsInText(text).map(({ name, payload }) => chunkElement(copyOf(name), copyOf(payload), dot));
+    return new ElementString(LargeElements.sorting(all, true), type);
+  }
+
+  static lengthOf({ bytes, size }: LargeElements): number {
+    return bytes - DOT_BYTES * size;
+  }
+
+  override get length(): number {
+    return ElementString.lengthOf(this.elements);
+  }
+
+  /** Reads all elements up to `end`. */
+  override slice(start: number, end: number): string {
+    const parts: string[] = [];
+    let at = 0;
+    for (const element of this.elements.tree) {
+      if (at >= end) break;
+      const text = elementText(element);
+      if (at + text.length > start) parts.push(text.slice(Math.max(0, start - at), end - at));
+      at += text.length;
+    }
+    return parts.join('');
+  }
+
+  override copyTo(out: Buffer, start: number, end: number): void {
+    out.latin1Write(this.slice(start, end));
+  }
+
+  override patched(): never {
+    throw new Error('a string of named elements has no offsets');
+  }
+
+  override replacedBy(text: string, dot: Dot): ElementString {
+    const gone = new Set(this.elements.keys());
+    const differences: Difference[] = [];
+    for (const { name, payload } of elementsInText(text))
+      if (!gone.delete(name) || this.elements.get(name)!.payload !== payload)
+        differences.push({ name, element: chunkElement(copyOf(name), copyOf(payload), dot) });
+    for (const name of gone) differences.push({ name, element: undefined });
+    return new ElementString(this.elements.withDifferences(differences), this.type);
+  }
+
+  override writtenAs(): ElementString {
+    return new ElementString(this.elements.copy(), this.type);
+  }
+}
