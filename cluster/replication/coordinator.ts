@@ -280,7 +280,19 @@ export class Coordinator extends Versioning {
     request.run(operation);
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.obtain === null) this.ran(operation);
+    else if (operation.suspension === null) this.fetchAdded(operation);
     else this.goOnLater(operation, operation.obtain);
+  }
+
+  /**
+   * Fetches the keys that a run has added without their records, and runs it again. Quorum reads of its other
+   * keys are repeated, so that all records are of about one moment.
+   */
+  private fetchAdded(operation: Operation): void {
+    operation.obtain = null;
+    operation.pending = 1;
+    for (const [i, { entry }] of operation.places.entries()) if (entry === undefined) this.fetchKey(operation, i);
+    this.fetched(operation);
   }
 
   /** Lets a suspended run go on. When it has finished, the operation passes the final checks again. */

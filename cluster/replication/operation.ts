@@ -269,8 +269,8 @@ export class Operation implements LoadWaiter, ReadOwner {
    */
   mayWait = false;
   /**
-   * Set if the last run was suspended, or lacked something in a register. It completes the run or waits for
-   * what was lacking, and then calls `done`. Null otherwise.
+   * Set if the last run was suspended, or lacked something. It completes the run or waits for what was
+   * lacking, and then calls `done`. Null otherwise. Outside a register a run may lack only added keys.
    */
   obtain: NotAtHand['obtain'] | null = null;
   /**

@@ -2,12 +2,7 @@
 
 import { slotOf } from '../../../cluster/ring/index.js';
 import { hasSlotSteps } from '../../../cluster/rpc/index.js';
-import {
-  type CommandCall,
-  type CommandRun,
-  type Executor,
-  promoteInSlot,
-} from '../../execution/exec/index.js';
+import { type CommandCall, type Executor, promoteInSlot } from '../../execution/exec/index.js';
 import { countedKeys } from '../../services/table/index.js';
 import type { Hold, PendingSlots } from './pending-slots.js';
 import type { PipelineEntry } from './pipeline-entry.js';
@@ -24,7 +19,7 @@ export function mayOverlap(entry: PipelineEntry, slots: PendingSlots, executor: 
   const slot = slotForSteps(call);
   entry.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
   if (slots.size === 0) return true;
-  if (row.reaches && mayTouchAnything(call.command)) return false;
+  if (mayTouchAnything(call)) return false;
   const hold = holdOf(entry);
   const isInOrder = !call.isWrite && waitsForReads(call, slots, executor);
   if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold, isInOrder);
@@ -49,18 +44,20 @@ export function mayReadSlots(call: CommandCall, slots: ReadonlySet<number> | nul
   const { row, argv, db } = call.command;
   if (row.spec.flags.includes('blocking'))
     return row.keysOf(argv, db).some(({ key }) => slots?.has(slotOf(key)) ?? true);
-  if (slots === null || row.alone || row.isScript) return true;
+  if (slots === null || row.alone || row.isScript || call.followsLinks) return true;
   for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
   return false;
 }
 
 /**
- * Whether a script or SORT must be assumed to touch keys in any slot, so that no later command of its
- * connection may overtake it. Returns false only for a script with declared keys in a sharded cluster. There
- * only a plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
+ * Whether the call must be assumed to touch keys in any slot, so that no later command of its connection may
+ * overtake it. In a sharded cluster, links and a script with declared keys stay in their slot. There only a
+ * plain read-only script can reach other slots, and it need not hold back reads (see `Hold`).
  */
-export function mayTouchAnything({ argv, row, server }: CommandRun): boolean {
-  if (!row.isScript || countedKeys(2, argv).length === 0) return true;
+export function mayTouchAnything({ command, followsLinks }: CommandCall): boolean {
+  const { argv, row, server } = command;
+  if (!row.reaches && !followsLinks) return false;
+  if (row.reaches && (!row.isScript || countedKeys(2, argv).length === 0)) return true;
   return server.topology()?.allowsCrossSlot ?? true;
 }
 

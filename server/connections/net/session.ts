@@ -281,7 +281,8 @@ export class Session implements Pipeline, Applicant, Reader {
 
   ran(entry: PipelineEntry): void {
     if (!this.slots.remove(entry)) return;
-    if (entry === this.alone && entry.call.command.row.reaches) this.alone = null;
+    const { command, followsLinks } = entry.call;
+    if (entry === this.alone && (command.row.reaches || followsLinks)) this.alone = null;
     this.host.wake(this);
   }
 
@@ -512,7 +513,7 @@ export class Session implements Pipeline, Applicant, Reader {
     if ((!call.done || this.weight.isLarge) && countsForAdmission(command))
       admission.reserve(this, entry, this.weight);
     if (call.hasRun || asStep) return;
-    if (command.row.reaches && mayTouchAnything(command)) this.alone = entry;
+    if (mayTouchAnything(call)) this.alone = entry;
     this.slots.add(entry, holdOf(entry));
   }
 

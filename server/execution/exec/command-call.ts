@@ -1,4 +1,9 @@
-import type { Coordinator, Operation, WriteOrder } from '../../../cluster/replication/index.js';
+import {
+  type Coordinator,
+  NotAtHand,
+  type Operation,
+  type WriteOrder,
+} from '../../../cluster/replication/index.js';
 import { ClusterLevel, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
@@ -18,7 +23,7 @@ import { CommandRun } from './command-run.js';
 import { restsOnExpiry } from './expired-read.js';
 import { HELD, type HeldValue, heldValue, isWorthHolding, nameOf, valueToHold } from './held-value.js';
 import { Routable } from './routable.js';
-import { runHandler } from './run-handler.js';
+import { type HandlerEnd, runHandler } from './run-handler.js';
 import { modeToForward, takeUses } from './tracked-calls.js';
 import type { OwnCall } from './whole.js';
 import { NEEDS_MEMORY, WorkingSet } from './working-set.js';
@@ -68,12 +73,13 @@ export function callOf(command: CommandRun): CommandCall {
  * and finishes. Calls are reused, and each use begins with `init`.
  */
 export class CommandCall extends Routable implements OwnCall {
-  readonly isCommand = true;
   readonly command: CommandRun;
   /** For a tracking client in a cluster: `tracked` on its own node, `traceMode` wherever the call runs. */
   tracked: TrackedRequest | undefined;
   traceMode: TraceMode | undefined;
   overwrites = false;
+  /** True if the command may add keys that its values link to. */
+  followsLinks = false;
   owner!: CallOwner;
   /** True once the command has taken effect, or has finished without any. Its reply may still be pending. */
   hasRun = false;
@@ -119,6 +125,7 @@ export class CommandCall extends Routable implements OwnCall {
     this.owner = owner;
     this.tracked = this.uses = undefined;
     this.overwrites = row.overwrites?.(argv) === true;
+    this.followsLinks = row.followsLinks(argv);
     this.takeSettings(client);
     this.hasRun = false;
     this.done = false;
@@ -189,6 +196,10 @@ export class CommandCall extends Routable implements OwnCall {
     this.isJoint = false;
   }
 
+  get isCommand(): boolean {
+    return !this.followsLinks;
+  }
+
   get workingSet(): WorkingSet {
     this.ownWorkingSet ??= new WorkingSet(this.server);
     return this.ownWorkingSet;
@@ -217,7 +228,8 @@ export class CommandCall extends Routable implements OwnCall {
   }
 
   get outgrowsStep(): boolean {
-    if (!this.isPlainRead || this.keys.count !== 1 || this.step === undefined) return false;
+    if (!this.isPlainRead || this.step === undefined) return false;
+    if (this.keys.count !== 1 && !this.followsLinks) return false;
     return this.command.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 
@@ -241,7 +253,8 @@ export class CommandCall extends Routable implements OwnCall {
     this.keepHot?.(command.record(0));
     this.trace = this.traceMode && new KeyTrace();
     this.ownWorkingSet = undefined;
-    const end = command.execute(operation);
+    const end = this.followsLinks ? this.executeWithLinks(operation!) : command.execute(operation);
+    if (end === 'lacks keys') return;
     // A run that a `LongStore` has started ends with an empty reply instead.
     if (end === 'stage first' && this.hold === undefined) this.takeOver = this.storeLong;
     this.uses = this.trace?.end(this, command, this.coordinator.writers);
@@ -249,6 +262,20 @@ export class CommandCall extends Routable implements OwnCall {
     if (command.restOfReply !== null && command.reply.errorLine !== undefined) command.restOfReply = null;
     // A linearizable command has not taken effect yet: it does so only when the register has decided.
     if (!this.serial && this.takeOver === null) this.markRun();
+  }
+
+  /** If a linked key is not at hand, the run has no effect, and the operation's owner repeats it. */
+  private executeWithLinks(operation: Operation): HandlerEnd | 'lacks keys' {
+    try {
+      return this.command.execute(operation);
+    } catch (thrown) {
+      if (!(thrown instanceof NotAtHand)) throw thrown;
+      this.command.reply.take();
+      this.command.restOfReply = this.notices = null;
+      this.trace = undefined;
+      operation.obtain = thrown.obtain;
+      return 'lacks keys';
+    }
   }
 
   /**

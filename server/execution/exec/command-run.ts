@@ -5,6 +5,7 @@ import type { ClientState } from '../../services/client/index.js';
 import type { CommandRow, Elements } from '../../services/table/index.js';
 import { HELD } from './held-value.js';
 import { KeyAccess } from './key-access.js';
+import { reach } from './linked-keys.js';
 import { type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
 import { runTracked } from './tracked-calls.js';
@@ -62,6 +63,7 @@ export class CommandRun extends KeyAccess implements ServerCall {
     this.operation = null;
     this.found = null;
     this.stagedValue = undefined;
+    this.recordsBefore = undefined;
   }
 
   /**
@@ -84,6 +86,13 @@ export class CommandRun extends KeyAccess implements ServerCall {
     const valueAt = this.isStaged ? row.spec.valueAt : undefined;
     if (valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
   }
+
+  reach(keys: Iterable<string>): boolean {
+    return reach(this, keys);
+  }
+
+  /** `KeyEvents` takes these calls while events are on. */
+  notify(): void {}
 
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     replyInSlices(this, elements, count, slices);

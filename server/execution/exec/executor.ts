@@ -102,7 +102,7 @@ export class Executor extends ExecHost {
     if (this.node.topology.alone) return false;
     if (isWrite) this.server.hotReads.written(keys);
     else if (keys.count === 1 && !call.serial) {
-      if (this.server.hotReads.on && this.answerFromHotCache(call)) return true;
+      if (this.server.hotReads.on && !call.followsLinks && this.answerFromHotCache(call)) return true;
       const { topology } = this.node;
       const hasLeader = topology.unsharded || !goesToFallbacks(topology, keys.slot);
       if (becomesStep(this.node, call, true) && hasLeader) call.askLeader = this.askLeader;
@@ -137,11 +137,12 @@ export class Executor extends ExecHost {
     // A command with too many keys for one step is split into pieces instead, if it can be.
     if (isLong(call) && new WorkingSet(this.server).keysRefusal((argv.length - 1) / row.spec.keys.step))
       return false;
-    // A read can become a step only if it is pipelined, is a script or SORT, or has several keys. Being
-    // pipelined counts only if the read's level is exactly a majority: a read at ALL must ask every replica.
+    // A read can become a step only if it is pipelined, is a script or SORT, or may have several keys.
+    // Being pipelined counts only if the level is exactly a majority: a read at ALL must ask every replica.
     const isTogether =
       (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||
       row.reaches ||
+      call.followsLinks ||
       (!call.isWrite && !row.oneKey && row.keysOf(argv, db).length > 1);
     return becomesStep(this.node, call, isTogether);
   }

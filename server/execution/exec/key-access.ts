@@ -113,6 +113,8 @@ export abstract class KeyAccess {
   staging: Staging | undefined;
   /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
   stagedValue: Value | undefined;
+  /** While the handler of a traced command runs: the records that its keys had before. */
+  recordsBefore: (KeyRecord | null)[] | undefined;
 
   constructor(
     readonly server: ServerContext,
@@ -162,15 +164,6 @@ export abstract class KeyAccess {
     this.enclosing = whole;
     this.joinedAt = now;
     this.operationIndexes = places;
-  }
-
-  reach(keys: Iterable<string>): boolean {
-    const refs = Array.from(new Set(keys), (key) => ({ db: this.db, key }));
-    const places = this.whole.placesOf!(refs);
-    if (places === null) return false;
-    this.takeKeys(refs);
-    this.operationIndexes = this.operationIndexes!.concat(places);
-    return true;
   }
 
   get isInner(): boolean {

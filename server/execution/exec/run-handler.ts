@@ -65,10 +65,12 @@ function handleStaged(call: RunningCall): void {
 
 /**
  * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
- * can fail after its first change, on an unreadable page or for lack of memory.
+ * can fail after its first change, on an unreadable page or for lack of memory. A linked key may
+ * turn out not to be at hand.
  */
 function needsDraft(call: RunningCall): boolean {
   if (!call.isWrite || call.operation === null || call.operation.isDraft) return false;
+  if (call.row.followsLinks(call.argv)) return true;
   for (let i = 0; i < call.keys.count; i++) if (hasLargeValue(call.record(i))) return true;
   return false;
 }

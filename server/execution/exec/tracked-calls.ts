@@ -15,6 +15,7 @@ import type { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
 
 interface TrackableRun extends KeyAccess {
+  readonly argv: readonly string[];
   readonly client: ClientState;
   readonly remembered: boolean;
 }
@@ -36,17 +37,20 @@ export function track(call: Trackable, remembers = call.command.remembered): voi
 
 /** Runs the command's handler, and notes its keys: in a cluster in the trace, otherwise in the table. */
 export function runTracked(command: TrackableRun, run: () => void): void {
-  const { client, keys, server } = command;
+  const { client, keys, server, row, argv } = command;
   const { trace, draftReads } = command.whole;
   if (trace === undefined) server.tracking.writing(client, run);
   else {
     const before = Array.from({ length: keys.count }, (_, i) => command.record(i));
+    command.recordsBefore = before;
     run();
     for (const [i, record] of before.entries())
       if (command.record(i) !== record) trace.wrote(command.operationIndex(i), record);
   }
   if (!command.remembered) return;
-  for (let i = 0; i < keys.count; i++) {
+  // As in Redis, a client does not follow the keys that links have led to.
+  const count = row.followsLinks(argv) ? row.keysOf(argv, command.db).length : keys.count;
+  for (let i = 0; i < count; i++) {
     if (trace !== undefined) trace.read(command.operationIndex(i), command.record(i));
     else if (draftReads !== undefined) draftReads.add(command.operationIndex(i));
     else {

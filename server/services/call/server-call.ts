@@ -16,7 +16,7 @@ import type {
   WriterTable,
 } from '../../../storage/values/index.js';
 import type { ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
-import type { Settings } from '../../settings/config/index.js';
+import type { EventClass, Settings } from '../../settings/config/index.js';
 import type { DenialLog, Rights, Users } from '../acl/index.js';
 import type { Census, ClientState } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
@@ -124,10 +124,13 @@ export interface ServerCall extends Call {
    */
   whenCertain(tell: () => void): void;
   /**
-   * Makes keys readable that the command did not declare. Only commands marked `reaches` may call this.
-   * Returns false if a key is in a slot that the command may not use.
+   * Adds keys that the command did not declare. Only commands marked `reaches` or `followsLinks` may call
+   * this. Returns false if a key is in a slot that the command may not use. If a record must be fetched
+   * first, the handler is aborted without effect, and runs again.
    */
   reach(keys: Iterable<string>): boolean;
+  /** Publishes a keyspace event once the command has taken effect. The row must be marked `notifies`. */
+  notify(type: EventClass, name: string, key: string): void;
 }
 
 export type ServerCommandSpec = CommandSpec<ServerCall>;

@@ -18,6 +18,7 @@ const WRITES: Readonly<Record<string, number>> = {
   write: 2,
   writeKind: 3,
   patchKind: -1,
+  writeElements: -1,
   increment: 1,
   edit: -1,
   replace: 3,
@@ -123,10 +124,11 @@ export class KeyEvents implements CallWatcher {
     const { row } = call;
     if (!row.isWrite) return this.runRead(call);
     const touched = new Map<string, Touched>();
-    runCommand(watched(call, touched));
+    const own: KeyEvent[] = [];
+    runCommand(watched(call, touched, own));
     if (tellsOfNothing(row, call.argv)) noteAll(call, touched);
-    if (touched.size === 0) return;
-    const events = eventsIn(call, touched);
+    if (touched.size + own.length === 0) return;
+    const events = row.spec.notifies ? [...birthsIn(touched), ...own] : eventsIn(call, touched);
     call.whenCertain(() => {
       for (const event of events) this.tell(event);
     });
@@ -166,10 +168,13 @@ export class KeyEvents implements CallWatcher {
 
 /**
  * Returns a proxy of the call that records each key's state in `touched` before the first write to that key.
+ * It adds the handler's own events to `own`.
  */
-function watched(call: ServerCall, touched: Map<string, Touched>): ServerCall {
+function watched(call: ServerCall, touched: Map<string, Touched>, own: KeyEvent[]): ServerCall {
+  const notify: ServerCall['notify'] = (type, name, key) => void own.push({ type, name, db: call.db, key });
   return new Proxy(call, {
     get(target, name) {
+      if (name === 'notify') return notify;
       const value = Reflect.get(target, name);
       if (typeof value !== 'function') return value;
       const at = WRITES[name as string];
@@ -249,6 +254,14 @@ function hasExpired(call: ServerCall, key: string, db: number): boolean {
   return siblings.some(
     ({ type, expireAt }) => type !== TOMBSTONE && expireAt > 0 && expireAt <= call.expiredUpTo,
   );
+}
+
+/** Yields the events of the keys that a command has created. */
+function* birthsIn(touched: ReadonlyMap<string, Touched>): Iterable<KeyEvent> {
+  for (const { db, key, was, expired } of touched.values()) {
+    if (expired) yield { type: 'x', name: 'expired', db, key };
+    if (!was) yield { type: 'n', name: 'new', db, key };
+  }
 }
 
 function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyEvent[] {

@@ -75,6 +75,12 @@ export class CrossSlotWatch {
     this.judgeUndeclared(queued, settings, keys);
   }
 
+  /** Checks a command that has found or stored links from one key to others. */
+  links(name: string, key: string, linked: readonly string[]): void {
+    const keys = this.uses.areKept && this.uses.hasRoom(false) ? severalSlots([key, ...linked]) : null;
+    if (keys !== null) this.note(name, keys);
+  }
+
   /** A sharded cluster refuses a flush in a script, or in a transaction with keys. It touches every slot. */
   private judgeFlush({ queued }: Transaction, keys: RequestKeys): void {
     const script = queued.find(({ row }) => row.isScript);

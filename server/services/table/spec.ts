@@ -318,6 +318,13 @@ export interface CommandSpec<C extends Call = Call> {
   readonly hasShortReply?: true;
   /** Set if the command discovers further keys to read while it runs. See `ServerCall.reach`. */
   readonly reaches?: true;
+  /**
+   * Set if the command may read or write keys that its values link to (see `ServerCall.reach`). Unlike with
+   * `reaches`, it runs as a plain command. A read then takes none of the ways that serve only its own keys.
+   */
+  readonly followsLinks?: true | ((argv: readonly string[]) => boolean);
+  /** Set if the handler publishes its keyspace events itself, by `ServerCall.notify`. */
+  readonly notifies?: true;
   /** For FLUSHDB and FLUSHALL: returns what the command empties, or undefined if its arguments are wrong. */
   readonly erases?: (argv: readonly string[]) => 'database' | 'all' | undefined;
   /**

@@ -85,6 +85,7 @@ export class CommandRow {
   readonly name: string;
   readonly overwrites: RowSpec['overwrites'];
   private readonly magnifies: RowSpec['magnifies'];
+  private readonly links: RowSpec['followsLinks'];
   readonly serial: RowSpec['serial'];
   readonly subcommands: readonly CommandRow[];
   /** Counts the calls that were run. */
@@ -115,7 +116,9 @@ export class CommandRow {
     this.fetchesKeys = this.hasKeys && spec.alone !== true;
     this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
     this.isFlush = this.isWrite && !this.hasKeys && spec.group !== 'search';
-    this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
+    this.links = spec.followsLinks;
+    const mayAddKeys = this.reaches || this.links !== undefined;
+    this.mayBeRefused = mayAddKeys || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
     this.readsParts = !this.isWrite && (spec.hasShortReply === true || GROUPS_WITH_LIMITS.has(spec.group));
     const isPlainRead = this.isRead && !this.isWrite && (this.oneKey || spec.gathers !== undefined);
     this.isShort = !this.alone && (isPlainRead || !this.hasKeys);
@@ -146,6 +149,12 @@ export class CommandRow {
     const end = last < 0 ? argv.length + last : Math.min(last, argv.length - 1);
     for (let i = first; i <= end; i += step) refs.push({ db, key: argv[i] });
     return refs;
+  }
+
+  /** See `CommandSpec.followsLinks`. */
+  followsLinks(argv: readonly string[]): boolean {
+    const { links } = this;
+    return links !== undefined && (links === true || links(argv));
   }
 
   /** Whether the command's reply may be long. */

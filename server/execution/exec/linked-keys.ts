@@ -1,0 +1,42 @@
+// Gives a command the keys that it does not name, because their names stand in a value or follow from one.
+
+import { NotAtHand } from '../../../cluster/replication/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
+import type { KeyAccess } from './key-access.js';
+
+/** See `ServerCall.reach`. Throws `NotAtHand` if a record must be fetched, or a key is locked. */
+export function reach(command: KeyAccess, names: Iterable<string>): boolean {
+  const { keys, server, row, db } = command;
+  const lacking = [...new Set(names)].filter((key) => keys.indexOf(command.physical[db], key) === -1);
+  if (lacking.length === 0) return true;
+  // Unlike a SORT that only reads, a link must mean the same to reads and writes.
+  if (!row.reaches && lacking.some((key) => slotOf(key) !== keys.slot)) {
+    if (server.topology()?.allowsCrossSlot === false) return false;
+    server.crossSlot.links(row.name, keys.at(0).key, lacking);
+  }
+  const first = keys.count;
+  if (command.isInner) {
+    const refs = lacking.map((key) => ({ db, key }));
+    const places = command.whole.placesOf!(refs);
+    if (places === null) return false;
+    command.takeKeys(refs);
+    command.operationIndexes = command.operationIndexes!.concat(places);
+  } else addToOperation(command, lacking);
+  for (let i = first; i < keys.count; i++) command.recordsBefore?.push(command.record(i));
+  return true;
+}
+
+/**
+ * Adds the keys to the command's own operation, and so to its call. From the first key that is not at hand,
+ * they are added without records. The operation's owner fetches those together, and runs the command again.
+ */
+function addToOperation({ operation, physical, db }: KeyAccess, names: readonly string[]): void {
+  let added = 0;
+  try {
+    for (; added < names.length; added++) operation!.reach(physical[db], slotOf(names[added]), names[added]);
+  } catch (thrown) {
+    if (thrown instanceof NotAtHand)
+      for (const key of names.slice(added)) operation!.addKey(physical[db], slotOf(key), key);
+    throw thrown;
+  }
+}
