@@ -291,7 +291,8 @@ export class Coordinator extends Versioning {
   private fetchAdded(operation: Operation): void {
     operation.obtain = null;
     operation.pending = 1;
-    for (const [i, { entry }] of operation.places.entries()) if (entry === undefined) this.fetchKey(operation, i);
+    for (const [i, { entry }] of operation.places.entries())
+      if (entry === undefined) this.fetchKey(operation, i);
     this.fetched(operation);
   }
 

@@ -53,7 +53,9 @@ export function elementsInText(text: string): NamedElement[] {
  */
 export class ElementString extends ChunkedString {
   static override of(text: string, dot: Dot, type: TextType): ElementString {
-    const all = elementsInText(text).map(({ name, payload }) => chunkElement(copyOf(name), copyOf(payload), dot));
+    const all = elementsInText(text).map(({ name, payload }) =>
+      chunkElement(copyOf(name), copyOf(payload), dot),
+    );
     return new ElementString(LargeElements.sorting(all, true), type);
   }
 

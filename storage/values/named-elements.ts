@@ -50,13 +50,17 @@ export class NamedElements {
   }
 
   get size(): number {
-    return this.sum(this.stored?.size ?? 0, () => 1);
+    return this.count('');
   }
 
   /** The length of `toPayload`. */
   get bytes(): number {
     const { stored } = this;
-    return this.sum(stored ? ElementString.lengthOf(stored) : 0, (one) => elementText(one).length);
+    return this.sum(
+      stored ? ElementString.lengthOf(stored) : 0,
+      this.edits,
+      (one) => elementText(one).length,
+    );
   }
 
   /** The bytes of the names and payloads that the next write stores. */
@@ -74,6 +78,12 @@ export class NamedElements {
   get(name: string): string | undefined {
     const edit = this.edits.at(this.editsBefore(name));
     return edit?.name === name ? edit.payload : this.stored?.get(name)?.payload;
+  }
+
+  /** Returns how many elements `ascending` would yield. It reads only the pages at the ends of the range. */
+  count(from: string, before?: string): number {
+    const stored = Math.max(0, this.storedBefore(before) - this.storedBefore(from));
+    return this.sum(stored, this.editsIn(from, before), () => 1);
   }
 
   set(name: string, payload: string): void {
@@ -149,8 +159,12 @@ export class NamedElements {
     }
   }
 
-  private *walk(from: string, before: string | undefined, isBackwards: boolean): Generator<NamedElement, void> {
-    const edits = this.edits.slice(this.editsBefore(from), this.editsBefore(before));
+  private *walk(
+    from: string,
+    before: string | undefined,
+    isBackwards: boolean,
+  ): Generator<NamedElement, void> {
+    const edits = this.editsIn(from, before);
     // The next edit is the last of the array.
     if (!isBackwards) edits.reverse();
     for (const element of this.storedIn(from, before, isBackwards)) {
@@ -167,12 +181,16 @@ export class NamedElements {
     for (const edit of edits.reverse()) if (edit.payload !== undefined) yield edit as NamedElement;
   }
 
-  private *storedIn(from: string, before: string | undefined, isBackwards: boolean): Generator<Element, void> {
+  private *storedIn(
+    from: string,
+    before: string | undefined,
+    isBackwards: boolean,
+  ): Generator<Element, void> {
     const { stored } = this;
     if (stored === undefined) return;
     const { tree } = stored;
-    let start = from === '' ? 0 : tree.countBefore(stored.placeOf(from));
-    let end = before === undefined ? tree.size : tree.countBefore(stored.placeOf(before));
+    let start = this.storedBefore(from);
+    let end = this.storedBefore(before);
     const most = Math.ceil((PORTION.bytes * tree.size) / stored.bytes);
     for (let wanted = PORTION.first; start < end; wanted *= 4) {
       const count = Math.min(wanted, most, end - start);
@@ -180,6 +198,16 @@ export class NamedElements {
       if (isBackwards) end -= count;
       else start += count;
     }
+  }
+
+  private storedBefore(name: string | undefined): number {
+    const { stored } = this;
+    if (stored === undefined || name === '') return 0;
+    return name === undefined ? stored.size : stored.tree.countBefore(stored.placeOf(name));
+  }
+
+  private editsIn(from: string, before: string | undefined): Edit[] {
+    return this.edits.slice(this.editsBefore(from), this.editsBefore(before));
   }
 
   /** Returns how many edits have a name before this one. Undefined comes after all names. */
@@ -196,9 +224,9 @@ export class NamedElements {
   }
 
   /** Corrects a sum over the stored elements by the edits. */
-  private sum(ofStored: number, weigh: (element: NamedElement) => number): number {
+  private sum(ofStored: number, edits: readonly Edit[], weigh: (element: NamedElement) => number): number {
     let sum = ofStored;
-    for (const edit of this.edits) {
+    for (const edit of edits) {
       const old = this.stored?.get(edit.name);
       sum += (edit.payload === undefined ? 0 : weigh(edit as NamedElement)) - (old ? weigh(old) : 0);
     }

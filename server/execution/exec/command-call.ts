@@ -215,7 +215,7 @@ export class CommandCall extends Routable implements OwnCall {
 
   mayBuildLongReply(hasLarge: boolean): boolean {
     const { row, argv } = this.command;
-    return row.mayReplyAtLength(argv, hasLarge && !(this.maySlice && this.keys.count === 1));
+    return row.mayReplyAtLength(argv, hasLarge && !(this.maySlice && this.command.namesOneKey));
   }
 
   get isAheadOfClient(): boolean {
@@ -228,8 +228,7 @@ export class CommandCall extends Routable implements OwnCall {
   }
 
   get outgrowsStep(): boolean {
-    if (!this.isPlainRead || this.step === undefined) return false;
-    if (this.keys.count !== 1 && !this.followsLinks) return false;
+    if (!this.isPlainRead || !this.command.namesOneKey || this.step === undefined) return false;
     return this.command.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 

@@ -87,6 +87,11 @@ export class CommandRun extends KeyAccess implements ServerCall {
     if (valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
   }
 
+  /** Whether the command has one key, apart from those that links have led to. */
+  get namesOneKey(): boolean {
+    return this.keys.count === 1 || (this.keys.count > 1 && this.row.oneKey);
+  }
+
   reach(keys: Iterable<string>): boolean {
     return reach(this, keys);
   }

@@ -31,6 +31,7 @@ export interface RestOfReply {
 interface Replying extends KeyAccess {
   readonly argv: readonly string[];
   readonly reply: ReplyWriter;
+  readonly namesOneKey: boolean;
   restOfReply: RestOfReply | null;
 }
 
@@ -44,7 +45,7 @@ export function replyInSlices(
   const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
   if (isLong && command.call?.incoming !== undefined)
     declineIfLong(command, bytes, bytesIn(elements, elements.size));
-  if (isLong && command.keys.count === 1 && replyLater(command, bytes, slices)) return;
+  if (isLong && command.namesOneKey && replyLater(command, bytes, slices)) return;
   if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
   replyWhole(command, slices, elements.meter, false);
 }
@@ -57,11 +58,7 @@ export function replyFromText(
 ): void {
   if (!isShort && command.call?.incoming !== undefined)
     declineIfLong(command, bytes, largeOf(command.record(0))?.chunks?.length ?? bytes);
-  if (
-    bytes > TEXT_SLICE.bytes &&
-    command.keys.count === 1 &&
-    replyLater(command, isShort ? 0 : bytes, slices)
-  )
+  if (bytes > TEXT_SLICE.bytes && command.namesOneKey && replyLater(command, isShort ? 0 : bytes, slices))
     return;
   const meter = bytes > LONG_REPLY.bytes ? command.meterOf(command.argv[1]) : undefined;
   replyWhole(command, slices, meter, true);
@@ -72,8 +69,8 @@ export function replyFromText(
  * should copy the value instead (see `ForwardedRead.answered`). A copy takes little memory on both nodes.
  */
 function declineIfLong(command: Replying, bytes: number, valueBytes: number): void {
-  const { server, isWrite, keys, call } = command;
-  if (call!.serial || isWrite || keys.count !== 1 || bytes <= valueBytes * WORTH_COPYING) return;
+  const { server, isWrite, call } = command;
+  if (call!.serial || isWrite || !command.namesOneKey || bytes <= valueBytes * WORTH_COPYING) return;
   if (bytes <= requestBytes(server.settings.values) * FORWARDED_REPLY.share) return;
   throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read to a replica`);
 }
