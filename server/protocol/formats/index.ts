@@ -14,6 +14,7 @@ export {
 export { generalText } from './general-text.js';
 export { globMatch, globTexts } from './glob.js';
 export { imagePassword } from './image-password.js';
+export { murmur32 } from './murmur32.js';
 export { type Halves, murmur64 } from './murmur64.js';
 export {
   addInt64,

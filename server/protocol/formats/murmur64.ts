@@ -25,7 +25,8 @@ function fold(): void {
   low ^= high >>> 15;
 }
 
-function word(text: string, at: number, end: number): number {
+/** Reads up to four bytes before `end` as a little-endian number. */
+export function word(text: string, at: number, end: number): number {
   let bytes = 0;
   for (let i = Math.min(end, at + 4) - 1; i >= at; i--) bytes = (bytes << 8) | text.charCodeAt(i);
   return bytes;

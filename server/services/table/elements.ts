@@ -13,6 +13,9 @@ export interface Meter {
   expect(bytes: number): void;
 }
 
+/** For work outside a command, which bounds its memory by itself. */
+export const UNMETERED: Meter = { take: () => {}, expect: () => {} };
+
 type Pair = readonly [name: string, value: string];
 
 /**

@@ -17,6 +17,7 @@ export {
   type Meter,
   namedElements,
   portionOf,
+  UNMETERED,
   walk,
 } from './elements.js';
 export { flagsIn, type KeySpec, keySpecsOf, keysAt } from './key-specs.js';
@@ -27,6 +28,7 @@ export {
   redisBuckets,
   usecOf,
 } from './latency-histogram.js';
+export { PatchedBytes } from './patched-bytes.js';
 export { isSerial, type Levels, levelOf } from './serial.js';
 export { ShortView } from './short-view.js';
 export { storeKeyOf } from './sort-store-key.js';
