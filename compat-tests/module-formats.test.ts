@@ -1,9 +1,10 @@
+import '../server/types/index.js';
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../server/protocol/resp/index.js';
-import { canonicalJson } from '../server/services/json/index.js';
 import { decodeDump, encodeDump, ReadError, readRdb } from '../server/services/rdb/index.js';
 import { parseCreate } from '../server/services/search/query/index.js';
-import { BLOOM_FILTER, JSON_DOCUMENT } from '../storage/values/index.js';
+import { BLOOM_FILTER } from '../server/types/bloom/layout.js';
+import { canonicalJson, JSON_DOCUMENT } from '../server/types/json/documents/index.js';
 import { Random } from './differential/random.js';
 import { collected, inChunks, key, rdbFile, string } from './saved/bytes.js';
 import { moduleData, moduleDump, type Part, RED_DOCUMENT, searchAux } from './saved/modules.js';

@@ -1,4 +1,5 @@
 // @module-tag redis
+import '../server/types/index.js';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -302,7 +302,7 @@ export class ServerAssembly {
       saved: saved.facts,
       tableDisk: this.tableFiles,
       waitsSinceMs: this.opened.afterCopy?.waitsSinceMs,
-      markRows: (format, done) => void folder.markRows(format).then(() => done(null), done),
+      markRows: (format, done) => void folder.raiseFormat(format).then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {
         concerns: (db) => policies.concerns(this.frontend.keyspace.numberOf(db)),

@@ -17,6 +17,7 @@ import { clientsThatFit } from './connections/net/index.js';
 import { readRows } from './execution/node/index.js';
 import { type OpenDatabase, openBus, openDatabase, systemClock, wayOut } from './process/index.js';
 import { configuredUsers } from './services/acl/index.js';
+import { checkFeatures } from './services/data-types/index.js';
 import { BackoffLog } from './services/observe/index.js';
 import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './services/policies/index.js';
 import { commandBytes, SettingError, type Settings } from './settings/config/index.js';
@@ -56,6 +57,7 @@ export async function startServer(
   configuredUsers(settings, commandTable());
   const wrong = wrongRenames(values.renameCommand);
   if (wrong.length > 0) throw new SettingError(wrong.join('; '));
+  checkFeatures(settings);
   const fit = clientsThatFit(values.maxclients);
   if (fit < values.maxclients)
     log.warn(

@@ -6,7 +6,6 @@ import {
   encodeCollection,
   fnv1a,
   HASH,
-  JSON_DOCUMENT,
   type KeyRecord,
   makeRecord,
   presence,
@@ -16,6 +15,7 @@ import {
   type Version,
   type VersionType,
 } from '../../storage/values/index.js';
+import { SOME_KIND } from '../../storage/values/kinds.test-support.js';
 import { writerId } from '../../storage/values/writers.js';
 import type { Clock } from '../environment.js';
 import { scanLocal } from '../healing/local-scan.js';
@@ -137,7 +137,7 @@ class Walks {
     const payload = encodeCollection({ context, elements: new Map([['field', text]]) }, writers, HASH);
     const versions: Record<Shape, Version[]> = {
       string: [text],
-      json: [{ ...text, type: JSON_DOCUMENT }],
+      json: [{ ...text, type: SOME_KIND }],
       hash: [{ ...text, type: HASH, expireAt: 0, payload }],
       deleted: [tombstone],
       dropped: [],
@@ -171,7 +171,7 @@ const STEP = fc.record({
   ttl: fc.nat(2),
   from: fc.oneof(fc.constant(0), fc.integer({ min: 0, max: USED_SLOTS * 2 ** 32 })),
   count: fc.constantFrom(1, 7, 30, 1000),
-  type: fc.constantFrom<VersionType | undefined>(undefined, undefined, STRING, HASH, JSON_DOCUMENT),
+  type: fc.constantFrom<VersionType | undefined>(undefined, undefined, STRING, HASH, SOME_KIND),
   texts: fc.constantFrom<string[]>([], [], ['k1'], ['k', '3:\xff']),
 });
 

@@ -1,5 +1,4 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import type { RowFormat } from '../../storage/records/index.js';
 import type { Clock, Log, Random, Vitals } from '../environment.js';
 import type { ShownByPolicy } from '../keyspace/index.js';
 import type { MemberFacts, Outlived } from '../membership/index.js';
@@ -69,7 +68,7 @@ export interface NodeInputs {
    * Durably records the data folder's new format before the first rows in that format are written. See
    * `GroupCommitOptions`.
    */
-  readonly markRows?: (format: RowFormat, done: Done) => void;
+  readonly markRows?: (format: number, done: Done) => void;
   /**
    * Returns true if the data folder is new and contains Redis files that are not loaded yet. See
    * `Greeting.loads`.

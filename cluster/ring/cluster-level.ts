@@ -61,6 +61,8 @@ export const ClusterLevel = {
   PayloadEdits: 24,
   /** From this level, a step may name the value that its sender holds (`exec/held-value.ts`). */
   HeldValues: 24,
+  /** From this level, records may have the kinds 10 to 14. Each kind names its level (`KindSpec`). */
+  MoreKinds: 25,
 } as const;
 
 /**

@@ -1,3 +1,4 @@
+import '../../server/types/index.js';
 import { createReadStream } from 'node:fs';
 import { readRdb } from '../../server/services/rdb/index.js';
 

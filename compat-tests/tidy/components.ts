@@ -1,17 +1,19 @@
+import { posix } from 'node:path';
 import { type Import, importsIn, type SourceFile } from './sources.js';
 
 const under = (folder: string, names: string): string[] =>
   names
     .trim()
     .split(/\s+/)
-    .map((name) => `${folder}/${name}`);
+    .map((name) => posix.join(folder, name || './'));
 
 /** The layers of `server/` with their components, from the lowest. A layer that lists none is one itself. */
 const LAYERS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
-  services: `table/ streams/ json/ bloom/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+  services: `table/ data-types/ streams/ ../types/json/documents/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
     sharding/ search/aggregate/ search/indexes/ search/catalog/ call/ info/ notifications/ migration/`,
+  types: '',
   commands: '',
   execution: 'node/ exec/ backup/ psync/',
   connections: 'net/ sentinel/',
@@ -59,6 +61,9 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // All other commands read the table of settings, and most of them do not start a node.
   [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   [/^server\/tools\/operator\//, /^cluster\/transport\/host-names\.ts$/],
+  // The table of settings has those of the data types, and loads nothing else of them.
+  [/^server\/settings\/config\/table\.ts$/, /^server\/types\/settings\.ts$/],
+  [/^server\/types\/[\w-]+\/settings\.ts$/, /^server\/settings\/config\/(kinds|setting-row)\.ts$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
@@ -91,6 +96,7 @@ export function importsBackUp(file: SourceFile): string[] {
   const own = componentOf(path);
   if (own === undefined) return [`${path}: has no place in COMPONENTS (compat-tests/tidy/components.ts)`];
   return importsIn(file)
+    .filter(({ target }) => target !== 'server/types/settings.ts')
     .filter(({ target }) => COMPONENTS.indexOf(componentOf(target) ?? '') > COMPONENTS.indexOf(own))
     .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in COMPONENTS`);
 }

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { Faces, importsBackUp } from './components.js';
+import { namedTypes } from './data-types.js';
 import { importsIn, isProgram, type SourceFile } from './sources.js';
 
 /**
@@ -49,17 +50,17 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   ],
   [/^compat-tests\/sim\//, /^(compat-tests\/sim\/|cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
-  [/^server\/services\/json\/pattern\.ts$/, /^(server\/|re2js$|node:module$)/],
+  [/^server\/types\/json\/documents\/pattern\.ts$/, /^(server\/|re2js$|node:module$)/],
   [/^server\/services\/search\/query\/languages\.ts$/, /^(server\/|porter2$|node:module$)/],
   [/^server\/protocol\/resp\//, /^(server\/protocol\/resp\/|node:buffer$)/],
   [
-    /^server\/commands\//,
+    /^server\/(commands|types)\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
   ],
   // This command parses dumps, so it needs the RDB code.
   [
     /^server\/tools\/operator\/restore-commands\.ts$/,
-    /^(server\/(tools\/operator|protocol\/formats|services\/rdb)\/|node:buffer$)/,
+    /^(server\/(tools\/operator|protocol\/formats|services\/rdb|types)\/|node:buffer$)/,
   ],
   // The backup command verifies the RDB file and stores it.
   [
@@ -121,6 +122,7 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...program.flatMap(importsBackUp),
     ...program.flatMap((file) => wrongImports(file, faces)),
     ...faces.breaches(),
+    ...program.flatMap(namedTypes),
     ...program.filter(hasWideComment).map(({ path }) => `${path}: a comment is over ${MAX_WIDTH} columns`),
     ...program.filter(renamesUnsynced).map(({ path }) => `${path}: must rename with durable-names.ts`),
     ...crowdedFolders(program),

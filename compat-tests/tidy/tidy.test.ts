@@ -31,6 +31,10 @@ describe('each rule reports a file that breaks it', () => {
     ],
     ['cluster/ring/bad.ts', "import { Sealing } from '../rebalance/sealing.js';", 'imports back up'],
     ['server/bad.ts', "import { rename } from 'node:fs/promises';", 'must rename with'],
+    ['server/commands/bad.ts', "import { Filter } from '../types/bloom/filter.js';", 'names a data type'],
+    ['server/types/json/bad.ts', "import { bloom } from '../bloom/index.js';", 'names a data type'],
+    ['server/tools/import/bad.ts', "if (name === 'bf.add') skip();", 'names a data type'],
+    ['storage/values/bad.ts', "const NAMES = ['ReJSON-RL'];", 'names a data type'],
     ['server/attic/bad.ts', '', 'has no place in COMPONENTS'],
     ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {

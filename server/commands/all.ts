@@ -1,15 +1,15 @@
+import { commandsOf } from '../services/data-types/index.js';
 import { CommandTable } from '../services/table/index.js';
 import { type Rename, renamesOnWire } from '../settings/config/index.js';
+import { DATA_TYPES } from '../types/index.js';
 import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
-import { bloomCommands } from './bloom/bloom.js';
 import { clusterCommands } from './cluster/cluster.js';
 import { connectionCommands } from './connection/connection.js';
 import { genericCommands } from './generic/generic.js';
 import { geoCommands } from './geo/geo.js';
 import { hashCommands } from './hashes/hashes.js';
 import { hyperloglogCommands } from './hyperloglog/hyperloglog.js';
-import { jsonCommands } from './json/json.js';
 import { listCommands } from './lists/lists.js';
 import { pubsubCommands } from './pubsub/pubsub.js';
 import { backupCommand } from './ringkv/backup.js';
@@ -49,8 +49,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...bitmapCommands,
     ...geoCommands,
     ...hyperloglogCommands,
-    ...jsonCommands,
-    ...bloomCommands,
+    ...DATA_TYPES.flatMap(commandsOf),
     ...searchCommands,
     ...genericCommands,
     ...connectionCommands,

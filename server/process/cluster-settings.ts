@@ -1,7 +1,7 @@
 import { DEFAULT, type Level, parseLevel, type Sharding } from '../../cluster/ring/index.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { hotDocuments } from '../services/json/index.js';
 import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
+import { DATA_TYPES } from '../types/index.js';
 import { VERSION } from '../version.js';
 
 /** Extracts the settings that the cluster layer needs. `policies` identifies the node's conflict policies. */
@@ -31,7 +31,8 @@ export function clusterSettings(
     phiThreshold: () => values.phiThreshold,
     gossipInterval: () => values.gossipInterval,
     cacheSize: () =>
-      hotDocuments.leftOf(
+      DATA_TYPES.reduce(
+        (left, { cache }) => cache?.leftOf(left) ?? left,
         cacheBytes(values) *
           (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
       ),

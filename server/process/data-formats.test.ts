@@ -1,3 +1,4 @@
+import '../types/index.js';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,17 +15,12 @@ import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
 import { textOf, visible } from '../../storage/values/record.js';
-import {
-  BLOOM_FILTER,
-  isCollection,
-  JSON_DOCUMENT,
-  LIST,
-  SORTED_SET,
-  STREAM,
-} from '../../storage/values/version-type.js';
+import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
-import { Filter } from '../services/bloom/index.js';
+import { Filter } from '../types/bloom/filter.js';
+import { BLOOM_FILTER } from '../types/bloom/layout.js';
+import { JSON_DOCUMENT } from '../types/json/documents/index.js';
 import { unpackFolder } from './packed-folder.test-support.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format
@@ -58,7 +54,7 @@ function storeOn(engine: DiskEngine, writers: WriterTable, folder?: DataFolder):
       flushedUpTo: () => 0,
       tombstoneSince: () => 0,
       expires: () => {},
-      markRows: (format, done) => void folder!.markRows(format).then(() => done(null), done),
+      markRows: (format, done) => void folder!.raiseFormat(format).then(() => done(null), done),
     },
   );
   return store;

@@ -15,8 +15,7 @@ const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
 const FORMAT_WITH_SPLIT_ROWS = 6;
-const FORMAT_WITH = { pages: 4, 'strings and moves': 5, modules: 7 } as const;
-const NEWEST_FORMAT = FORMAT_WITH.modules;
+const NEWEST_FORMAT = 8;
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
@@ -125,13 +124,11 @@ export interface DataFolder {
    * written and its expiry set). Older releases, which cannot read them, then refuse to open it.
    */
   markStamped(): Promise<void>;
-  /**
-   * Raises the folder's format before such rows are first written. Older releases would read them as
-   * damaged, or leave them out of date.
-   */
-  markRows(rows: keyof typeof FORMAT_WITH): Promise<void>;
   readonly format: number;
-  /** Raises the format to that of a folder whose files this one takes over. Rejects an unknown format. */
+  /**
+   * Raises the format before rows that need it are written, or are taken over with another folder's files.
+   * Older releases would read them as damaged, or leave them out of date. Rejects an unknown format.
+   */
   raiseFormat(format: number): Promise<void>;
   /** True once `markSplitRows` has succeeded, in this or an earlier run. */
   hasSplitRows: boolean;
@@ -298,7 +295,6 @@ function folderOf(
     },
     markStamped: () =>
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
-    markRows: (rows) => change({ format: Math.max(identity.format, FORMAT_WITH[rows]) }),
     get format() {
       return identity.format;
     },

@@ -1,14 +1,8 @@
 import type { Done, WriteBatch } from '../engine/index.js';
 import type { KeyRecord } from '../values/index.js';
-import type { BodyFormat } from './bodies.js';
 import type { DerivedRows } from './derived/derived-rows.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
-
-/**
- * Rows that need a newer data folder. `'modules'` are strings with a kind and derived rows; it allows all.
- */
-export type RowFormat = BodyFormat | 'modules';
 
 export type SyncMode = 'always' | 'everysec' | 'no';
 
@@ -45,7 +39,7 @@ export interface GroupCommitOptions {
    * Durably records the data folder's new format. It is called before the first rows in that format are
    * written.
    */
-  readonly markRows?: ((format: RowFormat, done: Done) => void) | undefined;
+  readonly markRows?: ((format: number, done: Done) => void) | undefined;
   /**
    * Called when a commit with new expiry index rows has been written or has failed. `expireAt` (Unix ms) is
    * no later than the earliest of those rows.

@@ -4,7 +4,7 @@ import {
   dropBuffer,
   expiriesOf,
   firstVersion,
-  hasKind,
+  folderFormatOf,
   isCollectable,
   isGone,
   type KeyRecord,
@@ -17,10 +17,11 @@ import type { Bodies } from './bodies.js';
 import { isProlonged, neverExpires, withOneExpiry } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
 import { OwedRows } from './commit/owed-rows.js';
-import type { CommitHost, GroupCommitOptions, RowFormat } from './commit-host.js';
+import type { CommitHost, GroupCommitOptions } from './commit-host.js';
 import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
+import { FORMAT_WITH } from './row-formats.js';
 
 /** One group commit, whose records are being added to its batch or written to the log. */
 interface Commit {
@@ -95,8 +96,8 @@ export class GroupCommit {
    * commit that something else starts.
    */
   quiet = false;
-  /** Once this is set, the folder's format is raised before the next batch is written. See `RowFormat`. */
-  private usesModules = false;
+  /** The folder's format is raised to this before the next batch is written. */
+  private format = 0;
 
   readonly express: ExpressRows;
   readonly owed = new OwedRows();
@@ -120,7 +121,7 @@ export class GroupCommit {
   /** The error with which the next commit fails, without being written. See `failDependents`. */
   private inherited: Error | null = null;
   private unsynced = false;
-  private marked: RowFormat | undefined;
+  private marked = 0;
   /** A lower bound (Unix ms) on the times of the expiry index rows whose write has not begun yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** The callbacks that wait for the latest sync, or null if none is running. */
@@ -474,7 +475,7 @@ export class GroupCommit {
   private putRows(batch: WriteBatch, entry: IndexedKey, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
-    this.usesModules ||= hasKind(record);
+    this.format = Math.max(this.format, folderFormatOf(record));
     if (!entry.indexed && !neverExpires(record))
       for (const version of record.siblings) this.putExpiry(batch, key, version);
     if (isCollectable(record)) {
@@ -525,10 +526,10 @@ export class GroupCommit {
       return written(this.inherited);
     }
     const { markRows } = this.options;
-    this.usesModules ||= this.host.derived.sets.size > 0;
-    const wrote = this.usesModules ? 'modules' : this.bodies.wrote;
-    if (wrote === this.marked || markRows === undefined) return batch.write(sync, written);
-    markRows(wrote!, (error) => {
+    const ofDerived = this.host.derived.sets.size > 0 ? FORMAT_WITH.derivedRows : 0;
+    const wrote = Math.max(this.format, this.bodies.wrote, ofDerived);
+    if (wrote <= this.marked || markRows === undefined) return batch.write(sync, written);
+    markRows(wrote, (error) => {
       if (error !== null) return written(error);
       this.marked = wrote;
       batch.write(sync, written);

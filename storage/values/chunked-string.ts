@@ -3,8 +3,9 @@ import { type Difference, Element } from './collections/element.js';
 import { LargeElements } from './collections/large-elements.js';
 import { lazyDifferences } from './collections/lazy-differences.js';
 import type { Dot } from './context.js';
+import { kindOf } from './kinds.js';
 import { dropBuffer } from './spare-buffers.js';
-import { BLOOM_FILTER, STRING, type TextType } from './version-type.js';
+import { STRING, type TextType } from './version-type.js';
 
 /**
  * Size limits for chunked strings, which tests lower. The chunk sizes are part of the disk and wire
@@ -20,16 +21,11 @@ export const CHUNKS = {
   aboveKept: 8192,
   /** A value of named elements is paged above this many bytes, because most writes change few elements. */
   elementsAbove: 1024,
-  /**
-   * Each item changes about ten scattered bits of a Bloom filter, so its chunks are small and begin early.
-   */
-  filterBytes: 256,
-  filterAbove: 4096,
 };
 
 /** A longer value of this type is converted into chunks. */
 export function longestWhole(type: TextType): number {
-  return type === BLOOM_FILTER ? CHUNKS.filterAbove : CHUNKS.above;
+  return (kindOf(type)?.chunks ?? CHUNKS).above;
 }
 
 /** An edit that overwrites a string with `bytes`, starting at `offset`. */
@@ -171,8 +167,8 @@ export class ChunkedString {
     else if (this.chunk(index) !== '') differences.push({ name: nameOf(CHUNK, index), element: undefined });
   }
 
-  private get chunkBytes(): number {
-    return this.type === BLOOM_FILTER ? CHUNKS.filterBytes : CHUNKS.bytes;
+  get chunkBytes(): number {
+    return (kindOf(this.type)?.chunks ?? CHUNKS).bytes;
   }
 
   private indexAt(offset: number): number {

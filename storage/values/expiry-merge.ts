@@ -102,8 +102,8 @@ function replacesValue(version: Version, other: Version): boolean {
 }
 
 /**
- * Whether the two versions are collections of one type, HyperLogLogs or Bloom filters, which clients see
- * merged. If `version` is a tombstone, it counts as one of the last two, because it may be what is left of an
+ * Whether the two versions are collections of one type or unitable strings, which clients see
+ * merged. If `version` is a tombstone, it counts as unitable, because it may be what is left of an
  * expired one.
  */
 function areUnited(setter: Version, version: Version): boolean {

@@ -104,6 +104,7 @@ export {
   withRanked,
 } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
+export { Span } from './collections/span.js';
 export {
   available,
   behind,
@@ -171,21 +172,10 @@ export { addShare, baseAt, type Counter, encodeCounter, nothingAt } from './coun
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export type { NamedElement } from './element-string.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
-export {
-  decodeLayerHeader,
-  encodeLayerHeader,
-  endOfLayers,
-  FILTER_HEADER_BYTES,
-  headerWrite,
-  LAYER_HEADER_BYTES,
-  type Layer,
-  type LayerHeader,
-  layersIn,
-  nextLayer,
-} from './filter-layout.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
+export { defineKind, type Kind, kindOf, SMALL_CHUNKS } from './kinds.js';
 export { type ElementChange, NamedElements } from './named-elements.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';
@@ -214,6 +204,7 @@ export {
   decodeRecord,
   encodedBytes,
   encodeRecord,
+  folderFormatOf,
   hasKind,
   MOST_OUTLINED_BYTES,
   makeRecord,
@@ -236,6 +227,7 @@ export {
   SKETCH_HEADER_BYTES,
   Sketch,
 } from './sketch.js';
+export type { UnitingKind } from './sketch-siblings.js';
 export { SLOTS } from './slots.js';
 export {
   beforeLongBuffer,
@@ -266,7 +258,6 @@ export {
   unpackStrings,
 } from './string-list.js';
 export {
-  BLOOM_FILTER,
   COUNTER,
   type CollectionType,
   HASH,
@@ -274,8 +265,6 @@ export {
   isKind,
   isText,
   isVersionType,
-  JSON_DOCUMENT,
-  type Kind,
   LIST,
   liesByName,
   NEVER_WRITTEN,

@@ -5,6 +5,7 @@ import { bytesOf, decodeChunks, LargeVersion } from './collections/collection-ve
 import { highestOf, hlcIn, placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
+import { kindOf } from './kinds.js';
 import { hasOneWriter, SingleRecord } from './single-record.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from './stamps.js';
 import {
@@ -322,4 +323,12 @@ export function hasKind(record: KeyRecord): boolean {
   return record instanceof SingleRecord
     ? isKind(record.type)
     : record.siblings.some(({ type }) => isKind(type));
+}
+
+/** The format that a data folder needs for the kinds of the record's versions, or 0 if they have none. */
+export function folderFormatOf(record: KeyRecord): number {
+  if (record instanceof SingleRecord) return kindOf(record.type)?.folderFormat ?? 0;
+  let format = 0;
+  for (const { type } of record.siblings) format = Math.max(format, kindOf(type)?.folderFormat ?? 0);
+  return format;
 }

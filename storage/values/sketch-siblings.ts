@@ -1,26 +1,46 @@
 import { expiringAt } from './collections/collection-version.js';
 import type { TimeScale } from './hlc-time.js';
 import { isDeletion, isNeverWritten, type Version } from './key-record.js';
+import { type KindSpec, kindOf } from './kinds.js';
 import { isSketch, unionOfSketches } from './sketch.js';
 import { writtenAt } from './stamps.js';
-import { BLOOM_FILTER } from './version-type.js';
+import { isKind } from './version-type.js';
+import type { WriterTable } from './writers.js';
 
-/** Whether the version is a HyperLogLog or a Bloom filter. Concurrent ones of the same type are united. */
+/** A kind, with the type of its merge. That type is here because versions themselves depend on kinds. */
+export interface UnitingKind extends KindSpec {
+  /**
+   * Returns `shown` with the contents of all concurrent `versions`, of which the first is the newest. The
+   * result may be cached by `siblings`.
+   */
+  readonly unite?: (
+    shown: Version,
+    versions: readonly Version[],
+    siblings: readonly Version[],
+    writers: WriterTable,
+  ) => Version;
+}
+
+export function uniterOf(type: number): UnitingKind['unite'] {
+  return (kindOf(type) as UnitingKind | undefined)?.unite;
+}
+
+/** Whether the version is a HyperLogLog, or of a kind whose concurrent versions are united. */
 export function isUnitable(version: Version): boolean {
-  return version.type === BLOOM_FILTER || isSketch(version);
+  return uniterOf(version.type) !== undefined || isSketch(version);
 }
 
 /**
  * Merges a key's concurrent HyperLogLogs into the newest one, so that the elements from both sides of a
- * partition count. Of Bloom filters it merges only the expiry, because their bits may be on disk
- * (`filter-union.ts`). Returns undefined if the newest version is neither, or there is nothing to merge.
+ * partition count. Of strings with a kind it merges only the expiry, because their bytes may be on disk
+ * (`UnitingKind`). Returns undefined if the newest version is neither, or there is nothing to merge.
  */
 export function unitedSketch(siblings: readonly Version[], timeScale: TimeScale): Version | undefined {
   const parts = partsOfUnion(siblings, timeScale);
   if (parts === undefined) return undefined;
   const { versions, expireAt } = parts;
   const [newest] = versions;
-  if (newest.type === BLOOM_FILTER) return expiringAt(newest, expireAt, newest.stamps);
+  if (isKind(newest.type)) return expiringAt(newest, expireAt, newest.stamps);
   const payload = unionOfSketches(versions.map((version) => version.payload));
   return payload === undefined ? undefined : { ...newest, payload, expireAt };
 }

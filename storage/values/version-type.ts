@@ -1,3 +1,5 @@
+import { type Kind, kindNamed, kindOf } from './kinds.js';
+
 /** The types of a version. These numbers are stored on disk: frozen. */
 export const TOMBSTONE = 0;
 export const STRING = 1;
@@ -10,10 +12,7 @@ export const SORTED_SET = 5;
 export const LIST = 6;
 /** See `stream-layout.ts`. */
 export const STREAM = 7;
-/** The text of a JSON document. */
-export const JSON_DOCUMENT = 8;
-/** See `filter-layout.ts`. */
-export const BLOOM_FILTER = 9;
+// The higher numbers belong to strings with a kind. See `kinds.ts`.
 /**
  * The payload of a tombstone that hides no concurrent version. Such a tombstone records that a linearizable
  * command found no record, or that only the versions which the writer knew were deleted (`KV.DEL`, eviction).
@@ -21,8 +20,6 @@ export const BLOOM_FILTER = 9;
  */
 export const NEVER_WRITTEN = '?';
 export type CollectionType = typeof HASH | typeof SET | typeof SORTED_SET | typeof LIST | typeof STREAM;
-/** A string with a kind is stored and replicated like any string, but only its own commands read it. */
-export type Kind = typeof JSON_DOCUMENT | typeof BLOOM_FILTER;
 /** The types whose payload is the value's bytes. */
 export type TextType = typeof STRING | Kind;
 /** The types whose values can be stored in pages. */
@@ -30,20 +27,20 @@ export type PagedType = CollectionType | TextType;
 export type VersionType = typeof TOMBSTONE | typeof COUNTER | PagedType;
 
 /** The type names that TYPE and SCAN use, indexed by version type. */
-const NAMES = ['none', 'string', 'string', 'hash', 'set', 'zset', 'list', 'stream', 'ReJSON-RL', 'MBbloom--'];
+const NAMES = ['none', 'string', 'string', 'hash', 'set', 'zset', 'list', 'stream'];
 
 export function typeName(type: VersionType): string {
-  return NAMES[type];
+  return NAMES[type] ?? kindOf(type)!.name;
 }
 
 /** Returns the type with this name in lower case, or undefined if there is none. */
 export function typeNamed(name: string): VersionType | undefined {
-  const type = NAMES.findIndex((one) => one.toLowerCase() === name);
-  return type > TOMBSTONE ? (type as VersionType) : undefined;
+  const type = NAMES.findIndex((one) => one === name);
+  return type > TOMBSTONE ? (type as VersionType) : kindNamed(name)?.number;
 }
 
 export function isVersionType(type: number): type is VersionType {
-  return type < NAMES.length;
+  return type <= STREAM || isKind(type);
 }
 
 export function isCollection(type: VersionType): type is CollectionType {
@@ -51,7 +48,7 @@ export function isCollection(type: VersionType): type is CollectionType {
 }
 
 export function isKind(type: number): type is Kind {
-  return type === JSON_DOCUMENT || type === BLOOM_FILTER;
+  return type > STREAM && kindOf(type) !== undefined;
 }
 
 export function isText(type: number): type is TextType {

@@ -33,24 +33,16 @@ import {
 } from './counter.js';
 import { plainDecimal } from './decimal.js';
 import { reconciled } from './expiry-merge.js';
-import { unitedFilter } from './filter-union.js';
 import { isNeverWritten, type KeyRecord, type Version } from './key-record.js';
 import { firstVersion, SingleRecord } from './single-record.js';
-import { isUnitable, partsOfUnion, unitedSketch } from './sketch-siblings.js';
+import { isUnitable, partsOfUnion, unitedSketch, uniterOf } from './sketch-siblings.js';
 import { withStamps, writtenAt } from './stamps.js';
-import {
-  BLOOM_FILTER,
-  COUNTER,
-  type CollectionType,
-  isCollection,
-  STRING,
-  TOMBSTONE,
-} from './version-type.js';
+import { COUNTER, type CollectionType, isCollection, STRING, TOMBSTONE } from './version-type.js';
 import type { WriterTable } from './writers.js';
 
 /**
  * Returns the version that a plain client sees at `now` (Unix ms), or undefined if the key is deleted or
- * expired. Concurrent counters, collections, HyperLogLogs and Bloom filters are merged; otherwise the newest
+ * expired. Concurrent counters, collections, HyperLogLogs and some kinds are merged; otherwise the newest
  * version wins. A counter is returned as a string. Its value includes all increments of the newest starting
  * value, and later increments by writers that did not know the key.
  */
@@ -251,22 +243,23 @@ export function visibleCollection(
 function visibleOfAll(siblings: readonly Version[], now: number, writers: WriterTable): Version | undefined {
   const shown = mergeSiblings(siblings, now, writers);
   if (shown === undefined) return undefined;
-  if (!('resolved' in shown))
-    return shown.type === BLOOM_FILTER ? withOlderFilters(shown, siblings, now, writers) : shown;
+  if (!('resolved' in shown)) return withOlderOfKind(shown, siblings, now, writers);
   const { newest, expireAt, collection } = shown;
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
 }
 
-function withOlderFilters(
+function withOlderOfKind(
   shown: Version,
   siblings: readonly Version[],
   now: number,
   writers: WriterTable,
 ): Version {
+  const unite = uniterOf(shown.type);
+  if (unite === undefined) return shown;
   const texts = textsAmong(reconciled(siblings, writers), now);
-  const fromFirstFilter = texts.slice(texts.findIndex(({ type }) => type === BLOOM_FILTER));
-  const filters = partsOfUnion(fromFirstFilter, writers.timeScale)?.versions ?? [];
-  return filters.length < 2 || filters.some(isHead) ? shown : unitedFilter(shown, filters, siblings, writers);
+  const fromFirst = texts.slice(texts.findIndex(({ type }) => type === shown.type));
+  const versions = partsOfUnion(fromFirst, writers.timeScale)?.versions ?? [];
+  return versions.length < 2 || versions.some(isHead) ? shown : unite(shown, versions, siblings, writers);
 }
 
 /** This includes expired collections, because an expired value of any type hides older strings. */

@@ -1,6 +1,5 @@
 import { largeOf, largeSiblings, PIECES, type RecordEntry } from '../../../storage/records/index.js';
 import {
-  BLOOM_FILTER,
   bytesOf,
   ChunkedString,
   type Context,
@@ -15,6 +14,7 @@ import {
   isText,
   isVersionType,
   type KeyRecord,
+  kindOf,
   LargeElements,
   LargeVersion,
   liesByName,
@@ -155,9 +155,9 @@ function editsBetween(base: KeyRecord, next: KeyRecord, writers: WriterTable): D
     return edit === undefined ? undefined : [holding('', { writer, hlc, type: STRING, expireAt: 0 }, edit)];
   }
   const [before, after] = [base instanceof SingleRecord ? base : largeOf(base), largeOf(next)];
-  // The chunks of a Bloom filter are short already.
-  if (before === undefined || after === undefined || !isText(after.type) || after.type === BLOOM_FILTER)
-    return undefined;
+  if (before === undefined || after === undefined || !isText(after.type)) return undefined;
+  // Chunks of a kind's own size are short already.
+  if (kindOf(after.type)?.chunks !== undefined) return undefined;
   if (before instanceof LargeVersion && !areNear(before, after)) return undefined;
   if (Math.abs(after.bytes - bytesOf(before)) > PIECES.bytes) return undefined;
   const old = treeOf(before, after.type, writers);

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { parseInteger } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { CATEGORIES, categoriesOf } from '../../services/table/index.js';
-import { container, helpRow, otherArguments } from '../container.js';
+import { container, helpRow, otherArguments } from '../../services/call/index.js';
+import { categoriesOf } from '../../services/table/index.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { changingRows } from './change-users.js';
 import { showingRows, writeTexts } from './show-users.js';
@@ -23,10 +23,10 @@ const cat = aclRow({
     if (argv.length === 2)
       return writeTexts(
         reply,
-        CATEGORIES.map((name) => name.slice(1)),
+        server.table.categories.map((name) => name.slice(1)),
       );
     const category = `@${argv[2].toLowerCase()}`;
-    if (!CATEGORIES.includes(category))
+    if (!server.table.categories.includes(category))
       return reply.error(`ERR Unknown category '${beforeNul(argv[2]).slice(0, 128)}'`);
     const rows = [...server.table.everyRow()].filter(({ spec }) => categoriesOf(spec).includes(category));
     writeTexts(

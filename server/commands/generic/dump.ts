@@ -49,14 +49,15 @@ export const dumpCommands: readonly CommandSpec[] = [
       const key = call.argv[1];
       const value = call.readAny(key);
       const kind = value !== undefined && isKind(value.type) ? value.type : undefined;
+      const alone = { key, isWholeFile: false };
       if (value === undefined) call.reply.null();
       else if (isCollection(value.type)) dumpCollection(call, value.type);
       else if (!canDump(textIn(value).length)) call.reply.error(TOO_LONG);
-      else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload, kind));
+      else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload, kind, alone));
       else
         call.replyFromText(
           value.chunks.length,
-          replyWithParts(call.reply, stringDumpParts(value.chunks, kind)),
+          replyWithParts(call.reply, stringDumpParts(value.chunks, kind, alone)),
         );
     },
   },
@@ -118,7 +119,7 @@ function restore(call: Call) {
   const ttl = parseInt64(argv[2]);
   if (ttl === undefined) return reply.error(Errors.notInteger);
   if (ttl < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
-  const dump = decodeDump(argv[3], maxValueBytes(call), () => call.meterOf(key));
+  const dump = decodeDump(argv[3], maxValueBytes(call), () => call.meterOf(key), key);
   if (dump === 'damaged') return reply.error('ERR DUMP payload version or checksum are wrong');
   if (dump === 'too long') return reply.error(TOO_LONG);
   if (dump === 'other')

@@ -1,9 +1,9 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { type ChannelKind, Kind, type Listeners } from '../../services/client/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { serverMode } from '../../settings/config/index.js';
-import { container, helpRow } from '../container.js';
 import { publishCommands } from './publish.js';
 import { subscribeCommands } from './subscribe.js';
 

@@ -1,6 +1,12 @@
-import { clusterNode, MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
+import {
+  clusterNode,
+  container,
+  helpRow,
+  MARKS_DB,
+  type ServerCall,
+  type ServerCommandSpec,
+} from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 
 /**
  * The time to live of a mark, the key that holds an importer's progress. Marks thus need no deleting. Like

@@ -1,8 +1,8 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { dumpLibraries, type RestorePolicy } from '../../services/scripts/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 
 const HELP = `LOAD [REPLACE] <FUNCTION CODE>
     Create a new library with the given library name and code.

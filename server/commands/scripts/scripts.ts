@@ -1,6 +1,6 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 import { changed, functionCommands } from './functions.js';
 
 const NOTE =

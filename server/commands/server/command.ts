@@ -1,6 +1,7 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { helpRow } from '../../services/call/index.js';
 import { moduleOfGroup } from '../../services/info/index.js';
 import {
   type CommandRow,
@@ -11,7 +12,6 @@ import {
   keysAt,
   NO_KEYS,
 } from '../../services/table/index.js';
-import { helpRow } from '../container.js';
 
 const COMMON = {
   flags: ['loading', 'stale'],

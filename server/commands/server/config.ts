@@ -2,9 +2,9 @@ import { globMatch } from '../../protocol/formats/index.js';
 import { Errors, fromWire, toWire } from '../../protocol/resp/index.js';
 import { showInSettings } from '../../services/acl/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { takeUserSettings } from '../acl/change-users.js';
-import { container, helpRow } from '../container.js';
 import { SETTINGS_OF_MASTER } from './as-master.js';
 
 const COMMON = {

@@ -1,8 +1,8 @@
 import { time } from '../../protocol/formats/index.js';
 import { beforeNul } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { type CommandRow, NO_KEYS, redisBuckets } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 
 const COMMON = {
   flags: ['admin', 'noscript', 'loading', 'stale'],

@@ -1,9 +1,10 @@
-import { memoryOf } from '../../../storage/values/index.js';
+import { isKind, memoryOf } from '../../../storage/values/index.js';
 import { parseInteger } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
+import { container, helpRow } from '../../services/call/index.js';
+import { typeOfKind } from '../../services/data-types/index.js';
+import { NO_KEYS, textIn } from '../../services/table/index.js';
 import { memoryReports } from './memory-reports.js';
 
 /**
@@ -32,8 +33,9 @@ const usage: ServerCommandSpec = {
       if (samples < 0) return reply.error(Errors.syntax);
     }
     const value = call.readAny(argv[2]);
-    if (value === undefined) reply.null();
-    else reply.integer(RECORD_OVERHEAD + argv[2].length + (value.chunks?.length ?? memoryOf(value)));
+    if (value === undefined) return reply.null();
+    const own = isKind(value.type) ? typeOfKind(value.type).memoryUsage?.(textIn(value)) : undefined;
+    reply.integer(RECORD_OVERHEAD + argv[2].length + (own ?? value.chunks?.length ?? memoryOf(value)));
   },
 };
 

@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { writeModules } from '../../services/info/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 
 /** Tools call MODULE LIST to find out which commands they can offer. */
 const list: ServerCommandSpec = {

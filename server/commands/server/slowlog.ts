@@ -1,7 +1,7 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { container, helpRow } from '../container.js';
 
 const COMMON = {
   flags: ['admin', 'loading', 'stale'],

@@ -2,6 +2,7 @@ import { type Group, MISSED, STREAM } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow, otherArguments } from '../../services/call/index.js';
 import {
   BEGINNING,
   ConsumerGroup,
@@ -14,7 +15,6 @@ import {
   streamOf,
 } from '../../services/streams/index.js';
 import type { Call, CommandSpec, KeyPositions } from '../../services/table/index.js';
-import { container, helpRow, otherArguments } from '../container.js';
 import { firstOf } from './tallied.js';
 
 const NO_KEY =

@@ -2,6 +2,7 @@ import { FIRST_ID } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow, otherArguments } from '../../services/call/index.js';
 import {
   type ConsumerGroup,
   type Entry,
@@ -17,7 +18,6 @@ import {
   writeEntry,
 } from '../../services/streams/index.js';
 import type { CommandSpec, KeyPositions } from '../../services/table/index.js';
-import { container, helpRow, otherArguments } from '../container.js';
 import { FEW_PENDING, firstOf, replyTallied } from './tallied.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };

@@ -89,8 +89,9 @@ export class Weight extends ArgumentMeter {
  */
 export function isLongGet(call: CommandCall, executor: Executor): boolean {
   const { node } = executor;
-  const { name } = call.command.row.spec;
-  if ((name !== 'get' && name !== 'json.get') || !node.ready || !node.topology.hasSteps) return false;
+  const { name, returnsPayloads } = call.command.row.spec;
+  if ((name !== 'get' && returnsPayloads !== 'like GET') || !node.ready || !node.topology.hasSteps)
+    return false;
   return longStringBytes(call.command, call, executor) > 0;
 }
 
@@ -99,8 +100,8 @@ export function isLongGet(call: CommandCall, executor: Executor): boolean {
  * their records. Another node may build that reply, and cannot see whether this one has room for it.
  */
 function longStringBytes({ row, argv, db }: Command, call: CommandCall, executor: Executor): number {
-  const { group, hasShortReply } = row.spec;
-  if ((group !== 'string' && group !== 'json') || hasShortReply || !row.mayReplyAtLength(argv)) return 0;
+  const { group, hasShortReply, returnsPayloads } = row.spec;
+  if ((group !== 'string' && !returnsPayloads) || hasShortReply || !row.mayReplyAtLength(argv)) return 0;
   const { store } = executor.coordinator;
   let bytes = 0;
   for (let i = row.oneKey ? 1 : argv.length - 1; i > 0; i--)

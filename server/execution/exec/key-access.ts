@@ -54,7 +54,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
-import { allowed, MARKS_DB, type ServerContext } from '../../services/call/index.js';
+import { allowed, expectKind, MARKS_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -291,6 +291,7 @@ export abstract class KeyAccess {
 
   /** With `KEEP_EXPIRY`, `old` must be the key's value. */
   private writeText(index: number, type: TextType, text: NewText, expireAt: number, old?: Value): void {
+    if (type !== STRING) expectKind(this.server, type);
     const keeps = expireAt === KEEP_EXPIRY;
     if (typeof text === 'string' && !keeps) return this.writeAt(index, type, text, expireAt);
     const until = keeps ? (old?.expireAt ?? 0) : expireAt;

@@ -5,6 +5,7 @@ import {
   type ChunkedString,
   ELEMENT_OVERHEAD,
   type KeyRecord,
+  type Kind,
   type LargeElements,
   LargeVersion,
   type RangeWrite,
@@ -14,6 +15,7 @@ import {
 } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
+import { typeOfKind } from '../../services/data-types/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
 import {
   COPIES,
@@ -318,15 +320,16 @@ export class WorkingSet {
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 
-  /** Counts the chunks that a write must build, if `chunks` are the union of concurrent Bloom filters. */
+  /** Counts the chunks that a write must build, if `chunks` are the union of concurrent values. */
   unite(key: string, chunks: ChunkedString | undefined): void {
     const bytes = chunks?.unstoredBytes ?? 0;
     if (bytes === 0) return;
     const needed = Math.ceil(this.ofKeys + this.read + this.written + bytes);
     const most = commandBytes(this.server.settings.values);
+    const { heading, unionAdvice = 'delete the key' } = typeOfKind(chunks!.type as Kind);
     if (needed > most && this.refuses)
       throw new Refusal(
-        `${NEEDS_MEMORY} ${needed} bytes of memory to merge the concurrent Bloom filters of ${quoted(key)}, and max-command-memory is ${most}: raise it, or copy the filter with BF.SCANDUMP and BF.LOADCHUNK`,
+        `${NEEDS_MEMORY} ${needed} bytes of memory to merge the concurrent ${heading} of ${quoted(key)}, and max-command-memory is ${most}: raise it, or ${unionAdvice}`,
       );
     this.written += bytes;
   }

@@ -8,7 +8,8 @@ import {
 } from '../../../storage/values/index.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { type CommandSink, writeChange } from '../../services/change-commands/index.js';
+import { writeChange } from '../../services/change-commands/index.js';
+import type { CommandSink } from '../../services/data-types/index.js';
 import { hasRivals } from '../../services/policies/index.js';
 import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { resolveSiblings } from '../backup/index.js';

@@ -5,14 +5,14 @@ import {
   collectionOf,
   firstFieldExpiry,
   isKind,
-  JSON_DOCUMENT,
   STREAM,
   type WriterTable,
 } from '../../../storage/values/index.js';
 import type { ClientState } from '../../services/client/index.js';
+import { allFeatures, dataTypes, typeOfKind } from '../../services/data-types/index.js';
 import { Producers, Stream } from '../../services/streams/index.js';
 import { CollectionView } from '../../services/table/index.js';
-import { type Feature, REPLICA_FEATURES, USUAL_DATABASES } from '../../settings/config/index.js';
+import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { FeedFailure } from './wire.js';
 
 const SHOWN_NAME_BYTES = 100;
@@ -27,18 +27,17 @@ export function featuresOf(
   const words = declared.split(' ');
   // Servers name their port, so this is a tool that only saves or prints the bytes. The other features
   // need a newer file format, which the operator must choose.
-  if (isSync && !options?.port) words.push('json', 'bloom', 'search', 'databases');
+  if (isSync && !options?.port)
+    words.push(...dataTypes().map(({ feature }) => feature), 'search', 'databases');
   // Only Redis 8 has this capability.
   if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
-  return (Object.keys(REPLICA_FEATURES) as Feature[]).filter(
-    (one) => capabilities.has('ringkv') || words.includes(one),
-  );
+  return Object.keys(allFeatures()).filter((one) => capabilities.has('ringkv') || words.includes(one));
 }
 
 export function* neededBy({ db, shown }: SnapshotKey, writers: WriterTable): Iterable<Feature> {
   if (db >= USUAL_DATABASES) yield 'databases';
   if (shown === undefined) return;
-  if (isKind(shown.type)) yield shown.type === JSON_DOCUMENT ? 'json' : 'bloom';
+  if (isKind(shown.type)) yield typeOfKind(shown.type).feature;
   if (firstFieldExpiry(shown) !== 0) yield 'field-expiries';
   if (shown.type !== STREAM) return;
   const stream = new Stream(new CollectionView(collectionOf(shown, writers).elements));
@@ -52,7 +51,7 @@ export class MissingFeature extends FeedFailure {
   ) {
     const shown = key === '' ? '' : ` (${JSON.stringify(key.slice(0, SHOWN_NAME_BYTES))})`;
     super(
-      `ERR the replica may be unable to hold ${REPLICA_FEATURES[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
+      `ERR the replica may be unable to hold ${allFeatures()[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
     );
   }
 }

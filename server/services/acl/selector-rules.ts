@@ -1,4 +1,4 @@
-import { CATEGORIES, type CommandTable, isAbsent } from '../table/index.js';
+import { type CommandTable, isAbsent } from '../table/index.js';
 import { READ, type Selector, WRITE } from './selector.js';
 
 /**
@@ -24,8 +24,7 @@ const UNKNOWN = 'Unknown command or category name in ACL';
  * Matches the ACL categories of the modules bundled with Redis 8 and Valkey, and dotted module commands such
  * as `json.get`.
  */
-const OF_MODULES =
-  /^(@(json|search|timeseries|bloom|cuckoo|cms|topk|tdigest|graph)|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
+const OF_MODULES = /^(@(timeseries|cuckoo|cms|topk|tdigest|graph)|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
 /** The commands that only Valkey has. */
 const OF_VALKEY =
   /^(clusterscan|commandlog(\|\w+)?|client\|(capa|import-source)|script\|show|cluster\|((cancel|get)slotmigrations|flushslot|migrateslots))$/;
@@ -126,7 +125,7 @@ function checkCommandRule(rule: string, table: CommandTable): void {
     /^[\w.:-]+(\|[\w-]+)?$/.test(command) && (table.named(command) !== undefined || isAbsent(command));
   // `-config.set` is a typo for `-config|set`. Accepted as a module command, it would deny nothing.
   const isOfModule = OF_MODULES.test(name) && table.named(name.split('.')[0]) === undefined;
-  if (CATEGORIES.includes(name) || isKnown(name) || isOfModule || OF_VALKEY.test(name)) return;
+  if (table.categories.includes(name) || isKnown(name) || isOfModule || OF_VALKEY.test(name)) return;
   const bar = name.lastIndexOf('|');
   const [command, argument] = [name.slice(0, bar), name.slice(bar + 1)];
   if (bar < 0 || rule.startsWith('-') || !isKnown(command)) throw new RuleError(UNKNOWN);

@@ -7,6 +7,7 @@ export {
   allowed,
   quoted,
 } from './collection-bounds.js';
+export { container, helpRow, otherArguments } from './container.js';
 export { CopiesWait } from './copies-wait.js';
 export {
   FollowedImport,
@@ -19,6 +20,7 @@ export {
   withInternal,
 } from './followed-import.js';
 export type { Keyspace, ScanItem, Walks } from './keyspace.js';
+export { expectKind } from './kind-level.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';

@@ -3,9 +3,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { type ElementMap, rowOf } from '../../../storage/values/index.js';
+import { type KeyCommands, type Steps, Variadic } from '../data-types/index.js';
 import { CollectionView, type Elements, walk } from '../table/index.js';
 import { changesBetween, workFor } from './element-changes.js';
-import { type KeyCommands, type Steps, Variadic } from './key-commands.js';
 
 /** Adjacent changes: `removed` elements at the old index `from` give way to `added` at the new index `to`. */
 interface Hunk {

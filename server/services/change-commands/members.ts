@@ -8,8 +8,8 @@ import {
   SORTED_SET,
   textOf,
 } from '../../../storage/values/index.js';
+import { type KeyCommands, type Steps, Variadic } from '../data-types/index.js';
 import { changesBetween, workFor } from './element-changes.js';
-import { type KeyCommands, type Steps, Variadic } from './key-commands.js';
 
 const COMMANDS = {
   [HASH]: { add: 'HSET', remove: 'HDEL' },

@@ -14,9 +14,9 @@ import {
   RUN,
   type Version,
 } from '../../../storage/values/index.js';
+import { int64Text, type KeyCommands } from '../data-types/index.js';
 import { groupIn, idText, type Stream } from '../streams/index.js';
 import type { ElementChange } from './element-changes.js';
-import { int64Text, type KeyCommands } from './key-commands.js';
 
 /**
  * Changes the consumer groups of a stream. As with a Redis master, the times at which consumers were seen are

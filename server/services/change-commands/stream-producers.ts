@@ -1,8 +1,8 @@
 import { behind, groupIn, ofGroup, PRODUCED, PRODUCED_IDS } from '../../../storage/values/index.js';
+import type { KeyCommands, Steps } from '../data-types/index.js';
 import { halvesOf, idText, Producers, type Stream } from '../streams/index.js';
 import { walk } from '../table/index.js';
 import type { ElementChange } from './element-changes.js';
-import type { KeyCommands, Steps } from './key-commands.js';
 
 /**
  * Changes the names by which a stream recognises resent entries (`XADD ... IDMP`). A replica forgets old and

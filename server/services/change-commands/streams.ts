@@ -2,11 +2,11 @@
 // entry that they need but neither version has is added as a *placeholder*.
 
 import { type ElementMap, ENTRY, FIRST_ID, GROUP, idIn, STREAM } from '../../../storage/values/index.js';
+import { int64Text, type KeyCommands, type Steps, Variadic } from '../data-types/index.js';
 import { collectionDumpParts, FOOTER_BYTES, VERSION_WITH_STREAMS } from '../rdb/index.js';
 import { entryTexts, idOf, idText, Stream } from '../streams/index.js';
 import { CollectionView } from '../table/index.js';
 import { changesBetween, type ElementChange, type ElementChanges, workFor } from './element-changes.js';
-import { int64Text, type KeyCommands, type Steps, Variadic } from './key-commands.js';
 import { GroupEdit } from './stream-groups.js';
 import { ProducerEdit } from './stream-producers.js';
 

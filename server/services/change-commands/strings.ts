@@ -1,7 +1,7 @@
 import { LargeVersion, STRING, type Version } from '../../../storage/values/index.js';
+import type { KeyCommands, Steps } from '../data-types/index.js';
+import { rangesToCompare, writesBetween } from '../data-types/index.js';
 import type { Text } from '../table/index.js';
-import { rangesToCompare, writesBetween } from './byte-changes.js';
-import type { KeyCommands, Steps } from './key-commands.js';
 
 /** A string of up to this many bytes is always sent whole. */
 const SHORT_BYTES = 256;

@@ -1,10 +1,9 @@
 import {
-  BLOOM_FILTER,
   chunksOf,
   collectionOf,
   type ElementMap,
   HASH,
-  JSON_DOCUMENT,
+  isKind,
   LargeVersion,
   LIST,
   SET,
@@ -14,10 +13,9 @@ import {
   type Version,
   type WriterTable,
 } from '../../../storage/values/index.js';
-import type { Text } from '../table/index.js';
-import { editDocument, writeDocument } from './documents.js';
-import { editFilter, writeFilter } from './filters.js';
-import { type CommandSink, int64Text, KeyCommands, type Steps } from './key-commands.js';
+import type { Payload } from '../data-types/index.js';
+import { type CommandSink, int64Text, KeyCommands, type Steps } from '../data-types/index.js';
+import { editKind, writeKind } from './kinds.js';
 import { editList, writeList } from './lists.js';
 import { editMembers } from './members.js';
 import { editStream, restoreStream } from './streams.js';
@@ -69,8 +67,7 @@ function* change(out: KeyCommands, before: Version | undefined, after: Version, 
 function* edit(out: KeyCommands, before: Version, after: Version, writers: WriterTable): Steps<boolean> {
   const { type } = after;
   if (type === STRING) return yield* editString(out, bytesIn(before), bytesIn(after));
-  if (type === BLOOM_FILTER) return yield* editFilter(out, bytesIn(before), bytesIn(after));
-  if (type === JSON_DOCUMENT) return yield* editDocument(out, bytesIn(before), bytesIn(after));
+  if (isKind(type)) return yield* editKind(out, type, bytesIn(before), bytesIn(after));
   const old = collectionOf(before, writers).elements;
   const young = collectionOf(after, writers).elements;
   if (old.size > MOST_SHRINKING * young.size) return false;
@@ -81,8 +78,7 @@ function* edit(out: KeyCommands, before: Version, after: Version, writers: Write
 function* create(out: KeyCommands, version: Version, writers: WriterTable): Steps<unknown> {
   const { type } = version;
   if (type === STRING) return yield* editString(out, undefined, bytesIn(version));
-  if (type === BLOOM_FILTER) return yield* writeFilter(out, bytesIn(version));
-  if (type === JSON_DOCUMENT) return writeDocument(out, version.payload);
+  if (isKind(type)) return yield* writeKind(out, type, bytesIn(version));
   const { elements } = collectionOf(version, writers);
   if (type === HASH || type === SET || type === SORTED_SET)
     return yield* editMembers(out, type, EMPTY, elements);
@@ -90,7 +86,7 @@ function* create(out: KeyCommands, version: Version, writers: WriterTable): Step
   return (yield* editStream(out, EMPTY, elements)) || (yield* restoreStream(out, elements));
 }
 
-function bytesIn(version: Version): Text {
+function bytesIn(version: Version): Payload {
   return chunksOf(version) ?? version.payload;
 }
 

@@ -5,7 +5,7 @@ import { KEY_OVERHEAD } from '../../../storage/indexes/index.js';
 import type { RecordStore } from '../../../storage/records/index.js';
 import { cacheBytes, memoryLimitOf, rowCacheBytes } from '../../settings/config/index.js';
 import type { ServerContext } from '../call/index.js';
-import { hotDocuments } from '../json/index.js';
+import { dataTypes } from '../data-types/index.js';
 import type { InfoFields } from './info-fields.js';
 
 const MACHINE_BYTES = totalmem();
@@ -69,7 +69,7 @@ export function memory(
     page_checkpoints: store.bodies.cache.counters.checkpoints,
     record_cache_records: store.cachedRecords,
     record_cache_max_bytes: cacheBytes(server.settings.values),
-    json_cache_bytes: hotDocuments.bytes,
+    ...Object.fromEntries(dataTypes().flatMap(({ cache }) => (cache ? [[cache.field, cache.bytes()]] : []))),
     name_cache_bytes: store.names.bytes,
     row_cache_bytes: store.rows.bytes,
     row_cache_max_bytes: rowCacheBytes(server.settings.values),

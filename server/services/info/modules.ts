@@ -2,33 +2,25 @@
 
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../call/index.js';
-import type { CommandGroup } from '../table/index.js';
+import { type DataType, dataTypes, typeOfGroup } from '../data-types/index.js';
 import type { InfoFields } from './info-fields.js';
 
-interface Module {
-  readonly name: string;
-  readonly version: number;
-  readonly group: CommandGroup;
-}
+type Module = DataType['module'];
 
 /**
  * The versions are those of Redis Stack 7.4, which fit `REDIS_VERSION`. redisvl needs search 2.8.10, and a
  * version of 8 would promise commands such as FT.HYBRID.
  */
-const MODULES: readonly Module[] = [
-  { name: 'ReJSON', version: 20803, group: 'json' },
-  { name: 'search', version: 21005, group: 'search' },
-  { name: 'bf', version: 20802, group: 'bf' },
-];
+const SEARCH: Module = { name: 'search', version: 21005 };
 
-export function moduleOfGroup(group: CommandGroup): string | undefined {
-  return MODULES.find((one) => one.group === group)?.name;
+export function moduleOfGroup(group: string): string | undefined {
+  return group === 'search' ? SEARCH.name : typeOfGroup(group)?.module.name;
 }
 
-/** Leaves out the modules whose writes the cluster refuses, so that a program keeps using its fallback. */
+/** Leaves out search if the cluster refuses its writes, so that a program keeps using its fallback. */
 function modulesOf(server: ServerContext): readonly Module[] {
-  const topology = server.topology();
-  return MODULES.filter(({ group }) => group !== 'search' || topology?.unsharded !== false);
+  const ofTypes = [...new Map(dataTypes().map(({ module }) => [module.name, module])).values()];
+  return server.topology()?.unsharded === false ? ofTypes : ofTypes.toSpliced(1, 0, SEARCH);
 }
 
 /** Writes the list that MODULE LIST and HELLO give. */

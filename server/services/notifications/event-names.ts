@@ -1,5 +1,6 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import type { EventClass } from '../../settings/config/index.js';
+import { typeOfGroup } from '../data-types/index.js';
 import type { CommandRow } from '../table/index.js';
 
 /**
@@ -24,7 +25,6 @@ const NAMES: Readonly<Record<string, Names | ((argv: readonly string[]) => Names
   ...events('zincr', 'zincrby'),
   ...events('zadd', 'geoadd'),
   ...events('pfadd', 'pfmerge'),
-  ...events('json.del', 'json.forget'),
   sort: ['', 'sortstore'],
   copy: ['', 'copy_to'],
   increx: (argv) => [argv.some((word, i) => i > 1 && /^byfloat$/i.test(word)) ? 'incrbyfloat' : 'incrby'],
@@ -58,7 +58,7 @@ export const TELLS_LAST_FIRST: ReadonlySet<string> = new Set(['lmove', 'rpoplpus
  */
 export const MAKES_ANEW: ReadonlySet<string> = new Set(['copy', 'move', 'rename', 'renamenx']);
 /** These events already say that the key is gone, so no `del` event follows. */
-const LEAVES = /^((rename|move)_from|json\.del)$/;
+const LEAVES = /^(rename|move)_from$/;
 /**
  * Commands that write only their first key. The other keys are sources and get no event, even if one of them
  * is also the destination.
@@ -73,7 +73,6 @@ const CLASS_OF_GROUP: Readonly<Record<string, EventClass>> = {
   'sorted-set': 'z',
   geo: 'z',
   stream: 't',
-  json: 'd',
 };
 
 /**
@@ -90,12 +89,13 @@ export interface WrittenKey {
 
 /** Returns the names of the events for one written key, in the order in which they are published. */
 export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: WrittenKey): string[] {
-  // RedisBloom publishes no events.
-  if (spec.group === 'bf') return [];
-  const given = NAMES[spec.name] ?? [spec.name.replace('|', '-')];
+  const type = typeOfGroup(spec.group);
+  if (type !== undefined && type.events === undefined) return [];
+  const given = NAMES[spec.name] ?? type?.events?.names?.[spec.name] ?? [spec.name.replace('|', '-')];
   const names = typeof given === 'function' ? given(argv) : given;
   const name = names[Math.min(key.place, names.length - 1)];
   if (name === '' || (key.place > 0 && STORES_IN_FIRST.test(spec.name))) return [];
+  if (type !== undefined) return [name];
   if (spec.name === 'msetex') return key.expires && !keepsExpiry(argv) ? ['expire', name] : [name];
   if (spec.name === 'increx' && key.is) return [name, ...timeOf(argv, key)];
   // The command set an expiry time that has already passed, which deletes the key.
@@ -117,7 +117,9 @@ export function tellsOfNothing({ spec }: CommandRow, argv: readonly string[]): b
 
 export function classOf({ spec }: CommandRow, event: string): EventClass {
   if (event === 'sortstore') return 'l';
-  return GENERIC.test(event) ? 'g' : (CLASS_OF_GROUP[spec.group] ?? '$');
+  return GENERIC.test(event)
+    ? 'g'
+    : (CLASS_OF_GROUP[spec.group] ?? typeOfGroup(spec.group)?.events?.class ?? '$');
 }
 
 function events(name: string, commands: string): Record<string, Names> {

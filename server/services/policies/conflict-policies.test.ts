@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { SOME_KIND } from '../../../storage/values/kinds.test-support.js';
 import { STRING, TOMBSTONE, type Version } from '../../../storage/values/record.js';
-import { JSON_DOCUMENT } from '../../../storage/values/version-type.js';
 import { parseRules } from '../../settings/config/policy-rules.js';
 import { ConflictPolicies, type MergeFunction, ownPolicy } from './conflict-policies.js';
 
@@ -49,7 +49,7 @@ describe('several versions', () => {
     const policyOf = (...siblings: Version[]) =>
       policies('k union').ofRecord(0, 'k', { context: [], siblings });
     expect(policyOf(a, b)).not.toBeNull();
-    expect(policyOf(a, { ...b, type: JSON_DOCUMENT })).toBeNull();
+    expect(policyOf(a, { ...b, type: SOME_KIND })).toBeNull();
   });
 
   it('are an error under `siblings` that says how many, with a delete among them too', () => {

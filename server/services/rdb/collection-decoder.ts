@@ -1,9 +1,9 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '../../../storage/values/index.js';
 import { storedScore, strtod } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
+import { Damage } from '../data-types/index.js';
 import { intset, listpack, type Unpack, ziplist, zipmap } from './packed.js';
 import {
-  Damage,
   DUMP_TOO_LARGE,
   type DumpedCollection,
   type DumpedElement,

@@ -2,13 +2,13 @@ import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import type { CollectionType, Kind } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { Budget } from '../json/index.js';
+import type { Payload, WriteContext } from '../data-types/index.js';
 import { type Elements, type Meter, slicesOf, type Text } from '../table/index.js';
 import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 import { crc64 } from './crc64.js';
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
 import { readModuleData, readModuleType } from './modules/module-data.js';
-import { kindOf, moduleTexts, payloadIn, RDB_MODULE, VERSION_WITH_MODULES } from './modules/module-value.js';
+import { kindFor, moduleTexts, payloadIn, RDB_MODULE, VERSION_WITH_MODULES } from './modules/module-value.js';
 import { Output, packed } from './output.js';
 import { type DumpedCollection, noteFlaw, Reader, readAll, readValue, stringAt } from './reader.js';
 import { withoutProducers } from './stream.js';
@@ -25,28 +25,46 @@ import {
 
 /** Most bytes that a dump adds to a string: the type, the length and the footer. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
+/** A value of more texts is encoded twice: to measure it, and to write it. */
+const MOST_KEPT_TEXTS = 256;
+
 /** Whether the dump of a string of this length fits into V8's longest string. */
 export function canDump(length: number): boolean {
   return length <= constants.MAX_STRING_LENGTH - MAX_FRAME_BYTES;
 }
 
-export function encodeDump(payload: string, kind?: Kind): string {
-  if (kind !== undefined) return [...stringDumpParts(payload, kind)].slice(1).join('');
+/** A dump that RingKV makes to move a whole data set keeps its links to other keys. */
+const AMONG_ALL: WriteContext = { key: '', isWholeFile: true };
+
+export function encodeDump(payload: string, kind?: Kind, context = AMONG_ALL): string {
+  if (kind !== undefined)
+    return [...stringDumpParts(payload, kind, context)].filter((part) => typeof part === 'string').join('');
   const out = new Output();
   writeString(out, undefined, payload);
   return framed([...out.take()], FIRST_VERSION);
 }
 
-/** Encodes a string's dump in parts: yields the total length as a number, and then the bytes as strings. */
-export function* stringDumpParts(text: Text, kind?: Kind): Iterable<string | number> {
+function* unframedString(text: Payload, kind: Kind | undefined, context: WriteContext): Generator<Text> {
   const out = new Output();
   out.byte(kind === undefined ? RDB_STRING : RDB_MODULE);
   if (kind === undefined) out.length(text.length);
-  const version = String.fromCharCode(kind === undefined ? FIRST_VERSION : VERSION_WITH_MODULES, 0);
-  const texts = [out.takeText(), ...(kind === undefined ? [text] : moduleTexts(kind, text)), version];
-  yield texts.reduce((bytes, { length }) => bytes + length, CHECKSUM_BYTES);
+  yield out.takeText();
+  yield* kind === undefined ? [text] : moduleTexts(kind, text, context);
+  yield String.fromCharCode(kind === undefined ? FIRST_VERSION : VERSION_WITH_MODULES, 0);
+}
+
+/** Encodes the dump of a string, perhaps with a kind, in parts like those of `collectionDumpParts`. */
+export function* stringDumpParts(text: Payload, kind?: Kind, context = AMONG_ALL): Iterable<string | number> {
+  let length = CHECKSUM_BYTES;
+  let kept: Text[] | undefined = [];
+  for (const one of unframedString(text, kind, context)) {
+    length += one.length;
+    if (kept === undefined) yield '';
+    else if (kept.push(one) > MOST_KEPT_TEXTS) kept = undefined;
+  }
+  yield length;
   let sum: Buffer | undefined;
-  for (const one of texts)
+  for (const one of kept ?? unframedString(text, kind, context))
     for (const [slice] of slicesOf(one, 0, one.length)) {
       sum = crc64(Buffer.from(slice, 'latin1'), sum);
       yield slice;
@@ -125,13 +143,14 @@ export function decodeDump(
   dump: string,
   maxBytes: number,
   meterOf?: () => Meter,
+  key = '',
 ): Dumped | 'damaged' | 'other' | 'too long' {
   const bytes = Buffer.from(dump, 'latin1');
   const end = bytes.length - CHECKSUM_BYTES;
   if (bytes.length < FOOTER_BYTES || !crc64(bytes.subarray(0, end)).equals(bytes.subarray(end)))
     return formerly(bytes);
   const value = bytes.subarray(0, end - 2);
-  if (value[0] === RDB_MODULE) return moduleValueOf(value, maxBytes, meterOf?.());
+  if (value[0] === RDB_MODULE) return moduleValueOf(value, maxBytes, meterOf?.(), key);
   if (value[0] !== RDB_STRING) return collectionOf(value);
   const found = stringAt(value, 1, maxBytes);
   if (found === undefined) return 'other';
@@ -149,16 +168,23 @@ export function loadableModuleValue(dump: Buffer): DumpedText | undefined {
   }
 }
 
-function moduleValueOf(value: Buffer, maxBytes: number, meter?: Meter): DumpedText | 'other' | 'too long' {
+function moduleValueOf(
+  value: Buffer,
+  maxBytes: number,
+  meter?: Meter,
+  key = '',
+): DumpedText | 'other' | 'too long' {
   const reader = new Reader(value, Math.min(maxBytes, constants.MAX_STRING_LENGTH));
-  reader.budget = meter && new Budget(meter);
+  reader.meter = meter;
   try {
     const type = readAll(readModuleType(reader));
-    const kind = kindOf(type);
+    const kind = kindFor(type);
     if (typeof kind === 'string') return 'other';
     const data = readAll(readModuleData(reader));
     if (reader.isTooLarge) return 'too long';
-    return reader.isUsedUp ? { kind, payload: payloadIn(data, kind, type.version, reader) } : 'other';
+    return reader.isUsedUp
+      ? { kind, payload: payloadIn(data, kind, type.version, reader, { key, isWholeFile: false }) }
+      : 'other';
   } catch (error) {
     noteFlaw(reader, error);
     return 'other';

@@ -1,4 +1,4 @@
-import { Damage } from './reader.js';
+import { Damage } from '../data-types/index.js';
 
 /**
  * Decodes one of Redis's compact encodings, which store a small collection as one string. Elements are

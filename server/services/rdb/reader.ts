@@ -1,7 +1,8 @@
 import type { CollectionType } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { COPIES } from '../../settings/config/index.js';
-import type { Budget } from '../json/index.js';
+import { Damage } from '../data-types/index.js';
+import type { Meter } from '../table/index.js';
 import { MAX_LZF_GROWTH, unpackLzf } from './string.js';
 
 /**
@@ -17,6 +18,9 @@ const LZF = 0xc3;
 const MOST_DUMPED_BYTES = 16 << 20;
 export const DUMP_TOO_LARGE =
   'ERR the value is too large: a dump of a hash, list or set may be 16 MB at most';
+
+/** The meter is not asked about less memory than this. */
+const UNCHECKED_BYTES = 64 << 10;
 
 const NOTHING = Buffer.alloc(0);
 
@@ -38,9 +42,6 @@ export interface DumpedCollection {
  */
 export type Reading<Result, Found = never> = Generator<Found | undefined, Result, void>;
 
-/** Thrown when the bytes violate their format. */
-export class Damage extends Error {}
-
 /**
  * Reads the basic RDB encodings in sequence. It allocates no memory for a declared length before the bytes
  * arrive.
@@ -57,7 +58,9 @@ export class Reader {
    */
   flaw: string | undefined;
   /** If set, it counts the memory that decoding adds to that of the input, and may throw a `Refusal`. */
-  budget: Budget | undefined;
+  meter: Pick<Meter, 'expect'> | undefined;
+  /** The memory that decoding has added so far. */
+  held = 0;
   /** Number of consumed bytes that were discarded from the front of `bytes`. */
   private dropped = 0;
   /** Number of unread bytes that the waiting decoder needs to continue. */
@@ -111,6 +114,11 @@ export class Reader {
   unread(): Buffer {
     if (this.isUsedUp && this.waiting.length === 1) return this.waiting[0];
     return Buffer.concat([this.bytes.subarray(this.at), ...this.waiting]);
+  }
+
+  hold(bytes: number): void {
+    this.held += bytes;
+    if (this.held > UNCHECKED_BYTES) this.meter?.expect(this.held);
   }
 
   /** Returns the next byte without consuming it. */
@@ -213,7 +221,7 @@ export class Reader {
       return '';
     }
     if (first !== LZF) return yield* this.raw(length);
-    this.budget?.hold(length * COPIES.value);
+    this.hold(length * COPIES.value);
     const text = unpackLzf(yield* this.take(stored), length);
     if (text === undefined) throw new Damage('a compressed string cannot be unpacked');
     return text;

@@ -12,9 +12,10 @@ import {
   PENDING,
 } from '../../../storage/values/index.js';
 import { normalized } from '../../protocol/formats/index.js';
+import { Damage } from '../data-types/index.js';
 import { halvesOf, idOf, type Pending, type ProducerState, producerElements } from '../streams/index.js';
 import { listpack } from './packed.js';
-import { Damage, noteFlaw, type Reader, type Reading } from './reader.js';
+import { noteFlaw, type Reader, type Reading } from './reader.js';
 import {
   DELETED,
   type DumpedGroup,

@@ -9,11 +9,13 @@ import {
   FIRST_ID,
   HASH,
   idIn,
+  type Kind,
   LIST,
   SET,
   SORTED_SET,
   STREAM,
 } from '../../../storage/values/index.js';
+import { typeOfKind } from '../data-types/index.js';
 import { entryTexts, idText } from '../streams/index.js';
 import type { Elements } from '../table/index.js';
 import { framed } from './frame.js';
@@ -44,6 +46,18 @@ export const TYPE_COMMANDS: Readonly<Record<CollectionType, TypeCommands>> = {
     count: 'XLEN',
   },
 };
+
+/** A longer value is loaded in pieces, because one RESTORE would need too much memory. */
+const WHOLE_KIND_BYTES = 512 * 1024;
+
+/** For a long string with a kind, returns the batches of Redis commands that load it, if its type has any. */
+export function loadCommands(
+  key: string,
+  { kind, payload }: { readonly kind?: Kind; readonly payload: string },
+): Iterable<readonly (readonly string[])[]> | undefined {
+  if (kind === undefined || payload.length <= WHOLE_KIND_BYTES) return undefined;
+  return typeOfKind(kind).loadCommands?.(key, payload);
+}
 
 /** The commands that give fields of a hash their expiries. */
 export function fieldExpiryCommands(key: string, elements: readonly Element[]): string[][] {

@@ -1,4 +1,4 @@
-import type { CommandFlag, CommandGroup, CommandSpec } from './spec.js';
+import type { CommandFlag, CommandSpec } from './spec.js';
 
 const BY_FLAG: Partial<Record<CommandFlag, readonly string[]>> = {
   write: ['@write'],
@@ -8,7 +8,7 @@ const BY_FLAG: Partial<Record<CommandFlag, readonly string[]>> = {
   blocking: ['@blocking'],
 };
 
-const BY_GROUP: Partial<Record<CommandGroup, string>> = {
+const BY_GROUP: Partial<Record<string, string>> = {
   string: '@string',
   hash: '@hash',
   list: '@list',
@@ -18,16 +18,14 @@ const BY_GROUP: Partial<Record<CommandGroup, string>> = {
   bitmap: '@bitmap',
   geo: '@geo',
   hyperloglog: '@hyperloglog',
-  json: '@json',
   search: '@search',
-  bf: '@bloom',
   generic: '@keyspace',
   connection: '@connection',
   transactions: '@transaction',
   scripting: '@scripting',
 };
 
-/** Redis's order of categories (`ACLCommandCategories` in `src/acl.c`), then those of its modules. */
+/** Redis's order of categories (`ACLCommandCategories` in `src/acl.c`). Those of the data types follow. */
 export const CATEGORIES: readonly string[] = [
   '@keyspace',
   '@read',
@@ -51,9 +49,7 @@ export const CATEGORIES: readonly string[] = [
   '@connection',
   '@transaction',
   '@scripting',
-  '@bloom',
   '@search',
-  '@json',
 ];
 
 /** Returns a command's ACL categories: those that its flags and group imply, and its `extraCategories`. */
@@ -65,5 +61,5 @@ export function categoriesOf(spec: CommandSpec<never>): string[] {
   const group = BY_GROUP[spec.group];
   if (group !== undefined && !spec.notInGroup) found.add(group);
   found.add(spec.flags.includes('fast') ? '@fast' : '@slow');
-  return [...found].sort((a, b) => CATEGORIES.indexOf(a) - CATEGORIES.indexOf(b));
+  return [...CATEGORIES.filter((one) => found.delete(one)), ...found];
 }

@@ -2,7 +2,7 @@
 // commands themselves are elsewhere.
 
 export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
-export { CATEGORIES, categoriesOf } from './categories.js';
+export { categoriesOf } from './categories.js';
 export { CollectionView, memoryOfAll, NO_ELEMENTS } from './collection-view.js';
 export { countedKeys } from './counted-keys.js';
 export {
@@ -62,5 +62,6 @@ export {
   TEXT_SLICE,
   type Text,
   textIn,
+  windowOf,
 } from './text.js';
 export { unknownCommand, unknownSubcommand } from './unknown-command.js';

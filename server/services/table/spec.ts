@@ -52,6 +52,7 @@ export type CommandFlag =
   | 'sentinel'
   | 'module';
 
+/** Each data type adds a group of its own. */
 export type CommandGroup =
   | 'string'
   | 'hash'
@@ -62,8 +63,6 @@ export type CommandGroup =
   | 'bitmap'
   | 'geo'
   | 'hyperloglog'
-  | 'json'
-  | 'bf'
   | 'search'
   | 'generic'
   | 'connection'
@@ -338,6 +337,11 @@ export interface CommandSpec<C extends Call = Call> {
   readonly returnsValues?: true | ((argv: readonly string[]) => boolean);
   /** Set if the handler calls `replyWithValue`. A node that forwards the command then uses its own copy. */
   readonly repliesWithValue?: true;
+  /**
+   * Set if the command, though not one on strings, may reply with its keys' whole payloads. `'like GET'` if
+   * that is its usual use.
+   */
+  readonly returnsPayloads?: true | 'like GET';
   /** Returns true if the reply may be far longer than the key's value, because it repeats or pads parts. */
   readonly magnifies?: (argv: readonly string[]) => boolean;
   /** Set if the command can create a long string from short arguments, by padding it. */
@@ -354,7 +358,9 @@ export interface CommandSpec<C extends Call = Call> {
   readonly pausesAsWrite?: true;
   readonly waitGroup?: WaitGroup;
   readonly since: string;
-  readonly group: CommandGroup;
+  readonly group: CommandGroup | (string & {});
+  /** Set by the table of data types, for their commands. */
+  readonly isOfDataType?: true;
   /** One line in our own words, for COMMAND DOCS and the reference page. */
   readonly summary: string;
   /** A remark for the reference page on behaviour that users of Redis or RingKV would not expect. */

@@ -1,6 +1,7 @@
 import { Errors } from '../../protocol/resp/index.js';
 import type { Rename } from '../../settings/config/index.js';
 import { CallCounts } from './call-counts.js';
+import { CATEGORIES } from './categories.js';
 import { CommandNames } from './command-names.js';
 import { countedKeys } from './counted-keys.js';
 import { bucketOf, type LatencyHistogram, latencyHistogram } from './latency-histogram.js';
@@ -19,12 +20,10 @@ const GROUPS_WITH_LIMITS: ReadonlySet<string> = new Set([
   'sorted-set',
   'geo',
   'stream',
-  'json',
-  'bf',
 ]);
 /**
- * Commands that have a limit which Redis does not have. Scripts, SORT and the groups above have such
- * limits too.
+ * Commands that have a limit which Redis does not have. Scripts, SORT, the groups above and the data types
+ * have such limits too.
  */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
   `copy move rename renamenx restore restore-asking migrate dump flushdb flushall kv.siblings
@@ -118,8 +117,9 @@ export class CommandRow {
     this.isFlush = this.isWrite && !this.hasKeys && spec.group !== 'search';
     this.links = spec.followsLinks;
     const mayAddKeys = this.reaches || this.links !== undefined;
-    this.mayBeRefused = mayAddKeys || WITH_LIMITS.has(spec.name) || GROUPS_WITH_LIMITS.has(spec.group);
-    this.readsParts = !this.isWrite && (spec.hasShortReply === true || GROUPS_WITH_LIMITS.has(spec.group));
+    const hasParts = spec.isOfDataType === true || GROUPS_WITH_LIMITS.has(spec.group);
+    this.mayBeRefused = mayAddKeys || WITH_LIMITS.has(spec.name) || hasParts;
+    this.readsParts = !this.isWrite && (spec.hasShortReply === true || hasParts);
     const isPlainRead = this.isRead && !this.isWrite && (this.oneKey || spec.gathers !== undefined);
     this.isShort = !this.alone && (isPlainRead || !this.hasKeys);
     this.noMulti = spec.flags.includes('no_multi');
@@ -188,6 +188,8 @@ export class CommandRow {
 export class CommandTable {
   private allRows: readonly CommandRow[] | undefined;
   readonly rows: readonly CommandRow[];
+  /** The ACL categories, with their leading `@`. */
+  readonly categories: readonly string[];
   /** The placeholder row for an unknown command, so that every call has a row. */
   readonly none: CommandRow;
   /** The commands by the names that this node's clients use, after `rename-command`. */
@@ -201,6 +203,7 @@ export class CommandTable {
       if (this.byName.has(row.spec.name)) throw new Error(`two rows for ${row.spec.name}`);
       this.byName.set(row.spec.name, row);
     }
+    this.categories = [...new Set([...CATEGORIES, ...specs.flatMap((spec) => spec.extraCategories ?? [])])];
     this.none = new CommandRow(NO_COMMAND, undefined);
     this.names = new CommandNames(this, renames);
   }

@@ -18,6 +18,11 @@ export function textIn(value: Value | undefined): string | ChunkedString {
   return value?.chunks ?? value?.payload ?? '';
 }
 
+/** Returns a part of a text without reading it. */
+export function windowOf(text: Text, at: number, length: number): Text {
+  return { length, slice: (start, end) => text.slice(at + start, at + Math.min(end, length)) };
+}
+
 /** Returns the byte at an offset, or 0 past the end. */
 export function byteIn(text: Text, offset: number): number {
   return text.slice(offset, offset + 1).charCodeAt(0) || 0;

@@ -1,14 +1,15 @@
 /** The number of databases that a Redis has by default. */
 export const USUAL_DATABASES = 16;
 
-/** The data that not every replica can hold, by its word in the setting `replica-features`. */
+/**
+ * The data that not every replica can hold, by its word in the setting `replica-features`. Each data type adds
+ * a word.
+ */
 export const REPLICA_FEATURES = {
-  json: 'a JSON document',
-  bloom: 'a Bloom filter',
   search: 'a search index',
   'field-expiries': 'a hash with field expiries',
   'new-streams': 'a stream that needs Redis 8.8',
   databases: `a database above ${USUAL_DATABASES - 1}`,
 };
 
-export type Feature = keyof typeof REPLICA_FEATURES;
+export type Feature = keyof typeof REPLICA_FEATURES | (string & {});

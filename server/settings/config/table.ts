@@ -1,3 +1,4 @@
+import { TYPE_SETTINGS, TYPE_TOPICS } from '../../types/settings.js';
 import type { SettingRow } from './setting-row.js';
 import { BACKUPS } from './topics/backups.js';
 import { CLIENTS } from './topics/clients.js';
@@ -26,6 +27,7 @@ export const SETTINGS = {
   ...EVICTION,
   ...STREAMS,
   ...SEARCH,
+  ...TYPE_SETTINGS,
   ...BACKUPS,
   ...LOADING,
   ...OBSERVING,
@@ -41,6 +43,7 @@ export const SETTING_TOPICS: Readonly<Record<string, Readonly<Record<string, Set
   'Memory and eviction': { ...MEMORY, ...EVICTION },
   Streams: STREAMS,
   Search: SEARCH,
+  ...TYPE_TOPICS,
   Backups: BACKUPS,
   "Loading Redis's files": LOADING,
   'Slow log, latency and events': OBSERVING,

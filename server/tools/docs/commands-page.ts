@@ -1,6 +1,7 @@
 import { commandTable } from '../../commands/index.js';
 import type { CommandGroup, CommandRow } from '../../services/table/index.js';
 import { ABSENT_COMMANDS, categoriesOf } from '../../services/table/index.js';
+import { DATA_TYPES } from '../../types/index.js';
 import { byText, codeList, table } from './markdown.js';
 
 const TITLES: Readonly<Record<CommandGroup, string>> = {
@@ -13,9 +14,8 @@ const TITLES: Readonly<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   geo: 'Geospatial',
   hyperloglog: 'HyperLogLog',
-  json: 'JSON',
   search: 'Search',
-  bf: 'Bloom filters',
+  ...Object.fromEntries(DATA_TYPES.map(({ group, heading }) => [group, heading])),
   generic: 'Keys',
   transactions: 'Transactions',
   scripting: 'Scripts',

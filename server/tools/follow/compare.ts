@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
+import { typeNamedAs } from '../../services/data-types/index.js';
 import type { Argv } from '../import/index.js';
 import { type Answer, fieldsOf, type Reply } from '../operator/index.js';
 
@@ -84,7 +85,9 @@ async function compareKeys(master: Side, target: Side, db: number, count: number
     const [type, ttl] = (await there(['TYPE', key], ['PTTL', key])) as [string, number];
     if (ttl !== -1 && ttl < EXPIRES_SOON_MS) return null;
     const names = await someNames(there, key, type);
-    const look = (ask: Ask): Promise<string> => described(ask, key, type, names, isExact);
+    const probe = await typeNamedAs(type)?.probe?.(there, key);
+    const part = probe ?? ((ask: Ask) => partOfValue(ask, key, type, names));
+    const look = (ask: Ask): Promise<string> => described(ask, key, type, part, isExact);
     const [theirs, ours] = await Promise.all([look(there), look(here)]);
     if (theirs !== ours)
       return `${shownKey(key)} in database ${db} differs between the source and the target`;
@@ -115,11 +118,9 @@ async function someKeys(there: Ask, count: number): Promise<readonly string[]> {
 
 /**
  * Picks members of a set or fields of a hash from the source, to be looked up on both sides, which order them
- * differently. Of a short JSON document it picks the root. Returns none for other types.
+ * differently. Returns none for other types.
  */
 async function someNames(there: Ask, key: string, type: string): Promise<readonly string[]> {
-  if (type === 'ReJSON-RL')
-    return Number((await there(['JSON.DEBUG', 'MEMORY', key]))[0]) > BYTES ? [] : ['.'];
   if (type !== 'set' && type !== 'hash') return [];
   const scan = [type === 'set' ? 'SSCAN' : 'HSCAN', key, '0', 'COUNT', String(ELEMENTS)];
   const [[, found]] = (await there(scan)) as [[string, string[]]];
@@ -130,11 +131,11 @@ async function described(
   ask: Ask,
   key: string,
   type: string,
-  names: readonly string[],
+  part: (ask: Ask) => Promise<unknown>,
   isExact: boolean,
 ): Promise<string> {
   const [found, expiry] = await ask(['TYPE', key], [isExact ? 'PEXPIRETIME' : 'PTTL', key]);
-  const value = found === type ? await partOfValue(ask, key, type, names) : null;
+  const value = found === type ? await part(ask) : null;
   return JSON.stringify([found, isExact ? expiry : expiry === -1, value]);
 }
 
@@ -172,21 +173,7 @@ async function partOfValue(ask: Ask, key: string, type: string, names: readonly 
         facts.map((one) => ['name', 'last-delivered-id'].map((name) => one.get(name))),
       ];
     }
-    case 'ReJSON-RL':
-      if (names.length === 0) return ask(['JSON.TYPE', key]);
-      return JSON.parse(String((await ask(['JSON.GET', key, ...names]))[0]), comparable);
     default:
       return null;
   }
-}
-
-/**
- * Removes from a JSON value what servers may store differently: the order of names, the last digits of a
- * float, and an array of numbers, which Redis rounds after `FPHA`.
- */
-function comparable(_name: string, value: unknown): unknown {
-  if (typeof value === 'number') return Number.isSafeInteger(value) ? value : Math.fround(value);
-  if (Array.isArray(value)) return value.every((one) => typeof one === 'number') ? [value.length] : value;
-  if (value === null || typeof value !== 'object') return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

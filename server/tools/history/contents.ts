@@ -1,6 +1,7 @@
 // Tells whether a generation holds data, without loading it. The log has only the plain effects that
 // services/change-commands writes: a command names one key, and a collection that is emptied gets a DEL.
 
+import '../../types/index.js';
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';

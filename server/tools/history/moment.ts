@@ -1,3 +1,4 @@
+import '../../types/index.js';
 import { openSync, read } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

@@ -1,6 +1,7 @@
 // Releases up to 0.28.3 took no notice of jumps of the leader's clock. Their checkpoints claim the seconds
 // that a jump skipped. After a step back they wrote no checkpoint, although the log went on.
 
+import '../../types/index.js';
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -5,8 +5,7 @@ import {
   dumpOf,
   encodeDump,
   fieldExpiryCommands,
-  filterCommands,
-  isLongFilter,
+  loadCommands,
   streamParts,
   TYPE_COMMANDS,
 } from '../../services/rdb/index.js';
@@ -52,7 +51,7 @@ export interface Part {
 type Elements = DumpedCollection['elements'];
 
 export function isInPieces(value: Dumped, part?: Part): boolean {
-  if ('payload' in value) return isLongFilter(value);
+  if ('payload' in value) return loadCommands('', value) !== undefined;
   const { elements } = value;
   return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
@@ -69,7 +68,8 @@ export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replac
     return [
       expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', timeText(expireAt)],
     ];
-  const dump = 'payload' in value ? encodeDump(value.payload, value.kind) : dumpOf(value);
+  const dump =
+    'payload' in value ? encodeDump(value.payload, value.kind, { key, isWholeFile: true }) : dumpOf(value);
   return [['RESTORE', key, timeText(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
 }
 
@@ -97,7 +97,7 @@ export interface Installment {
  */
 export function* inPieces(key: string, value: Dumped, expireAt: number, part?: Part): Generator<Installment> {
   if ('elements' in value) yield* collectionPieces(key, value, part);
-  else for (const commands of filterCommands(key, value.payload)) yield { commands };
+  else for (const commands of loadCommands(key, value)!) yield { commands };
   if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
 }
 

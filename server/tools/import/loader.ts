@@ -15,13 +15,13 @@ import {
   type DumpedCollection,
   decodeOwnField,
   indexCommands,
-  isLongFilter,
   type LoggedCommand,
   type RdbKey,
   type SavedIndex,
 } from '../../services/rdb/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.js';
 import type { Part } from './key-commands.js';
+import { isInPieces } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
 import { POSITION_BYTES } from './room.js';
 import { definitionText, searchObjection } from './search-commands.js';
@@ -183,7 +183,7 @@ export class Loader {
       return this.key(
         item,
         value,
-        value.payload.length > valueBytes && !isLongFilter(value) ? TOO_LONG : undefined,
+        value.payload.length > valueBytes && !isInPieces(value) ? TOO_LONG : undefined,
       );
     if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { setSlotPrefixes, slotOf } from '../../../cluster/ring/index.js';
 import { commandTable, parseTrimOptions } from '../../commands/index.js';
 import { Refusal, reasonOf } from '../../protocol/resp/index.js';
+import { typeOfCommand } from '../../services/data-types/index.js';
 import { decodeDump, dumpOf } from '../../services/rdb/index.js';
 import type { CommandRow, KeyRef } from '../../services/table/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
@@ -120,9 +121,6 @@ export class LogWrites {
       // MSETNX is logged only if it succeeded, so MSET has the same effect, and can be split by slot.
       case 'msetnx':
         return this.limits.mode === 'sharded' ? ['MSET', ...argv.slice(1)] : argv;
-      // Redis also logs a BF.ADD that a full filter has refused. BF.MADD does the same without failing.
-      case 'bf.add':
-        return argv.with(0, 'BF.MADD');
       case 'xadd':
         return this.adding(withoutIdleLimit(argv, true));
       case 'xtrim':
@@ -134,7 +132,8 @@ export class LogWrites {
       case 'restore-asking':
         return this.restoring(argv);
       default:
-        return name.startsWith('ft.') ? (searchObjection(argv, this.limits) ?? argv) : argv;
+        if (name.startsWith('ft.')) return searchObjection(argv, this.limits) ?? argv;
+        return typeOfCommand(name)?.replay?.adapt?.(name, argv) ?? argv;
     }
   }
 

@@ -1,6 +1,7 @@
 // Cuts a large logged command into commands of bounded size that have the same effect when run in order.
 // Redis logs only commands that took effect, so their conditions (`NX`, `XX`) are known to hold.
 
+import { typeOfCommand } from '../../services/data-types/index.js';
 import { decodeDump } from '../../services/rdb/index.js';
 import { inPieces, isInPieces } from './key-commands.js';
 import type { Argv } from './target.js';
@@ -16,7 +17,7 @@ const SLICE_BYTES = PART_WEIGHT / 2;
 const LISTS: readonly (readonly [names: RegExp, first: number, step: number])[] = [
   [/^(del|unlink)$/, 1, 1],
   [/^mset$/, 1, 2],
-  [/^([lr]pushx?|sadd|srem|hdel|zrem|xdel|pfadd|bf\.madd)$/, 2, 1],
+  [/^([lr]pushx?|sadd|srem|hdel|zrem|xdel|pfadd)$/, 2, 1],
   [/^(hm?set|zadd)$/, 2, 2],
   [/^xack$/, 3, 1],
 ];
@@ -55,16 +56,21 @@ export function partsOf(write: Write): readonly Write[] {
 }
 
 function keysIn(part: Argv): number {
-  const [, first, step = 1] = listOf(part) ?? [];
+  const [first, step = 1] = listOf(part) ?? [];
   return first === 1 ? (part.length - 1) / step : 1;
 }
 
-const listOf = (argv: Argv) => LISTS.find(([names]) => names.test(argv[0].toLowerCase()));
+function listOf(argv: Argv): readonly number[] | undefined {
+  const name = argv[0].toLowerCase();
+  const list = LISTS.find(([names]) => names.test(name));
+  return list ? [list[1], list[2]] : typeOfCommand(name)?.replay?.lists?.[name];
+}
 
 function cut(argv: Argv): readonly Argv[] {
   if (weightOf(argv) <= PART_WEIGHT) return [argv];
   const [name, key] = argv;
-  switch (name.toLowerCase()) {
+  const lowerName = name.toLowerCase();
+  switch (lowerName) {
     case 'set':
     case 'setnx':
       return inSlices(argv[2], (slice, at) =>
@@ -74,14 +80,6 @@ function cut(argv: Argv): readonly Argv[] {
       return inSlices(argv[2], (slice) => [name, key, slice]);
     case 'setrange':
       return inSlices(argv[3], (slice, at) => [name, key, String(Number(argv[2]) + at), slice]);
-    case 'bf.loadchunk':
-      // The iterator says where a piece ends.
-      return inSlices(argv[3], (slice, at) => [
-        name,
-        key,
-        String(Number(argv[2]) - argv[3].length + at + slice.length),
-        slice,
-      ]);
     case 'mset':
     case 'msetnx':
       return byItems(argv.with(0, 'MSET')).flatMap((part) =>
@@ -91,7 +89,7 @@ function cut(argv: Argv): readonly Argv[] {
     case 'restore-asking':
       return rebuilding(argv);
     default:
-      return byItems(argv);
+      return typeOfCommand(lowerName)?.replay?.cut?.(lowerName, argv, SLICE_BYTES) ?? byItems(argv);
   }
 }
 
@@ -104,7 +102,7 @@ function inSlices(value: string, commandFor: (slice: string, at: number) => Argv
 function byItems(argv: Argv): readonly Argv[] {
   const list = listOf(argv);
   if (list === undefined) return [argv];
-  let [, first, step] = list;
+  let [first, step] = list;
   if (/^zadd$/i.test(argv[0])) while (/^(nx|xx|gt|lt|ch|incr)$/i.test(argv[first])) first++;
   if (argv.length === first || (argv.length - first) % step !== 0) return [argv];
   const head = argv.slice(0, first);

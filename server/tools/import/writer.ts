@@ -71,7 +71,7 @@ export class TargetWriter implements Writer {
   }
 
   /**
-   * Writes a large collection or Bloom filter in pieces. After a permanent error it tries to delete the key,
+   * Writes a large value in pieces. After a permanent error it tries to delete the key,
    * so that a part is not mistaken for the whole value.
    */
   private async largeKey({ db, key, value, expireAt, part }: WholeKey): Promise<void> {

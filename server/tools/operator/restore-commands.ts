@@ -1,3 +1,4 @@
+import '../../types/index.js';
 import { constants } from 'node:buffer';
 import { shownKey } from '../../protocol/formats/index.js';
 import {
@@ -5,11 +6,10 @@ import {
   type DumpedCollection,
   FOOTER_BYTES,
   fieldExpiryCommands,
-  filterCommands,
   framed,
   hasFieldExpiry,
-  isLongFilter,
   loadableModuleValue,
+  loadCommands,
   RDB_MODULE,
   Reader,
   readValue,
@@ -108,10 +108,9 @@ function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | u
 function moduleCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer | undefined {
   const value = loadableModuleValue(dump);
   if (value === undefined) return undefined;
-  if (!isLongFilter(value)) return restoreCommand(key, dump, expireAt);
-  const pieces = [...filterCommands(key.latin1Slice(), value.payload)].flatMap((batch) =>
-    pipelineBytes(batch),
-  );
+  const batches = loadCommands(key.latin1Slice(), value);
+  if (batches === undefined) return restoreCommand(key, dump, expireAt);
+  const pieces = [...batches].flatMap((batch) => pipelineBytes(batch));
   return Buffer.concat([...pieces, ...expiring(key, expireAt)]);
 }
 

@@ -1,6 +1,6 @@
 import { randomId } from '../../../../cluster/membership/index.js';
 import type { PeerId } from '../../../../cluster/rpc/index.js';
-import { type Feature, REPLICA_FEATURES } from '../../../settings/config/index.js';
+import { allFeatures } from '../../../services/data-types/index.js';
 import type { PsyncHost } from '../host.js';
 import { leaderOf, type Scope } from '../scope.js';
 import type { ShardPlace } from '../stream-state.js';
@@ -10,7 +10,6 @@ import { type Unit, UnitReader } from './units.js';
 const OPEN_EVERY_MS = 100;
 /** While nothing is read, the leader is told this often that the feed is still wanted. */
 const LOOK_MS = 500;
-const FEATURES = Object.keys(REPLICA_FEATURES) as Feature[];
 
 export interface ReaderHost extends PsyncHost {
   readonly ask: Ask;
@@ -85,7 +84,12 @@ export class ShardReader {
     this.close(false);
     const link = { leader, name: randomId(host.random), isOpen: false, isAsking: false };
     this.link = link;
-    const request = { id: this.id, offset: this.received, features: FEATURES, joiner: host.joiner.name };
+    const request = {
+      id: this.id,
+      offset: this.received,
+      features: Object.keys(allFeatures()),
+      joiner: host.joiner.name,
+    };
     this.ask(link, { ask: 'open', name: link.name, ...request, acked: this.acked });
   }
 

@@ -1,6 +1,7 @@
+import { Damage } from '../../data-types/index.js';
 import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from '../file/batches.js';
 import { ReadError } from '../file/read-error.js';
-import { Damage, Reader, type Reading } from '../reader.js';
+import { Reader, type Reading } from '../reader.js';
 
 /** A command of an AOF, or of a replication stream. */
 export interface LoggedCommand {

@@ -1,5 +1,6 @@
 import { constants } from 'node:buffer';
-import { Damage, type Reader, type Reading } from '../reader.js';
+import { Damage } from '../../data-types/index.js';
+import type { Reader, Reading } from '../reader.js';
 import type { ReadError } from './read-error.js';
 
 /** A batch ends when its items take about this many bytes in memory, or when the parser needs more input. */

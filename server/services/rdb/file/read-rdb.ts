@@ -7,14 +7,15 @@ import {
   STREAM,
 } from '../../../../storage/values/index.js';
 import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
+import { Damage } from '../../data-types/index.js';
 import { collectionTypeOf, elementsOf, VALKEY_EXPIRING } from '../collection-decoder.js';
 import { crc64 } from '../crc64.js';
 import type { Dumped } from '../dump-format.js';
 import { CHECKSUM_BYTES } from '../frame.js';
 import { readModuleData, readModuleType, skipModuleData } from '../modules/module-data.js';
-import { kindOf, payloadIn, RDB_MODULE } from '../modules/module-value.js';
+import { kindFor, payloadIn, RDB_MODULE } from '../modules/module-value.js';
 import { indexesIn, SEARCH_TYPE } from '../modules/search-indexes.js';
-import { Damage, type DumpedElement, Reader, type Reading } from '../reader.js';
+import { type DumpedElement, Reader, type Reading } from '../reader.js';
 import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from './batches.js';
 import type { RdbItem, RdbKey, Unsupported } from './items.js';
 import { ReadError } from './read-error.js';
@@ -238,7 +239,7 @@ export class RdbParser implements Parser<RdbItem> {
   private *moduleValue(): Reading<RdbItem> {
     const { reader } = this;
     const type = yield* readModuleType(reader);
-    const kind = kindOf(type);
+    const kind = kindFor(type);
     if (typeof kind === 'string') {
       yield* skipModuleData(reader);
       return this.unsupported(type.name, kind);
@@ -246,7 +247,8 @@ export class RdbParser implements Parser<RdbItem> {
     const data = yield* readModuleData(reader);
     if (reader.isTooLarge) return this.tooLarge(type.name);
     try {
-      return this.piece({ kind, payload: payloadIn(data, kind, type.version, reader) }, true, true);
+      const payload = payloadIn(data, kind, type.version, reader, { key: this.key!, isWholeFile: true });
+      return this.piece({ kind, payload }, true, true);
     } catch (error) {
       if (error instanceof Damage) return this.unsupported(type.name, `it is damaged: ${error.message}`);
       if (!(error instanceof Refusal)) throw error;

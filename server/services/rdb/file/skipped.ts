@@ -1,8 +1,9 @@
 // Skips the parts of an RDB file that RingKV does not support. They are parsed only to find their end and
 // name.
 
+import { Damage } from '../../data-types/index.js';
 import { nameIn, skipModuleData } from '../modules/module-data.js';
-import { Damage, type Reader, type Reading } from '../reader.js';
+import type { Reader, Reading } from '../reader.js';
 
 /** The tags that give the kind of each element of a Redis 8.8 array. */
 const ARRAY = { string: 0, integer: 1, double: 2, shortString: 3 };

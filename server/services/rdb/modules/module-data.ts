@@ -1,9 +1,10 @@
 // The data of a Redis module in a dump or an RDB file: the id of its type, and then tagged numbers and
 // strings.
 
+import { Damage, ModuleData, type ModuleOutput, type Part } from '../../data-types/index.js';
 import type { Text } from '../../table/index.js';
 import { Output } from '../output.js';
-import { Damage, type Reader, type Reading } from '../reader.js';
+import type { Reader, Reading } from '../reader.js';
 
 /** The alphabet of module type names. Each letter is stored as a six-bit index into it. */
 const NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
@@ -12,9 +13,6 @@ const PART_BYTES = 32;
 
 /** The tags that precede each part. */
 const TAG = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
-
-/** A bigint stands for an integer of 64 bits, and a number for a float. */
-type Part = bigint | number | string;
 
 export interface ModuleType {
   readonly name: string;
@@ -62,7 +60,7 @@ export function* readModuleData(reader: Reader): Reading<ModuleData> {
   const parts: Part[] = [];
   let bytes = 0;
   yield* readParts(reader, (part) => {
-    reader.budget?.hold(PART_BYTES);
+    reader.hold(PART_BYTES);
     bytes += PART_BYTES + (typeof part === 'string' ? part.length : 0);
     reader.isTooLarge ||= bytes > reader.mostBytes;
     if (!reader.isTooLarge) parts.push(part);
@@ -70,62 +68,10 @@ export function* readModuleData(reader: Reader): Reading<ModuleData> {
   return new ModuleData(parts);
 }
 
-/** Hands out the parts in order, and throws `Damage` if the next one is not of the expected kind. */
-export class ModuleData {
-  private at = 0;
-
-  constructor(private readonly parts: readonly Part[]) {}
-
-  /** The data of an unused module has no string. */
-  get hasString(): boolean {
-    return this.parts.some((part) => typeof part === 'string');
-  }
-
-  unsigned(): number {
-    return Number(this.next('bigint'));
-  }
-
-  signed(): bigint {
-    return BigInt.asIntN(64, this.next('bigint') as bigint);
-  }
-
-  double(): number {
-    return this.next('number') as number;
-  }
-
-  string(): string {
-    return this.next('string') as string;
-  }
-
-  /** Returns all integers and floats up to the next string. */
-  numbers(): number[] {
-    const numbers: number[] = [];
-    while (typeof (this.parts[this.at] ?? '') !== 'string') numbers.push(Number(this.parts[this.at++]));
-    return numbers;
-  }
-
-  /** Reads `count` items. By default the count precedes them. */
-  list<T>(read: () => T, count = this.unsigned()): T[] {
-    if (count > this.parts.length - this.at) throw new Damage("its module's data ends too early");
-    return Array.from({ length: count }, read);
-  }
-
-  expectEnd(): void {
-    if (this.at < this.parts.length) throw new Damage("its module's data goes on after its end");
-  }
-
-  private next(kind: 'bigint' | 'number' | 'string'): Part {
-    const part = this.parts[this.at++];
-    if (typeof part !== kind)
-      throw new Damage(`part ${this.at} of its module's data is missing or misplaced`);
-    return part;
-  }
-}
-
 /**
  * Encodes a module's data as a list of texts. Long strings are not read, so they can be written in slices.
  */
-export class ModuleOutput {
+export class ModuleWriter implements ModuleOutput {
   private readonly texts: Text[] = [];
   private readonly out = new Output();
 
@@ -133,10 +79,11 @@ export class ModuleOutput {
     this.out.unsigned(id);
   }
 
-  unsigned(...numbers: readonly number[]): void {
+  unsigned(...numbers: readonly (number | bigint)[]): void {
     for (const number of numbers) {
       this.out.byte(TAG.unsigned);
-      this.out.length(number);
+      if (typeof number === 'bigint' && number > 0xffffffffn) this.out.unsigned(number);
+      else this.out.length(Number(number));
     }
   }
 
@@ -153,8 +100,12 @@ export class ModuleOutput {
     this.texts.push(this.out.takeText(), text);
   }
 
-  end(): readonly Text[] {
+  end(): void {
     this.out.byte(TAG.end);
-    return [...this.texts, this.out.takeText()];
+  }
+
+  /** Returns and forgets what was written since the last call. */
+  take(): readonly Text[] {
+    return [...this.texts.splice(0), this.out.takeText()];
   }
 }

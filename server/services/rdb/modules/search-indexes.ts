@@ -2,8 +2,8 @@
 // that RingKV lacks stay in the command, so that the loader refuses them by name.
 
 import { shownKey } from '../../../protocol/formats/index.js';
-import { Damage } from '../reader.js';
-import type { ModuleData } from './module-data.js';
+import type { ModuleData } from '../../data-types/index.js';
+import { Damage } from '../../data-types/index.js';
 
 export const SEARCH_TYPE = 'ft_index0';
 

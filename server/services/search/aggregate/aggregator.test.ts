@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { handClock } from '../../../../cluster/kit.test-support.js';
 import { parseReply, type Reply } from '../../../../compat-tests/harness/replies.js';
 import { CommandError, Refusal, ReplyWriter } from '../../../protocol/resp/index.js';
-import { parseStored } from '../../json/index.js';
+import { parseStored } from '../../../types/json/documents/index.js';
 import { plainHits } from '../query/hits.js';
 import { type Document, documentOf, parseCreate, type Source } from '../query/index.js';
 import { type AggregateCall, Aggregator } from './aggregator.js';

@@ -1,7 +1,7 @@
 // The FILTER of FT.CREATE, which has the expressions of an aggregation.
 
 import { CommandError, Refusal } from '../../../protocol/resp/index.js';
-import { Budget as PathBudget } from '../../json/index.js';
+import { Budget as PathBudget } from '../../../types/json/documents/index.js';
 import {
   fieldNamed,
   type IndexDefinition,

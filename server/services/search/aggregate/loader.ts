@@ -1,6 +1,6 @@
 import { copyOf } from '../../../../storage/values/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
-import { Budget as PathBudget, parsePath } from '../../json/index.js';
+import { Budget as PathBudget, parsePath } from '../../../types/json/documents/index.js';
 import {
   ARRAYS_DIALECT,
   allFields,

@@ -1,8 +1,9 @@
+import '../../../types/index.js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DerivedSet } from '../../../../storage/records/derived/derived-set.js';
 import { GRACE } from '../../../../storage/records/index.js';
-import { JSON_DOCUMENT } from '../../../../storage/values/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
+import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
 import { allFields, fieldReader } from '../query/index.js';
 import { IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';

@@ -1,3 +1,4 @@
+import '../../../types/index.js';
 import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { slotOf } from '../../../../cluster/ring/index.js';
@@ -5,7 +6,6 @@ import { UPKEEP_STEP } from '../../../../storage/indexes/derived-upkeep.js';
 import { DERIVING } from '../../../../storage/records/derived/derived-commit.js';
 import { useTinyPages } from '../../../../storage/records/index.js';
 import {
-  JSON_DOCUMENT,
   type KeyRecord,
   STRING,
   TOMBSTONE,
@@ -13,6 +13,7 @@ import {
   writerId,
 } from '../../../../storage/values/index.js';
 import { toWire } from '../../../protocol/resp/index.js';
+import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
 import { plainHits } from '../query/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../query/index.js';
 import { SPLITTING } from '../query/limits.js';

@@ -4,7 +4,6 @@ import {
   copyOf,
   type ElementMap,
   HASH,
-  JSON_DOCUMENT,
   type KeyRecord,
   LargeElements,
   memoryOf,
@@ -16,6 +15,7 @@ import {
 import { Refusal } from '../../../protocol/resp/index.js';
 import {
   type Budget,
+  JSON_DOCUMENT,
   type JsonPath,
   type JsonValue,
   parsePath,
@@ -24,7 +24,7 @@ import {
   type Reach,
   reachOf,
   treeBytesOf,
-} from '../../json/index.js';
+} from '../../../types/json/documents/index.js';
 import { filterOf } from '../aggregate/index.js';
 import {
   type Document,

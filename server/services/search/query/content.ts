@@ -11,7 +11,7 @@ import {
   printJson,
   selectValues,
   WholeFloat,
-} from '../../json/index.js';
+} from '../../../types/json/documents/index.js';
 import type { JsonSource, Source } from './document.js';
 import { unlessRefused } from './extract.js';
 import { fieldNamed, type IndexDefinition } from './schema.js';

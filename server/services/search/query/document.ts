@@ -1,6 +1,6 @@
 import type { Position } from '../../../protocol/formats/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
-import type { Budget, JsonPath, JsonValue } from '../../json/index.js';
+import type { Budget, JsonPath, JsonValue } from '../../../types/json/documents/index.js';
 import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from './schema.js';
 
 /** The fields of a hash. A Map fits. Only a reply with all fields iterates. */

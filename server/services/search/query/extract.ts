@@ -12,7 +12,7 @@ import {
   parsePath,
   selectValues,
   UNMETERED_BYTES,
-} from '../../json/index.js';
+} from '../../../types/json/documents/index.js';
 import {
   type Checked,
   type Document,

@@ -1,5 +1,5 @@
 import { ReplyWriter, type RespVersion, toWire } from '../../../protocol/resp/index.js';
-import { parseJson } from '../../json/canonical.js';
+import { parseJson } from '../../../types/json/documents/canonical.js';
 import { parseCreate } from './create.js';
 import { type Document, IndexingFailure } from './document.js';
 import { documentOf } from './extract.js';

@@ -2,7 +2,7 @@
 
 import { scoreText } from '../../../protocol/formats/index.js';
 import { Refusal, type ReplyWriter } from '../../../protocol/resp/index.js';
-import { Budget } from '../../json/index.js';
+import { Budget } from '../../../types/json/documents/index.js';
 import { allFields, fieldReader, numberText } from './content.js';
 import { Excerpts } from './excerpts/excerpts.js';
 import { MAX_STEPS } from './limits.js';

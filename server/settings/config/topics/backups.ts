@@ -2,7 +2,7 @@ import { integer, oneOf, text } from '../kinds.js';
 import { REPLICA_FEATURES } from '../replica-features.js';
 import { mutable, row } from '../setting-row.js';
 
-const FEATURES = Object.keys(REPLICA_FEATURES);
+const FEATURES = Object.keys(REPLICA_FEATURES).join(', ');
 const YEAR_S = 365 * 86_400;
 
 /**
@@ -22,9 +22,10 @@ export const BACKUPS = {
     mutable,
   ),
   'replica-features': row(
+    // The node checks the words, because only it has the data types.
     text(
-      `any of ${FEATURES.join(', ')}, separated by spaces`,
-      new RegExp(`^((${FEATURES.join('|')})( +|$))*$`),
+      `any of ${FEATURES} and the ACL categories of the data types, such as json, separated by spaces`,
+      /^([a-z-]+( +|$))*$/,
     ),
     '',
     'What the Redis replicas of this node can hold beyond Redis 7.0. A replica is disconnected if the data needs more.',

@@ -1,0 +1,31 @@
+import { DATA_TYPES } from '../../server/types/index.js';
+import { importsIn, type SourceFile } from './sources.js';
+
+/** The imports that may lead into a type's folder from outside. */
+const WAYS_IN: readonly (readonly [from: RegExp, to: RegExp])[] = [
+  [/^server\/types\/all\.ts$/, /^server\/types\/[\w-]+\/index\.ts$/],
+  [/^server\/types\/settings\.ts$/, /^server\/types\/[\w-]+\/settings\.ts$/],
+  // Search indexes JSON documents, so it parses them and their paths.
+  [/^server\/services\/search\//, /^server\/types\/json\/documents\/index\.ts$/],
+];
+
+const folderOf = (path: string): string | undefined => /^server\/types\/[\w-]+\//.exec(path)?.[0];
+
+/** Matches a type's name, its ACL category, and its commands where they are text and no call. */
+const NAMES = DATA_TYPES.map(({ kind, category, commands }) => {
+  const names = commands.map(({ name }) => name.replace('.', '\\\\?\\.'));
+  return new RegExp(`${kind.name}|${category}\\b|(?<![\\w.])(${names.join('|')})(?![\\w(])`, 'i');
+});
+
+/** Finds where a file outside a type's folder imports or names that type. Comments may give examples. */
+export function namedTypes(file: SourceFile): string[] {
+  const { path, text } = file;
+  if (!/^(server|cluster|storage)\//.test(path)) return [];
+  const imported = importsIn(file)
+    .filter(({ target }) => folderOf(target) !== undefined && folderOf(target) !== folderOf(path))
+    .filter(({ target }) => !WAYS_IN.some(([from, to]) => from.test(path) && to.test(target)))
+    .map(({ target }) => target);
+  const code = folderOf(path) === undefined ? text.replace(/^ *(\/\/|\/\*\*| \*).*/gm, '') : '';
+  const named = NAMES.flatMap((names) => names.exec(code)?.[0] ?? []);
+  return [...imported, ...named].map((name) => `${path}: names a data type outside its folder: ${name}`);
+}

@@ -1,0 +1,110 @@
+import type { ChunkedString, UnitingKind } from '../../../storage/values/index.js';
+import type { EventClass } from '../../settings/config/index.js';
+import type { Meter, RowSpec } from '../table/index.js';
+import type { KeyCommands, Steps } from './key-commands.js';
+import type { ModuleData, ModuleOutput } from './module-data.js';
+
+type Argv = readonly string[];
+
+/** The stored bytes of a value. Of a long one, `slice` reads only the chunks that it needs. */
+export type Payload = string | ChunkedString;
+
+/** All that the server knows of a type which Redis has in a module. CONTRIBUTING.md says how to add one. */
+export interface DataType {
+  readonly kind: UnitingKind;
+  /** One value, for messages: "a cuckoo filter". */
+  readonly noun: string;
+  /** Several values, as the heading in the reference of commands: "Cuckoo filters". */
+  readonly heading: string;
+  readonly commands: readonly RowSpec[];
+  /** The `group` of all its commands. */
+  readonly group: string;
+  /** The ACL category of all its commands, with the leading `@`. */
+  readonly category: string;
+  /** The entry of MODULE LIST. Several types may share one. */
+  readonly module: { readonly name: string; readonly version: number };
+  /** The word of `replica-features` for a Redis replica that can hold this type: the category's name. */
+  readonly feature: string;
+  /** If set, each write is linearizable at any consistency level, so that no two are concurrent. */
+  readonly needsMajority: boolean;
+  /**
+   * If set, each written key gets a keyspace event, named after the command unless `names` has one for each
+   * key. Otherwise there are only the events of `ServerCall.notify`.
+   */
+  readonly events?: {
+    readonly class: EventClass;
+    readonly names?: Readonly<Record<string, readonly string[]>>;
+  };
+  readonly codec: Codec;
+  /** The commands that tell a change to a Redis replica. Without them a value is sent whole, by RESTORE. */
+  readonly changes?: Changes;
+  /** Yields batches of short Redis commands that replace a key with a long value. Each is safe to repeat. */
+  readonly loadCommands?: (key: string, payload: string) => Iterable<readonly Argv[]>;
+  readonly replay?: Replay;
+  /**
+   * Prepares the comparison of a key on two servers, for `ringkv switch`. It may look at the `source`, and
+   * returns a function whose results must be equal on both. Without it only type and expiry are compared.
+   */
+  readonly probe?: (source: Ask, key: string) => Promise<(ask: Ask) => Promise<unknown>>;
+  /** For MEMORY USAGE. The default is the payload's length. */
+  readonly memoryUsage?: (payload: Payload) => number;
+  /** A cache of decoded values, which takes a share of `cache-size`. */
+  readonly cache?: {
+    /** The field of INFO that shows `bytes`. */
+    readonly field: string;
+    readonly bytes: () => number;
+    /** Takes its share of a cache of this size, and returns the rest. */
+    readonly leftOf: (cacheBytes: number) => number;
+  };
+  /** What else a user can do if the union of concurrent values needs too much memory. */
+  readonly unionAdvice?: string;
+}
+
+/** Converts between a stored payload and the value of Redis's module, whose type has the kind's name. */
+export interface Codec {
+  /** The versions of the module's encoding that `read` takes. */
+  readonly encodings: readonly number[];
+  /** The version that `write` gives. */
+  readonly written: number;
+  /**
+   * Returns the payload to store. It must check all that the commands rely on. It throws `Damage`, or a
+   * `Refusal` if the value is beyond a limit.
+   */
+  read(data: ModuleData, encoding: number, context: ReadContext): string;
+  /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
+  // biome-ignore lint/suspicious/noConfusingVoidType: most codecs return nothing
+  write(out: ModuleOutput, payload: Payload, context: WriteContext): Steps | void;
+}
+
+export interface WriteContext {
+  readonly key: string;
+  /** True if the value travels with all other keys, as in an RDB file. Only then do links to them hold. */
+  readonly isWholeFile: boolean;
+}
+
+export interface ReadContext extends WriteContext {
+  /** Bounds the memory that decoding adds. */
+  readonly meter: Pick<Meter, 'expect'> | undefined;
+  /** The longest payload that the caller takes. */
+  readonly mostBytes: number;
+}
+
+interface Changes {
+  /** Creates the value under a missing key. The default is RESTORE. */
+  write?(out: KeyCommands, payload: Payload): Steps;
+  /** Changes the value in place. Returns false, before it has sent anything, to have it written anew. */
+  edit(out: KeyCommands, before: Payload, after: Payload): Steps<boolean>;
+}
+
+/** How an import treats the type's commands in an AOF or a stream of changes. Names are in lower case. */
+interface Replay {
+  /** Returns the command to send in place of a logged one. */
+  readonly adapt?: (name: string, argv: Argv) => Argv;
+  /** The commands that end in independent items: where the items begin, and the arguments of one. */
+  readonly lists?: Readonly<Record<string, readonly [first: number, step: number]>>;
+  /** Cuts another long command into some with arguments of at most `bytes`, if it can. */
+  readonly cut?: (name: string, argv: Argv, bytes: number) => readonly Argv[] | undefined;
+}
+
+/** Sends commands to a server, and resolves with their replies. */
+export type Ask = (...commands: Argv[]) => Promise<readonly unknown[]>;

@@ -1,0 +1,25 @@
+// What a data type is, the table of those that the server has, and the tools for their codecs and changes.
+// The types themselves are in `server/types`.
+
+export { rangesToCompare, writesBetween } from './byte-changes.js';
+export type { Ask, Codec, DataType, Payload, ReadContext, WriteContext } from './data-type.js';
+export {
+  type CommandSink,
+  int64Text,
+  KeyCommands,
+  PIECE_BYTES,
+  type Steps,
+  Variadic,
+} from './key-commands.js';
+export { Damage, ModuleData, type ModuleOutput, type Part } from './module-data.js';
+export {
+  allFeatures,
+  checkFeatures,
+  commandsOf,
+  dataTypes,
+  defineDataTypes,
+  typeNamedAs,
+  typeOfCommand,
+  typeOfGroup,
+  typeOfKind,
+} from './table.js';

@@ -1,0 +1,73 @@
+// The fields of a module's value in a dump or an RDB file, as a type's codec reads and writes them.
+
+import type { Text } from '../table/index.js';
+
+/** Thrown when the bytes violate their format. */
+export class Damage extends Error {}
+
+/** A bigint stands for an integer of 64 bits, and a number for a float. */
+export type Part = bigint | number | string;
+
+/** Hands out the parts in order, and throws `Damage` if the next one is not of the expected kind. */
+export class ModuleData {
+  private at = 0;
+
+  constructor(private readonly parts: readonly Part[]) {}
+
+  /** The data of an unused module has no string. */
+  get hasString(): boolean {
+    return this.parts.some((part) => typeof part === 'string');
+  }
+
+  unsigned(): number {
+    return Number(this.next('bigint'));
+  }
+
+  /** Returns an unsigned integer with all its 64 bits. */
+  bits(): bigint {
+    return this.next('bigint') as bigint;
+  }
+
+  signed(): bigint {
+    return BigInt.asIntN(64, this.bits());
+  }
+
+  double(): number {
+    return this.next('number') as number;
+  }
+
+  string(): string {
+    return this.next('string') as string;
+  }
+
+  /** Returns all integers and floats up to the next string. */
+  numbers(): number[] {
+    const numbers: number[] = [];
+    while (typeof (this.parts[this.at] ?? '') !== 'string') numbers.push(Number(this.parts[this.at++]));
+    return numbers;
+  }
+
+  /** Reads `count` items. By default the count precedes them. */
+  list<T>(read: () => T, count = this.unsigned()): T[] {
+    if (count > this.parts.length - this.at) throw new Damage("its module's data ends too early");
+    return Array.from({ length: count }, read);
+  }
+
+  expectEnd(): void {
+    if (this.at < this.parts.length) throw new Damage("its module's data goes on after its end");
+  }
+
+  private next(kind: 'bigint' | 'number' | 'string'): Part {
+    const part = this.parts[this.at++];
+    if (typeof part !== kind)
+      throw new Damage(`part ${this.at} of its module's data is missing or misplaced`);
+    return part;
+  }
+}
+
+export interface ModuleOutput {
+  unsigned(...numbers: readonly (number | bigint)[]): void;
+  double(number: number): void;
+  /** A long text is read later, in slices. See `windowOf`. */
+  string(text: Text): void;
+}

@@ -1,0 +1,11 @@
+import { type DataType, defineDataTypes } from '../services/data-types/index.js';
+import { bloom } from './bloom/index.js';
+import { json } from './json/index.js';
+
+// biome-ignore format: one row for each type
+export const DATA_TYPES: readonly DataType[] = [
+  json,
+  bloom,
+];
+
+defineDataTypes(DATA_TYPES);

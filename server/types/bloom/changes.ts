@@ -1,0 +1,93 @@
+// A Bloom filter does not keep its items, and BF.LOADCHUNK changes bits but not the count of items, which
+// decides when the filter grows. So the replica adds as many made-up items as the filter has gained, and
+// BF.LOADCHUNK then corrects the bits.
+
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import {
+  type KeyCommands,
+  rangesToCompare,
+  type Steps,
+  Variadic,
+  writesBetween,
+} from '../../services/data-types/index.js';
+import type { Meter, Text } from '../../services/table/index.js';
+import { dumpHeader } from './dumps.js';
+import { Filter } from './filter.js';
+import type { Layer } from './layout.js';
+import { itemsIn } from './shape.js';
+
+/** The bytes of the commands that correct one bit of a made-up item and set one of a real item. */
+const BYTES_PER_BIT = 128;
+/** A filter whose new items have more bits is written anew, which bounds the memory for changed chunks. */
+const MOST_BITS = 100_000;
+/** A crowded filter takes most items for known. The search ends after this many tries for each new item. */
+const MOST_TRIES = 20;
+const UNMETERED: Meter = { take: () => {}, expect: () => {} };
+
+export function* writeFilter(out: KeyCommands, payload: Text): Steps {
+  const { options, layers } = new Filter(payload, UNMETERED);
+  out.send('BF.LOADCHUNK', '1', dumpHeader(options, layers));
+  yield* loadChanges(out, layers, '', payload);
+}
+
+/** Returns false if the filter should be written anew. */
+export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<boolean> {
+  const replica = new Filter(before, UNMETERED);
+  const { options, layers } = new Filter(after, UNMETERED);
+  const count = itemsIn(layers) - itemsIn(replica.layers);
+  if (count * layers.at(-1)!.hashes > Math.min(MOST_BITS, after.length / BYTES_PER_BIT)) return false;
+  const items = yield* addItems(out, replica, count);
+  if (items === undefined || dumpHeader(replica.options, replica.layers) !== dumpHeader(options, layers))
+    return false;
+  const added = new Variadic(out, 'BF.MADD');
+  for (const item of items) added.add(item);
+  added.flush();
+  for (const [start, bytes] of replica.patches()) {
+    const old = before.slice(start, start + bytes.length).padEnd(bytes.length, '\0');
+    for (const write of writesBetween(bytes, old, start)) load(out, layers, write);
+    if (out.shouldPause(bytes.length)) yield;
+  }
+  yield* loadChanges(out, layers, before, after);
+  return true;
+}
+
+/** Adds up to `count` new items and returns them, or undefined if a replica might add them differently. */
+function* addItems(out: KeyCommands, filter: Filter, count: number): Steps<string[] | undefined> {
+  const items: string[] = [];
+  const first = itemsIn(filter.layers);
+  try {
+    for (let i = 0; items.length < count && i < count * MOST_TRIES; i++) {
+      // After a merge an earlier layer may have room, which RingKV uses and Redis does not.
+      const open = filter.layers.findLast(({ size, capacity }) => size < capacity);
+      if (open !== undefined && open !== filter.layers.at(-1)) return undefined;
+      const item = `\0${first + i}`;
+      if (filter.add(item) === true) items.push(item);
+      if (out.shouldPause(filter.layers[0].hashes * BYTES_PER_BIT)) yield;
+    }
+  } catch (error) {
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
+  return items;
+}
+
+function* loadChanges(out: KeyCommands, layers: readonly Layer[], before: Text, after: Text): Steps {
+  for (const [start, end] of rangesToCompare(before, after)) {
+    for (const write of writesBetween(before.slice(start, end), after.slice(start, end), start))
+      load(out, layers, write);
+    if (out.shouldPause(end - start)) yield;
+  }
+}
+
+/** Sends those bytes of a write to the payload that are bits of a layer. */
+function load(out: KeyCommands, layers: readonly Layer[], [offset, bytes]: RangeWrite): void {
+  let iterator = 1;
+  for (const { at, bits } of layers) {
+    const start = Math.max(at, offset);
+    const end = Math.min(at + bits / 8, offset + bytes.length);
+    if (start < end)
+      out.send('BF.LOADCHUNK', String(iterator + end - at), bytes.slice(start - offset, end - offset));
+    iterator += bits / 8;
+  }
+}

@@ -1,0 +1,81 @@
+import { generalText } from '../../../protocol/formats/index.js';
+import { Errors } from '../../../protocol/resp/index.js';
+import type { Call, CommandSpec } from '../../../services/table/index.js';
+import type { Filter } from '../filter.js';
+import { itemsIn, scales } from '../shape.js';
+import { filterOf, notFound, READING } from './access.js';
+
+/** `Size` includes the memory that Redis needs for a filter and for each layer, besides the bits. */
+const FILTER_OVERHEAD = 32;
+const LAYER_OVERHEAD = 64;
+
+const FIELDS: readonly (readonly [option: string, title: string, of: (filter: Filter) => number | null])[] = [
+  ['capacity', 'Capacity', ({ layers }) => layers.reduce((sum, { capacity }) => sum + capacity, 0)],
+  [
+    'size',
+    'Size',
+    ({ layers }) => layers.reduce((sum, { bits }) => sum + LAYER_OVERHEAD + bits / 8, FILTER_OVERHEAD),
+  ],
+  ['filters', 'Number of filters', ({ layers }) => layers.length],
+  ['items', 'Number of items inserted', ({ layers }) => itemsIn(layers)],
+  ['expansion', 'Expansion rate', ({ options }) => (scales(options) ? options.growth : null)],
+];
+
+function info(call: Call): void {
+  const { argv, reply } = call;
+  if (argv.length > 3) return reply.error(Errors.arity('bf.info'));
+  const filter = filterOf(call) ?? notFound();
+  const fields = argv.length === 2 ? FIELDS : FIELDS.filter(([option]) => option === argv[2].toLowerCase());
+  if (fields.length === 0) return reply.error('Invalid information value');
+  const hasTitles = fields.length > 1 || reply.resp === 3;
+  if (hasTitles) reply.map(fields.length);
+  else reply.array(1);
+  for (const [, title, of] of fields) {
+    if (hasTitles) reply.simple(title);
+    const value = of(filter);
+    if (value === null) reply.null();
+    else reply.integer(value);
+  }
+}
+
+function debug(call: Call): void {
+  const { reply } = call;
+  const { layers } = filterOf(call) ?? notFound();
+  reply.array(1 + layers.length);
+  reply.bulk(`size:${itemsIn(layers)}`);
+  for (const { bits, hashes, capacity, size, error } of layers)
+    reply.bulk(
+      `bytes:${bits / 8} bits:${bits} hashes:${hashes} hashwidth:64 capacity:${capacity} size:${size} ratio:${generalText(error, 6)}`,
+    );
+}
+
+export const infoCommands: readonly CommandSpec[] = [
+  {
+    ...READING,
+    name: 'bf.info',
+    arity: -2,
+    summary: 'Describes a Bloom filter',
+    complexity: 'O(L) for L layers',
+    syntax: 'BF.INFO key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]',
+    run: info,
+  },
+  {
+    ...READING,
+    name: 'bf.card',
+    arity: 2,
+    note: 'After concurrent writes were merged, the count is an estimate',
+    summary: 'Counts the items that were added to a Bloom filter',
+    complexity: 'O(L) for L layers',
+    syntax: 'BF.CARD key',
+    run: (call) => call.reply.integer(itemsIn(filterOf(call)?.layers ?? [])),
+  },
+  {
+    ...READING,
+    name: 'bf.debug',
+    arity: 2,
+    summary: 'Describes the layers of a Bloom filter',
+    complexity: 'O(L) for L layers',
+    syntax: 'BF.DEBUG key',
+    run: debug,
+  },
+];

@@ -1,0 +1,55 @@
+import { parseInteger, parseScore } from '../../../protocol/formats/index.js';
+import { CommandError, Errors } from '../../../protocol/resp/index.js';
+import type { Reservation } from '../shape.js';
+
+export const DEFAULTS: Reservation = { error: 0.01, capacity: 100, growth: 2, isNonScaling: false };
+const MAX_CAPACITY = 2 ** 30;
+const MAX_GROWTH = 32_768;
+
+const isError = (rate: number): boolean => rate > 0 && rate < 1;
+const isCapacity = (items: number): boolean => items >= 1 && items <= MAX_CAPACITY;
+const isGrowth = (factor: number): boolean => factor >= 0 && factor <= MAX_GROWTH;
+
+function fail(line: string): never {
+  throw new CommandError(line);
+}
+
+/** Parses BF.RESERVE, which in Redis ignores words that are no options. */
+export function parseReserve(argv: readonly string[]): Reservation {
+  if (argv.length > 7) fail(Errors.arity('bf.reserve'));
+  const error = parseScore(argv[2]) ?? fail('ERR bad error rate');
+  if (!isError(error)) fail('ERR error rate must be in the range (0.000000, 1.000000)');
+  const capacity = parseInteger(argv[3]) ?? fail('ERR bad capacity');
+  if (!isCapacity(capacity)) fail(`ERR capacity must be in the range [1, ${MAX_CAPACITY}]`);
+  const words = argv.slice(4).map((word) => word.toLowerCase());
+  if (words.includes('seed')) fail('ERR the option SEED is not supported');
+  const isNonScaling = words.includes('nonscaling');
+  const at = words.indexOf('expansion');
+  if (at === -1) return { ...DEFAULTS, error, capacity, isNonScaling };
+  const growth = parseInteger(words[at + 1] ?? fail('ERR no expansion')) ?? fail('ERR bad expansion');
+  if (isNonScaling && growth !== 0) fail('Nonscaling filters cannot expand');
+  if (!isGrowth(growth)) fail(`ERR expansion must be in the range [0, ${MAX_GROWTH}]`);
+  return { error, capacity, growth, isNonScaling };
+}
+
+/** Parses BF.INSERT. Returns the index of the first item, and no reservation with NOCREATE. */
+export function parseInsert(argv: readonly string[]): readonly [first: number, Reservation | undefined] {
+  const wanted = { ...DEFAULTS };
+  let creates = true;
+  let at = 2;
+  const next = (): string => argv[at++] ?? fail(Errors.arity('bf.insert'));
+  for (let word = next().toLowerCase(); word !== 'items'; word = next().toLowerCase()) {
+    if (word === 'error') wanted.error = checked(parseScore(next()), isError, 'Bad error rate');
+    else if (word === 'capacity') wanted.capacity = checked(parseInteger(next()), isCapacity, 'Bad capacity');
+    else if (word === 'expansion') wanted.growth = checked(parseInteger(next()), isGrowth, 'Bad expansion');
+    else if (word === 'nonscaling') wanted.isNonScaling = true;
+    else if (word === 'nocreate') creates = false;
+    else fail('Unknown argument received');
+  }
+  if (at === argv.length) fail(Errors.arity('bf.insert'));
+  return [at, creates ? wanted : undefined];
+}
+
+function checked(number: number | undefined, isValid: (number: number) => boolean, line: string): number {
+  return number !== undefined && isValid(number) ? number : fail(line);
+}

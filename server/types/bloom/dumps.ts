@@ -1,0 +1,110 @@
+// A filter in the two forms that Redis reads and writes: the fields of its value in an RDB file, and the
+// pieces of `BF.SCANDUMP`. The first piece is a header, and the others are bits:
+//
+//     u64 items | u32 layers | u32 options | u32 growth | the layers' headers
+//
+// An *iterator* is 1 plus the number of bytes of bits up to the end of its piece.
+
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
+import { type Meter, type Text, windowOf } from '../../services/table/index.js';
+import { Filter } from './filter.js';
+import {
+  decodeLayerHeader,
+  encodeLayerHeader,
+  FILTER_HEADER_BYTES,
+  LAYER_HEADER_BYTES,
+  type LayerHeader,
+  layersIn,
+} from './layout.js';
+import {
+  encodeOptions,
+  type FilterOptions,
+  isValidFilter,
+  isValidLayer,
+  itemsIn,
+  MAX_FILTER_BYTES,
+  optionsIn,
+} from './shape.js';
+
+const COUNTS_BYTES = 12;
+const LAYERS_AT = COUNTS_BYTES + FILTER_HEADER_BYTES;
+/** `BF.SCANDUMP` returns at most this many bytes at once. */
+const PIECE_BYTES = 1024 * 1024;
+const BAD_DATA = 'ERR received bad data';
+
+/** The fields of the module type `MBbloom--` in its encoding 4. */
+export interface SavedFilter extends FilterOptions {
+  readonly size: number;
+  readonly layers: readonly (LayerHeader & { readonly bytes: Text })[];
+}
+
+/** Reads only the headers. The bits are read when a layer's `bytes` are sliced. */
+export function savedFilter(payload: Text): SavedFilter {
+  const layers = layersIn(payload).map(({ at, ...header }) => {
+    const length = header.bits / 8;
+    return { ...header, bytes: windowOf(payload, at, length) };
+  });
+  return { ...optionsIn(payload), size: itemsIn(layers), layers };
+}
+
+/** Returns undefined if the filter is invalid or too long. */
+export function filterPayload(saved: SavedFilter): string | undefined {
+  const { layers } = saved;
+  const length = layers.reduce(
+    (sum, { bytes }) => sum + LAYER_HEADER_BYTES + bytes.length,
+    FILTER_HEADER_BYTES,
+  );
+  if (!isValidFilter(saved, layers.length) || saved.size !== itemsIn(layers) || length > MAX_FILTER_BYTES)
+    return undefined;
+  if (!layers.every((layer) => isValidLayer(layer) && layer.bits === 8 * layer.bytes.length))
+    return undefined;
+  const parts = layers.flatMap((layer) => [
+    encodeLayerHeader(layer),
+    layer.bytes.slice(0, layer.bytes.length),
+  ]);
+  return [encodeOptions(saved), ...parts].join('');
+}
+
+export function dumpHeader(options: FilterOptions, layers: readonly LayerHeader[]): string {
+  const counts = Buffer.allocUnsafe(COUNTS_BYTES);
+  counts.writeUInt32LE(layers.length, counts.writeBigUInt64LE(BigInt(itemsIn(layers))));
+  return counts.latin1Slice() + encodeOptions(options) + layers.map(encodeLayerHeader).join('');
+}
+
+export function filterOfHeader(header: string, meter: Meter): Filter {
+  const count = (header.length - LAYERS_AT) / LAYER_HEADER_BYTES;
+  const options = count > 0 ? optionsIn(header.slice(COUNTS_BYTES)) : undefined;
+  if (options === undefined || !isValidFilter(options, count)) throw new CommandError(BAD_DATA);
+  const layers = Array.from({ length: count }, (_, i) =>
+    decodeLayerHeader(header.slice(LAYERS_AT + i * LAYER_HEADER_BYTES)),
+  );
+  // Encoding the header again checks the numbers that follow from the others.
+  if (!layers.every(isValidLayer) || dumpHeader(options, layers) !== header) throw new CommandError(BAD_DATA);
+  return Filter.blank(options, layers, meter);
+}
+
+/** Returns the piece that follows the iterator, or '' if there is none. */
+export function chunkAt(filter: Filter, iterator: number): string {
+  const [start, room] = placeOf(filter, iterator) ?? [0, 0];
+  return filter.payload.slice(start, start + Math.min(room, PIECE_BYTES));
+}
+
+/** Returns the write that loads a piece of bits. */
+export function chunkWrite(filter: Filter, iterator: number, bytes: string): RangeWrite {
+  if (iterator < Math.max(1, bytes.length)) throw new CommandError(BAD_DATA);
+  const place = placeOf(filter, iterator - bytes.length);
+  if (place === undefined) throw new CommandError('ERR invalid offset - no link found');
+  if (bytes.length > place[1]) throw new CommandError('ERR invalid chunk - Too big for current filter');
+  return [place[0], bytes];
+}
+
+/** Converts an iterator into an offset in the payload, with the bytes that are left of its layer. */
+function placeOf({ layers }: Filter, iterator: number): readonly [start: number, room: number] | undefined {
+  let skipped = iterator - 1;
+  for (const { at, bits } of layers) {
+    if (skipped >= 0 && skipped < bits / 8) return [at + skipped, bits / 8 - skipped];
+    skipped -= bits / 8;
+  }
+  return undefined;
+}

@@ -1,0 +1,125 @@
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { type Halves, murmur64 } from '../../protocol/formats/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import type { Meter, Text } from '../../services/table/index.js';
+import { Bits } from './bits.js';
+import { endOfLayers, headerWrite, type Layer, type LayerHeader, layersIn, nextLayer } from './layout.js';
+import { encodeOptions, expectLength, type FilterOptions, layerAfter, optionsIn, scales } from './shape.js';
+
+const SEED: Halves = { high: 0xc6a4a793, low: 0x5bd1e995 };
+/** A command that looks at more bits is refused. A million items in a dozen layers need half as many. */
+const MAX_PROBES = 100_000_000;
+
+const FULL = 'ERR non scaling filter is full';
+const CANNOT_GROW = 'ERR problem inserting into filter';
+
+/** An item's bits are `first + i * step`, in 64-bit arithmetic, modulo the bits of the layer. */
+interface ItemHash {
+  readonly first: Halves;
+  readonly step: Halves;
+}
+
+type OpenLayer = Omit<Layer, 'size'> & { size: number };
+
+/** A Bloom filter for the time of one command. Changes stay here until the command writes its `patches`. */
+export class Filter {
+  readonly layers: OpenLayer[];
+  private readonly bits: Bits;
+  private readonly changed = new Set<Layer>();
+  private probes = 0;
+
+  constructor(
+    readonly payload: Text,
+    meter: Meter,
+    readonly options: FilterOptions = optionsIn(payload),
+  ) {
+    this.layers = layersIn(payload);
+    this.bits = new Bits(payload, meter);
+  }
+
+  /** Makes a filter whose bits are all zeros. */
+  static blank(options: FilterOptions, layers: readonly LayerHeader[], meter: Meter): Filter {
+    const filter = new Filter('', meter, options);
+    for (const layer of layers) filter.append(layer);
+    return filter;
+  }
+
+  get length(): number {
+    return endOfLayers(this.layers);
+  }
+
+  patches(): RangeWrite[] {
+    // The headers come last, because a chunk of bits may include an old header.
+    const patches = this.bits.patches(this.length).concat(Array.from(this.changed, headerWrite));
+    if (this.payload.length === 0) patches.push([0, encodeOptions(this.options)]);
+    return patches;
+  }
+
+  has(item: string): boolean {
+    return this.finds(hashOf(item));
+  }
+
+  /** Returns whether the item is new, or an error line if the filter has no room for it. */
+  add(item: string): boolean | string {
+    const hash = hashOf(item);
+    if (this.finds(hash)) return false;
+    let layer = this.layers.findLast(({ size, capacity }) => size < capacity);
+    if (layer === undefined) {
+      if (!scales(this.options)) return FULL;
+      const next = layerAfter(this.layers, this.options.growth);
+      if (next === undefined) return CANNOT_GROW;
+      layer = this.append(next);
+    }
+    this.probe(layer, hash, true);
+    layer.size++;
+    this.changed.add(layer);
+    return true;
+  }
+
+  private append(header: LayerHeader): OpenLayer {
+    const layer = nextLayer(this.layers, header);
+    this.layers.push(layer);
+    this.changed.add(layer);
+    expectLength(this.length);
+    return layer;
+  }
+
+  private finds(hash: ItemHash): boolean {
+    if (this.probes > MAX_PROBES)
+      throw new Refusal(
+        `ERR this would look at more than ${MAX_PROBES} bits of a Bloom filter: use fewer items at once`,
+      );
+    return this.layers.findLast((layer) => this.probe(layer, hash, false)) !== undefined;
+  }
+
+  /** Sets or tests the item's bits in the layer. Returns whether all are set afterwards. */
+  private probe({ at, bits, n2, hashes }: Layer, { first, step }: ItemHash, sets: boolean): boolean {
+    const used = n2 === 0 ? bits : 2 ** n2;
+    let high = first.high >>> 0;
+    let low = first.low >>> 0;
+    for (let i = 0; i < hashes; i++) {
+      this.probes++;
+      // Divide in two steps of 48 bits, which doubles hold exactly.
+      const bit = remainder(
+        remainder(high * 0x1_0000 + (low >>> 16), used) * 0x1_0000 + (low & 0xffff),
+        used,
+      );
+      if (sets) this.bits.set(at + (bit >>> 3), 1 << (bit & 7));
+      else if (!this.bits.has(at + (bit >>> 3), 1 << (bit & 7))) return false;
+      const sum = low + (step.low >>> 0);
+      low = sum >>> 0;
+      high = (high + step.high + (sum === low ? 0 : 1)) >>> 0;
+    }
+    return true;
+  }
+}
+
+/** This avoids `%`, which is slow beyond 32 bits. */
+function remainder(number: number, divisor: number): number {
+  return number - Math.floor(number / divisor) * divisor;
+}
+
+function hashOf(item: string): ItemHash {
+  const first = murmur64(item, SEED);
+  return { first, step: murmur64(item, first) };
+}

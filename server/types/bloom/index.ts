@@ -1,0 +1,40 @@
+// Bloom filters with RedisBloom's hash, sizes and dumps. README.md describes how they are stored and merged.
+
+import { SMALL_CHUNKS } from '../../../storage/values/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { editFilter, writeFilter } from './changes.js';
+import { codec, cutChunk, filterCommands } from './codec.js';
+import { bloomCommands } from './commands/bloom.js';
+import { BLOOM_FILTER } from './layout.js';
+import { unitedFilter } from './union/united-filter.js';
+
+export const bloom: DataType = {
+  kind: {
+    number: BLOOM_FILTER,
+    name: 'MBbloom--',
+    form: 'bytes',
+    // Each item changes about ten scattered bits.
+    chunks: SMALL_CHUNKS,
+    clusterLevel: 15,
+    folderFormat: 7,
+    unite: unitedFilter,
+  },
+  noun: 'a Bloom filter',
+  heading: 'Bloom filters',
+  commands: bloomCommands,
+  group: 'bf',
+  category: '@bloom',
+  module: { name: 'bf', version: 20802 },
+  feature: 'bloom',
+  needsMajority: false,
+  codec,
+  changes: { write: writeFilter, edit: editFilter },
+  loadCommands: filterCommands,
+  replay: {
+    // Redis also logs a BF.ADD that a full filter has refused. BF.MADD does the same without failing.
+    adapt: (name, argv) => (name === 'bf.add' ? argv.with(0, 'BF.MADD') : argv),
+    lists: { 'bf.madd': [2, 1] },
+    cut: (name, argv, bytes) => (name === 'bf.loadchunk' ? cutChunk(argv, bytes) : undefined),
+  },
+  unionAdvice: 'copy the filter with BF.SCANDUMP and BF.LOADCHUNK',
+};

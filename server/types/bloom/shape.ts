@@ -1,0 +1,111 @@
+// The sizes of a filter's layers. They equal RedisBloom's, so the same commands give the same bits.
+
+import { Refusal } from '../../protocol/resp/index.js';
+import type { Text } from '../../services/table/index.js';
+import { FILTER_HEADER_BYTES, type LayerHeader } from './layout.js';
+
+/** A command that would make a filter longer is refused, because a dump must fit into one string. */
+export const MAX_FILTER_BYTES = 500 * 1024 * 1024;
+/** A dump with more layers is invalid. Growth alone ends near 1,075, where the error rate rounds to zero. */
+const MAX_LAYERS = 4096;
+/** The smallest error rate that a double can hold needs this many hashes. */
+const MAX_HASHES = 1075;
+/** RedisBloom lowers a higher error rate to this one. */
+const MAX_ERROR = 0.25;
+/** These have exactly RedisBloom's digits, which show in dumps. */
+// biome-ignore lint/suspicious/noApproximativeNumericConstant: `Math.LN2` may give one hash more
+const LN2 = 0.693147180559945;
+const LN2_SQUARED = 0.480453013918201;
+
+/** The bits of `options`. */
+const UNROUNDED = 1;
+const WIDE_HASH = 4;
+const NON_SCALING = 8;
+const ALL_OPTIONS = 15;
+
+export interface FilterOptions {
+  readonly options: number;
+  /** A new layer has this many times the capacity of the one before. */
+  readonly growth: number;
+}
+
+/** The arguments that create a filter. */
+export interface Reservation {
+  readonly error: number;
+  readonly capacity: number;
+  readonly growth: number;
+  readonly isNonScaling: boolean;
+}
+
+export function optionsFor({ growth, isNonScaling }: Reservation): FilterOptions {
+  return { options: UNROUNDED | WIDE_HASH | (isNonScaling || growth === 0 ? NON_SCALING : 0), growth };
+}
+
+export function scales({ options }: FilterOptions): boolean {
+  return (options & NON_SCALING) === 0;
+}
+
+export function encodeOptions({ options, growth }: FilterOptions): string {
+  const out = Buffer.allocUnsafe(FILTER_HEADER_BYTES);
+  out.writeUInt32LE(growth, out.writeUInt32LE(options));
+  return out.latin1Slice();
+}
+
+export function optionsIn(payload: Text): FilterOptions {
+  const bytes = Buffer.from(payload.slice(0, FILTER_HEADER_BYTES), 'latin1');
+  return { options: bytes.readUInt32LE(0), growth: bytes.readUInt32LE(4) };
+}
+
+/** The error rates of a scaling filter's layers halve, so that their sum stays below the requested rate. */
+export function firstLayer(reservation: Reservation): LayerHeader | undefined {
+  const error = Math.min(reservation.error, MAX_ERROR);
+  return layerFor(reservation.capacity, scales(optionsFor(reservation)) ? error / 2 : error);
+}
+
+/** After a merge the last layer need not be the largest, so this looks at all. */
+export function layerAfter(layers: readonly LayerHeader[], growth: number): LayerHeader | undefined {
+  const capacity = Math.max(...layers.map((layer) => layer.capacity));
+  return layerFor(capacity * growth, Math.min(...layers.map(({ error }) => error)) / 2);
+}
+
+function layerFor(capacity: number, error: number): LayerHeader | undefined {
+  if (capacity === 0 || error === 0) return undefined;
+  const bitsPerItem = -Math.log(error) / LN2_SQUARED;
+  const bits = 64 * Math.ceil(Math.max(1, Math.floor(capacity * bitsPerItem)) / 64);
+  return { bits, size: 0, error, bitsPerItem, hashes: Math.ceil(LN2 * bitsPerItem), capacity, n2: 0 };
+}
+
+export function itemsIn(layers: readonly LayerHeader[]): number {
+  return layers.reduce((sum, { size }) => sum + size, 0);
+}
+
+export function expectLength(bytes: number): void {
+  if (bytes > MAX_FILTER_BYTES)
+    throw new Refusal(
+      `ERR this Bloom filter would have ${bytes} bytes, and the limit is ${MAX_FILTER_BYTES}: spread the items over several filters`,
+    );
+}
+
+/** Checks the first numbers of a dump. The 32-bit hash of RedisBloom's first releases is not supported. */
+export function isValidFilter({ options, growth }: FilterOptions, layers: number): boolean {
+  const areKnown = isWithin(options, 0, ALL_OPTIONS) && (options & WIDE_HASH) !== 0;
+  return areKnown && isWithin(growth, 0, 0xffff_ffff) && isWithin(layers, 1, MAX_LAYERS);
+}
+
+export function isValidLayer({ bits, size, error, bitsPerItem, hashes, capacity, n2 }: LayerHeader): boolean {
+  const most = Number.MAX_SAFE_INTEGER / MAX_LAYERS;
+  return (
+    isWithin(bits / 8, 1, most) &&
+    isWithin(size, 0, most) &&
+    isWithin(capacity, 1, most) &&
+    isWithin(n2, 0, Math.log2(bits)) &&
+    isWithin(hashes, 1, MAX_HASHES) &&
+    hashes === Math.ceil(LN2 * bitsPerItem) &&
+    error > 0 &&
+    error < 1
+  );
+}
+
+function isWithin(number: number, least: number, most: number): boolean {
+  return Number.isInteger(number) && number >= least && number <= most;
+}

@@ -1,0 +1,126 @@
+// Promise: the union of concurrent Bloom filters has every item of each. Every layer of an older filter is
+// either combined bit by bit with a layer of the same shape, or added whole.
+
+import type { ChunkedString } from '../../../../storage/values/index.js';
+import {
+  encodeLayerHeader,
+  endOfLayers,
+  LAYER_HEADER_BYTES,
+  type Layer,
+  layersIn,
+  nextLayer,
+} from '../layout.js';
+import { ChunkSet, shortRanges } from './chunk-set.js';
+
+/**
+ * A combined layer may have this many times its capacity, which about doubles its false positives. Beyond
+ * that they rise steeply, so the two layers stay apart.
+ */
+const MOST_LOAD = 1.1;
+
+/** A layer of an older filter, whose bits the union has from the offset `to` on. */
+interface Source {
+  readonly filter: ChunkedString;
+  readonly layer: Layer;
+  readonly to: number;
+}
+
+/** A layer of the union as it would be with the bits of another layer. */
+interface Combined {
+  readonly layer: Layer;
+  /** The number of bits that only the other layer has, and the union's chunks that they are in. */
+  readonly gained: number;
+  readonly chunks: ChunkSet;
+}
+
+/** The layers of a union of filters. It holds no bits: each read combines those of the filters. */
+export class UnitedLayers {
+  /** The chunks in which the union differs from the newest filter. */
+  readonly changed = new ChunkSet();
+  private readonly layers: Layer[];
+  private readonly sources: Source[] = [];
+
+  constructor(
+    private readonly newest: ChunkedString,
+    older: readonly ChunkedString[],
+  ) {
+    this.layers = layersIn(newest);
+    for (const filter of older) this.add(filter);
+  }
+
+  get length(): number {
+    return endOfLayers(this.layers);
+  }
+
+  /** Returns the union's bytes between the offsets. Those beyond its end are zeros. */
+  slice(start: number, end: number): string {
+    const out = Buffer.alloc(end - start);
+    out.latin1Write(this.newest.slice(start, end));
+    for (const { filter, layer, to } of this.sources)
+      for (const [from, upTo] of shortRanges(Math.max(start, to), Math.min(end, to + layer.bits / 8))) {
+        const bytes = filter.slice(from - to + layer.at, upTo - to + layer.at);
+        for (let i = 0; i < bytes.length; i++) out[from - start + i] |= bytes.charCodeAt(i);
+      }
+    for (const layer of this.layers) {
+      const at = layer.at - LAYER_HEADER_BYTES - start;
+      if (layer.at > start && at < out.length)
+        out.write(encodeLayerHeader(layer).slice(Math.max(0, -at)), Math.max(0, at), 'latin1');
+    }
+    return out.latin1Slice();
+  }
+
+  private add(filter: ChunkedString): void {
+    const { layers, changed } = this;
+    const differing = new ChunkSet().addAll(this.newest.chunksApartFrom(filter)).addAll(changed);
+    for (const theirs of layersIn(filter)) {
+      const [nearest] = layers
+        .filter((own) => haveOneShape(own, theirs))
+        .map((own) => this.combined(own, filter, theirs, differing))
+        .sort((a, b) => a.gained - b.gained);
+      if (nearest?.gained === 0) continue;
+      const fits = nearest !== undefined && nearest.layer.size <= MOST_LOAD * theirs.capacity;
+      const { layer, chunks } = fits
+        ? nearest
+        : this.combined(nextLayer(layers, theirs), filter, theirs, differing);
+      layers[fits ? layers.findIndex(({ at }) => at === layer.at) : layers.length] = layer;
+      this.sources.push({ filter, layer: theirs, to: layer.at });
+      changed.addAll(chunks);
+      for (const inHeader of [layer.at - LAYER_HEADER_BYTES, layer.at - 1]) changed.addAt(inHeader);
+    }
+  }
+
+  /** Compares `own` with a layer of `filter`. At the same offset, they are equal outside `differing`. */
+  private combined(own: Layer, filter: ChunkedString, theirs: Layer, differing: ChunkSet): Combined {
+    const shift = own.at - theirs.at;
+    const bounds = [theirs.at, theirs.at + theirs.bits / 8] as const;
+    const chunks = new ChunkSet();
+    let gained = 0;
+    let hasOwnBits = false;
+    for (const [start, end] of shift === 0 ? differing.within(...bounds) : shortRanges(...bounds)) {
+      const [held, added] = [this.slice(start + shift, end + shift), filter.slice(start, end)];
+      if (held === added) continue;
+      for (let i = 0; i < held.length; i++) {
+        const ownByte = held.charCodeAt(i);
+        const byte = added.charCodeAt(i);
+        hasOwnBits ||= (ownByte & ~byte) !== 0;
+        if ((byte & ~ownByte) !== 0) chunks.addAt(start + shift + i);
+        for (let fresh = byte & ~ownByte; fresh !== 0; fresh &= fresh - 1) gained++;
+      }
+    }
+    const size = Math.max(
+      theirs.size,
+      hasOwnBits ? Math.min(sizeWith(own, gained), own.size + theirs.size) : 0,
+    );
+    return { layer: { ...own, size }, gained, chunks };
+  }
+}
+
+function haveOneShape(a: Layer, b: Layer): boolean {
+  return a.bits === b.bits && a.n2 === b.n2 && a.hashes === b.hashes && a.capacity === b.capacity;
+}
+
+/** Estimates a layer's items after it has gained bits, from the share of zeros that so many items leave. */
+function sizeWith({ size, bits, hashes }: Layer, gained: number): number {
+  const zeros = Math.max(0, Math.exp((-hashes * size) / bits) - gained / bits);
+  return Math.max(size + 1, Math.round((-bits / hashes) * Math.log(zeros)));
+}

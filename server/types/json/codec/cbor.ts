@@ -1,0 +1,127 @@
+// The CBOR (RFC 8949) of RedisJSON, with typed arrays (RFC 8746). A general decoder would build a tree of
+// JavaScript values, in which 1.0 is 1.
+
+import { Damage } from '../../../services/data-types/index.js';
+import { ELEMENTS } from '../../../services/search/query/index.js';
+import { type JsonValue, jsonFloat, jsonInteger } from '../documents/index.js';
+import type { JsonOutput } from './json-output.js';
+
+const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
+const SIMPLE = { false: 20, true: 21, null: 22, half: 25, single: 26, double: 27 } as const;
+/**
+ * A first byte holds a smaller argument itself. This value and the next three announce 1, 2, 4 or 8 bytes.
+ */
+const FOLLOWS = 24;
+
+interface Element {
+  readonly bytes: number;
+  read(view: DataView, at: number): JsonValue;
+}
+
+/** The elements of typed arrays, by their tag. All are little-endian. The last tag is RedisJSON's own. */
+const TYPED: Readonly<Record<number, Element | undefined>> = {
+  64: ELEMENTS.UINT8,
+  69: { bytes: 2, read: (view, at) => view.getUint16(at, true) },
+  70: { bytes: 4, read: (view, at) => view.getUint32(at, true) },
+  71: { bytes: 8, read: (view, at) => jsonInteger(view.getBigUint64(at, true)) },
+  72: ELEMENTS.INT8,
+  77: { bytes: 2, read: (view, at) => view.getInt16(at, true) },
+  78: { bytes: 4, read: (view, at) => view.getInt32(at, true) },
+  79: { bytes: 8, read: (view, at) => jsonInteger(view.getBigInt64(at, true)) },
+  84: narrow(ELEMENTS.FLOAT16, 3),
+  85: narrow(ELEMENTS.FLOAT32, 6),
+  86: { bytes: 8, read: (view, at) => finite(view.getFloat64(at, true)) },
+  65536: narrow(ELEMENTS.BFLOAT16, 2),
+};
+
+/**
+ * Redis shows a narrow float as the shortest decimal that rounds to it, such as 0.3. The type keeps every
+ * decimal of `exactDigits` digits.
+ */
+function narrow({ bytes, read, round }: typeof ELEMENTS.FLOAT32, exactDigits: number): Element {
+  const shortest = (float: number, digits: number): number => {
+    if (float === 0 || !Number.isFinite(float)) return float;
+    const decimal = Number(float.toPrecision(digits));
+    return decimal === float || round(decimal) === float ? decimal : shortest(float, digits + 1);
+  };
+  return { bytes, read: (view, at) => finite(shortest(read(view, at), exactDigits)) };
+}
+
+/** As in Redis, a float that JSON cannot express becomes null. */
+function finite(float: number): JsonValue {
+  return Number.isFinite(float) ? jsonFloat(float) : null;
+}
+
+const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+export function printCbor(cbor: string, out: JsonOutput): void {
+  const decoder = new Decoder(Buffer.from(cbor, 'latin1'), out);
+  decoder.value();
+  if (decoder.at < cbor.length) decoder.fail();
+}
+
+class Decoder {
+  at = 0;
+
+  constructor(
+    private readonly bytes: Buffer,
+    private readonly out: JsonOutput,
+  ) {}
+
+  readonly value = (): void => {
+    const { out } = this;
+    const major = this.bytes[this.at] >> 5;
+    if (major === MAJOR.text) return out.scalar(this.text());
+    if (major === MAJOR.simple) return out.scalar(this.simple());
+    const argument = this.argument(major);
+    if (major === MAJOR.unsigned) out.scalar(jsonInteger(BigInt(argument)));
+    else if (major === MAJOR.negative) out.scalar(jsonInteger(-1n - BigInt(argument)));
+    else if (major === MAJOR.array) out.array(Number(argument), this.value);
+    else if (major === MAJOR.map) out.object(Number(argument), this.text, this.value);
+    else if (major === MAJOR.tag) this.typedArray(TYPED[Number(argument)] ?? this.fail());
+    else this.fail();
+  };
+
+  fail(): never {
+    throw new Damage(`its CBOR is no JSON document, at byte ${this.at}`);
+  }
+
+  private readonly text = (): string =>
+    this.bytes.latin1Slice(this.skip(Number(this.argument(MAJOR.text))), this.at);
+
+  private typedArray({ bytes, read }: Element): void {
+    const length = Number(this.argument(MAJOR.bytes));
+    if (length % bytes !== 0) this.fail();
+    const view = viewOf(this.bytes.subarray(this.skip(length), this.at));
+    this.out.array(length / bytes, (i) => this.out.scalar(read(view, i * bytes)));
+  }
+
+  private simple(): JsonValue {
+    const { bytes } = this;
+    const kind = bytes[this.skip(1)] & 31;
+    if (kind === SIMPLE.false || kind === SIMPLE.true) return kind === SIMPLE.true;
+    if (kind === SIMPLE.null) return null;
+    if (kind === SIMPLE.double) return finite(bytes.readDoubleBE(this.skip(8)));
+    if (kind === SIMPLE.single) return finite(bytes.readFloatBE(this.skip(4)));
+    if (kind !== SIMPLE.half) this.fail();
+    return finite(ELEMENTS.FLOAT16.read(viewOf(bytes.subarray(this.skip(2), this.at).swap16()), 0));
+  }
+
+  /** Reads the number that an item of this major type begins with. */
+  private argument(major: number): number | bigint {
+    const { bytes } = this;
+    const first = bytes[this.skip(1)];
+    const short = first & 31;
+    if (first >> 5 !== major || short > FOLLOWS + 3) this.fail();
+    if (short < FOLLOWS) return short;
+    const size = 1 << (short - FOLLOWS);
+    return size === 8 ? bytes.readBigUInt64BE(this.skip(8)) : bytes.readUIntBE(this.skip(size), size);
+  }
+
+  /** Returns the offset at which the skipped bytes begin. */
+  private skip(length: number): number {
+    if (this.at + length > this.bytes.length) this.fail();
+    this.at += length;
+    return this.at - length;
+  }
+}

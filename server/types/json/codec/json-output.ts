@@ -1,0 +1,72 @@
+import { Refusal } from '../../../protocol/resp/index.js';
+import { COPIES } from '../../../settings/config/index.js';
+import {
+  type Budget,
+  expectDocumentBytes,
+  type JsonValue,
+  MAX_JSON_DEPTH,
+  printJson,
+} from '../documents/index.js';
+
+/** Short pieces take many times their length in memory, so they are joined after this many bytes. */
+const CHUNK_BYTES = 16 * 1024;
+
+/** Collects the text of a document that is saved in a binary form. A tree would need far more memory. */
+export class JsonOutput {
+  private text = '';
+  private pieces: string[] = [];
+  private pieceBytes = 0;
+  private depth = 0;
+
+  constructor(private readonly limits: { readonly budget: Budget | undefined; readonly mostBytes: number }) {}
+
+  scalar(value: JsonValue): void {
+    if (typeof value !== 'string' || value.length <= CHUNK_BYTES) return this.add(printJson(value));
+    // Escapes can make a string six times longer, so a long one is counted as it grows.
+    this.add('"');
+    for (let at = 0; at < value.length; at += CHUNK_BYTES)
+      this.add(printJson(value.slice(at, at + CHUNK_BYTES)).slice(1, -1));
+    this.add('"');
+  }
+
+  /** Each call of `write` must write one value. */
+  array(count: number, write: (index: number) => void, brackets = '[]'): void {
+    if (++this.depth > MAX_JSON_DEPTH)
+      throw new Refusal(`ERR a JSON document may nest at most ${MAX_JSON_DEPTH} arrays and objects`);
+    this.add(brackets[0]);
+    for (let i = 0; i < count; i++) {
+      if (i > 0) this.add(',');
+      write(i);
+    }
+    this.add(brackets[1]);
+    this.depth--;
+  }
+
+  object(count: number, readName: () => string, write: () => void): void {
+    const member = (): void => {
+      this.scalar(readName());
+      this.add(':');
+      write();
+    };
+    this.array(count, member, '{}');
+  }
+
+  /** Joins the pieces, and returns all text so far. */
+  finish(): string {
+    const { budget, mostBytes } = this.limits;
+    this.text += this.pieces.join('');
+    expectDocumentBytes(this.text.length);
+    if (this.text.length > mostBytes)
+      throw new Refusal(`ERR the text of this JSON document is longer than the limit of ${mostBytes} bytes`);
+    budget?.spend(this.pieces.length);
+    budget?.hold(this.pieceBytes * COPIES.value);
+    [this.pieces, this.pieceBytes] = [[], 0];
+    return this.text;
+  }
+
+  private add(piece: string): void {
+    this.pieces.push(piece);
+    this.pieceBytes += piece.length;
+    if (this.pieceBytes > CHUNK_BYTES) this.finish();
+  }
+}

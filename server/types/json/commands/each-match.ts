@@ -1,0 +1,79 @@
+// A `$` path gets one answer for each match, and null for a match of another type. A legacy path gets one
+// answer or an error: a read answers for the first match, and an edit for the last one that it could change.
+
+import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import { type JsonPath, type JsonValue, parsePath } from '../documents/index.js';
+import { fail } from './errors.js';
+import type { JsonKey } from './json-key.js';
+
+/** Returns the answer for a value, or undefined if the value has another type. */
+export type Edit<T> = (value: JsonValue, replace: (value: JsonValue) => void) => T | undefined;
+
+/** The errors of a read, which differ from command to command. Null stands for a null reply. */
+export interface Misses {
+  readonly key: string | null;
+  readonly legacyKey?: string;
+  readonly legacyPath: string | null;
+  readonly legacyType?: string;
+}
+
+/** Parses a path that may be left out. */
+export function pathOrRoot(text: string | undefined): JsonPath {
+  return parsePath(text ?? '.');
+}
+
+export function replyWithList<T>(
+  reply: ReplyWriter,
+  answers: readonly (T | undefined)[],
+  write: (answer: T) => void,
+): void {
+  reply.array(answers.length);
+  for (const answer of answers)
+    if (answer === undefined) reply.null();
+    else write(answer);
+}
+
+export function readEach<T>(
+  key: JsonKey,
+  path: JsonPath,
+  misses: Misses,
+  read: (value: JsonValue) => T | undefined,
+  write: (answer: T) => void,
+): void {
+  const { reply } = key.call;
+  const miss = (error: string | null | undefined): void => (error ? fail(error) : reply.null());
+  if (!key.exists) return miss(path.isLegacy ? misses.legacyKey : misses.key);
+  const values = key.values(path);
+  if (!path.isLegacy) return replyWithList(reply, values.map(read), write);
+  if (values.length === 0) return miss(misses.legacyPath);
+  const answer = read(values[0]);
+  return answer === undefined ? miss(misses.legacyType) : write(answer);
+}
+
+/** Edits all matches, and returns their answers. The caller replies and saves. */
+export function edited<T>(key: JsonKey, path: JsonPath, edit: Edit<T>): (T | undefined)[] {
+  const draft = key.draft();
+  const answers = draft.each(key.matches(path), (value, match) =>
+    edit(value, (next) => draft.set(match, next)),
+  );
+  key.apply(draft);
+  return answers;
+}
+
+export function lastAnswer<T>(answers: readonly (T | undefined)[], error: string): T {
+  return answers.findLast((answer) => answer !== undefined) ?? fail(error);
+}
+
+/** Edits all matches, replies and saves. */
+export function editEach<T>(
+  key: JsonKey,
+  path: JsonPath,
+  legacyError: string,
+  edit: Edit<T>,
+  write: (answer: T) => void,
+): void {
+  const answers = edited(key, path, edit);
+  if (path.isLegacy) write(lastAnswer(answers, legacyError));
+  else replyWithList(key.call.reply, answers, write);
+  key.save();
+}

@@ -1,0 +1,129 @@
+import { Errors } from '../../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { replyWithSlice, type Text, textIn } from '../../../services/table/index.js';
+import { COPIES } from '../../../settings/config/index.js';
+import {
+  JSON_DOCUMENT,
+  type JsonPath,
+  type JsonValue,
+  type Layout,
+  parsePath,
+  printJson,
+} from '../documents/index.js';
+import { pathOrRoot, replyWithList } from './each-match.js';
+import { fail, JsonErrors } from './errors.js';
+import { budgetOf, JsonKey } from './json-key.js';
+import { jsonRow } from './json-row.js';
+import { type Format, formatOf, writeFormatted } from './value-reply.js';
+
+interface GetOptions {
+  readonly paths: string[];
+  layout: Layout | undefined;
+  format: Format;
+}
+
+const OPTION = /^(indent|newline|space|format|noescape)$/i;
+const COMPACT: Layout = { indent: '', newline: '', space: '' };
+
+function parseOptions({ argv, reply }: ServerCall): GetOptions {
+  const options: GetOptions = { paths: [], layout: undefined, format: 'text' };
+  for (let i = 2; i < argv.length; i++) {
+    const name = OPTION.test(argv[i]) ? argv[i].toLowerCase() : undefined;
+    if (name === undefined) options.paths.push(argv[i]);
+    // Clients still send NOESCAPE, which has no effect in Redis either.
+    if (name === undefined || name === 'noescape') continue;
+    const value = argv[++i] ?? fail(Errors.arity('json.get'));
+    if (name === 'format') options.format = formatOf(value, 'STRING', reply);
+    else options.layout = { ...COMPACT, ...options.layout, [name]: value };
+  }
+  return options;
+}
+
+/** Returns the answer to a root path. A long document is read only slice by slice. */
+function rootText(text: Text, { isLegacy }: JsonPath): Text {
+  if (isLegacy) return text;
+  if (typeof text === 'string') return `[${text}]`;
+  const length = text.length + 2;
+  const slice = (start: number, end: number): string =>
+    (start === 0 ? '[' : '') +
+    text.slice(Math.max(0, start - 1), Math.min(text.length, end - 1)) +
+    (end === length ? ']' : '');
+  return { length, slice };
+}
+
+function answerOf(values: JsonValue[], isLegacy: boolean): JsonValue {
+  if (!isLegacy) return values;
+  return values.length > 0 ? values[0] : fail(JsonErrors.noPath);
+}
+
+/** Returns an object with a member for each path. One `$` path makes all answers lists. */
+function answersOf(key: JsonKey, paths: readonly string[]): JsonValue {
+  let areLegacy = true;
+  const found = paths.map((text) => {
+    const path = key.path(text);
+    areLegacy &&= path.isLegacy;
+    return key.values(path);
+  });
+  return new Map(paths.map((text, i) => [text, answerOf(found[i], areLegacy)]));
+}
+
+function get(call: ServerCall): void {
+  const { reply } = call;
+  const { paths, layout, format } = parseOptions(call);
+  const key = new JsonKey(call);
+  if (!key.exists) return reply.null();
+  if (format !== 'text')
+    return replyWithList(reply, paths.length > 0 ? paths : ['$'], (text) =>
+      replyWithList(reply, key.values(key.path(text)), (value) => writeFormatted(key, value, format)),
+    );
+  const path = pathOrRoot(paths[0]);
+  if (path.isRoot && paths.length <= 1 && layout === undefined) {
+    const text = rootText(textIn(key.stored), path);
+    return replyWithSlice(call, text, 0, text.length);
+  }
+  const answer = paths.length > 1 ? answersOf(key, paths) : answerOf(key.values(path), path.isLegacy);
+  reply.bulk(printJson(answer, { layout, budget: key.budget }));
+}
+
+function textAt(key: JsonKey, path: JsonPath): string | undefined {
+  const { budget } = key;
+  if (path.isRoot) {
+    const whole = rootText(textIn(key.stored), path);
+    budget.hold(whole.length * COPIES.value);
+    return whole.slice(0, whole.length);
+  }
+  const { held } = budget;
+  const values = key.values(path);
+  const answer = path.isLegacy ? values.at(0) : values;
+  const text = answer === undefined ? undefined : printJson(answer, { budget });
+  // The next document takes the place of this tree, and only the reply stays.
+  budget.held = held + (text?.length ?? 0) * COPIES.value;
+  return text;
+}
+
+function mget(call: ServerCall): void {
+  const { argv, reply } = call;
+  const path = parsePath(argv.at(-1)!);
+  const budget = budgetOf(call, argv[1]);
+  replyWithList(reply, argv.slice(1, -1), (name) => {
+    const stored = call.readAny(name);
+    reply.bulk(stored?.type === JSON_DOCUMENT ? textAt(new JsonKey(call, name, budget, stored), path) : null);
+  });
+}
+
+export const getCommands: readonly ServerCommandSpec[] = [
+  jsonRow('reads', {
+    returnsPayloads: 'like GET',
+    syntax: 'JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]',
+    arity: -2,
+    summary: 'Reads a document, or the values at its paths',
+    run: get,
+  }),
+  jsonRow('reads', {
+    syntax: 'JSON.MGET key [key ...] path',
+    arity: -3,
+    keys: { first: 1, last: -2, step: 1 },
+    summary: 'Reads one path of several documents',
+    run: mget,
+  }),
+];

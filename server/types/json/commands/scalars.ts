@@ -1,0 +1,107 @@
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import {
+  expectDocumentBytes,
+  isJsonNumber,
+  type JsonNumber,
+  jsonFloat,
+  jsonInteger,
+  numberOf,
+  parsePath,
+} from '../documents/index.js';
+import { type Edit, editEach, edited, lastAnswer, pathOrRoot } from './each-match.js';
+import { fail, JsonErrors } from './errors.js';
+import { JsonKey } from './json-key.js';
+import { jsonRow } from './json-row.js';
+import { isInt64, writeFormatted } from './value-reply.js';
+
+interface Arithmetic {
+  integers(a: bigint, b: bigint): bigint;
+  floats(a: number, b: number): number;
+}
+
+/** A larger exponent overflows, unless the base is -1, 0 or 1. For those only its parity matters. */
+const LARGEST_EXPONENT = 64n;
+
+function power(base: bigint, exponent: bigint): bigint {
+  if (exponent < 0n) fail(JsonErrors.overflow);
+  return base ** (exponent > LARGEST_EXPONENT ? LARGEST_EXPONENT + (exponent & 1n) : exponent);
+}
+
+/** Two signed integers of 64 bits give such an integer. All other operands give a float. */
+function calculate(a: JsonNumber, b: JsonNumber, arithmetic: Arithmetic): JsonNumber {
+  if (isInt64(a) && isInt64(b)) {
+    const integer = arithmetic.integers(BigInt(a as number | bigint), BigInt(b as number | bigint));
+    return BigInt.asIntN(64, integer) === integer ? jsonInteger(integer) : fail(JsonErrors.overflow);
+  }
+  const float = arithmetic.floats(numberOf(a), numberOf(b));
+  return Number.isFinite(float) ? jsonFloat(float) : fail(JsonErrors.notFinite);
+}
+
+function numberRow(name: string, summary: string, arithmetic: Arithmetic): ServerCommandSpec {
+  function run(call: ServerCall): void {
+    const key = new JsonKey(call);
+    const path = parsePath(call.argv[2]);
+    const operand = key.argument(call.argv[3]);
+    const answers = edited(key, path, (value, replace) => {
+      if (!isJsonNumber(value)) return undefined;
+      const result = isJsonNumber(operand)
+        ? calculate(value, operand, arithmetic)
+        : fail(JsonErrors.badOperand);
+      replace(result);
+      return result;
+    });
+    const list = answers.map((answer) => answer ?? null);
+    if (call.reply.resp === 3) writeFormatted(key, list, 'EXPAND');
+    else writeFormatted(key, path.isLegacy ? lastAnswer(answers, JsonErrors.noNumber) : list, 'text');
+    key.save();
+  }
+  return jsonRow('writes', { syntax: `${name} key path number`, arity: 4, summary, run });
+}
+
+function strappend(call: ServerCall): void {
+  const { argv, reply } = call;
+  const key = new JsonKey(call);
+  const suffix = key.argument(argv[3] ?? argv[2]);
+  const append: Edit<number> = (value, replace) => {
+    if (typeof value !== 'string') return undefined;
+    if (typeof suffix !== 'string') fail(JsonErrors.expected('string'));
+    expectDocumentBytes(value.length + suffix.length);
+    replace(value + suffix);
+    return value.length + suffix.length;
+  };
+  editEach(key, pathOrRoot(argv.length > 3 ? argv[2] : undefined), JsonErrors.noString, append, (length) =>
+    reply.integer(length),
+  );
+}
+
+function toggle(call: ServerCall): void {
+  const { argv, reply } = call;
+  const path = parsePath(argv[2]);
+  const flip: Edit<boolean> = (value, replace) => {
+    if (typeof value !== 'boolean') return undefined;
+    replace(!value);
+    return !value;
+  };
+  editEach(new JsonKey(call), path, JsonErrors.noBoolean, flip, (isOn) =>
+    path.isLegacy ? reply.bulk(String(isOn)) : reply.integer(Number(isOn)),
+  );
+}
+
+export const scalarCommands: readonly ServerCommandSpec[] = [
+  numberRow('JSON.NUMINCRBY', 'Adds to numbers', { integers: (a, b) => a + b, floats: (a, b) => a + b }),
+  numberRow('JSON.NUMMULTBY', 'Multiplies numbers', { integers: (a, b) => a * b, floats: (a, b) => a * b }),
+  numberRow('JSON.NUMPOWBY', 'Raises numbers to a power', { integers: power, floats: Math.pow }),
+  jsonRow('grows', {
+    syntax: 'JSON.STRAPPEND key [path] value',
+    arity: -3,
+    summary: 'Adds text to the end of strings',
+    run: strappend,
+  }),
+  jsonRow('grows', {
+    syntax: 'JSON.TOGGLE key path',
+    arity: 3,
+    since: '2.0.0',
+    summary: 'Turns booleans into their opposite',
+    run: toggle,
+  }),
+];

@@ -1,0 +1,111 @@
+import { copyOf } from '../../../../storage/values/index.js';
+import { Errors } from '../../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { canonicalJson, type JsonPath, merged, onlyKeyOf } from '../documents/index.js';
+import { fail, JsonErrors } from './errors.js';
+import { budgetOf, JsonKey } from './json-key.js';
+import { jsonRow } from './json-row.js';
+
+type Mode = 'set' | 'NX' | 'XX' | 'merge';
+
+/**
+ * Sets or merges the path's matches. Without a match it adds the member that the path names. Returns whether
+ * the document has changed, or the error line if the path can name no new member.
+ */
+function place(key: JsonKey, path: JsonPath, json: string, mode: Mode): boolean | string {
+  if (!key.exists || (path.isRoot && mode !== 'merge')) {
+    const text = canonicalJson(json, key.budget);
+    if (mode === (key.exists ? 'NX' : 'XX')) return false;
+    if (!path.isRoot) return JsonErrors.notAtRoot;
+    key.replace(text);
+    return true;
+  }
+  const value = key.argument(json);
+  const matches = key.matches(path);
+  if (mode === (matches.length > 0 ? 'NX' : 'XX')) return false;
+  const draft = key.draft();
+  draft.each(matches, (old, match) =>
+    draft.set(match, mode === 'merge' ? merged(old, value, key.budget) : value),
+  );
+  if (matches.length === 0) {
+    if (!path.isStatic) return JsonErrors.notStatic;
+    const name = onlyKeyOf(path.segments.at(-1)!);
+    if (typeof name !== 'string') return JsonErrors.noElement;
+    const parent = key.matches({ segments: path.segments.slice(0, -1) }).at(0);
+    if (parent?.value instanceof Map) draft.set({ parent, key: copyOf(name) }, value);
+  }
+  key.apply(draft);
+  return draft.isChanged;
+}
+
+function modeOf({ argv, row }: ServerCall, plain: Mode): Mode {
+  let mode = plain;
+  for (let i = 4; i < argv.length; i++) {
+    const word = argv[i].toUpperCase();
+    if ((word === 'NX' || word === 'XX') && mode === 'set') {
+      mode = word;
+      continue;
+    }
+    if (word !== 'FPHA' && word !== 'FORMAT') fail(Errors.syntax);
+    const value = argv[++i] ?? fail(Errors.arity(row.spec.name));
+    if (word === 'FPHA' && !/^(bf16|fp(16|32|64))$/i.test(value)) fail('ERR invalid FPHA type');
+    if (word === 'FORMAT' && !/^(json|string)$/i.test(value)) fail('ERR only FORMAT JSON is supported');
+  }
+  return mode;
+}
+
+function set(call: ServerCall, plain: Mode): void {
+  const { argv, reply } = call;
+  const mode = modeOf(call, plain);
+  const key = new JsonKey(call);
+  const outcome = place(key, key.path(argv[2]), argv[3], mode);
+  if (typeof outcome === 'string') return reply.error(outcome);
+  if (!outcome) return reply.null();
+  reply.ok();
+  key.save();
+}
+
+function mset(call: ServerCall): void {
+  const { argv, reply } = call;
+  if (argv.length % 3 !== 1) return reply.error(Errors.arity('json.mset'));
+  const budget = budgetOf(call, argv[1]);
+  const keys = new Map<string, JsonKey>();
+  for (let i = 1; i < argv.length; i += 3) {
+    const key = keys.get(argv[i]) ?? new JsonKey(call, argv[i], budget);
+    keys.set(key.name, key);
+    const path = key.path(argv[i + 1]);
+    const outcome = place(key, path, argv[i + 2], 'set');
+    if (typeof outcome !== 'string') continue;
+    // Redis checks all paths first, and skips one whose matches an earlier value has replaced.
+    const original = new JsonKey(call, key.name, budget);
+    if (!original.exists || original.matches(path).length === 0) return reply.error(outcome);
+  }
+  reply.ok();
+  for (const key of keys.values()) key.save(key.name === argv[1]);
+}
+
+export const setCommands: readonly ServerCommandSpec[] = [
+  jsonRow('grows', {
+    syntax: 'JSON.SET key path value [NX | XX] [FPHA type]',
+    arity: -4,
+    serial: (argv) => argv.length > 4 && argv.some((word, i) => i > 3 && /^(nx|xx)$/i.test(word)),
+    summary: 'Writes a document, or the values at a path',
+    note: '`FPHA` has no effect: floats keep 64 bits.',
+    run: (call) => set(call, 'set'),
+  }),
+  jsonRow('grows', {
+    syntax: 'JSON.MSET key path value [key path value ...]',
+    arity: -4,
+    keys: { first: 1, last: -1, step: 3 },
+    since: '2.6.0',
+    summary: 'Writes to several documents, or to none after an error',
+    run: mset,
+  }),
+  jsonRow('grows', {
+    syntax: 'JSON.MERGE key path value',
+    arity: -4,
+    since: '2.6.0',
+    summary: 'Applies a merge patch (RFC 7396) at a path',
+    run: (call) => set(call, 'merge'),
+  }),
+];

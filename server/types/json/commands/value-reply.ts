@@ -1,0 +1,77 @@
+// Replies that give JSON values in the protocol's own types.
+
+import { scoreText } from '../../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import { COPIES } from '../../../settings/config/index.js';
+import {
+  isContainer,
+  isJsonInteger,
+  type JsonContainer,
+  type JsonNumber,
+  type JsonValue,
+  numberOf,
+  printJson,
+  sizeOf,
+} from '../documents/index.js';
+import { fail, JsonErrors } from './errors.js';
+import type { JsonKey } from './json-key.js';
+
+/** The values of FORMAT: JSON text, RESP3's types, or RESP3's types with containers as JSON text. */
+export type Format = 'text' | 'EXPAND' | 'EXPAND1';
+
+/** About the length of a value's header in a reply, or of a number. */
+const HEADER_BYTES = 16;
+
+/** `plain` is the command's word for JSON text. */
+export function formatOf(word: string, plain: string, reply: ReplyWriter): Format {
+  const name = word.toUpperCase();
+  const expands = name === 'EXPAND' || name === 'EXPAND1';
+  if (!expands && name !== plain) fail(JsonErrors.wrongFormat);
+  if (reply.resp === 2) fail(JsonErrors.formatInResp2);
+  return expands ? name : 'text';
+}
+
+export function isInt64(number: JsonNumber): boolean {
+  return isJsonInteger(number) && number < 2n ** 63n;
+}
+
+function count({ budget }: JsonKey, bytes: number): void {
+  budget.spendOnText(bytes);
+  budget.hold((HEADER_BYTES + bytes) * COPIES.value);
+}
+
+export function writeScalar(key: JsonKey, value: Exclude<JsonValue, JsonContainer>): void {
+  const { reply } = key.call;
+  count(key, typeof value === 'string' ? value.length : 0);
+  if (value === null || typeof value === 'string') reply.bulk(value);
+  else if (typeof value === 'boolean') reply.boolean(value);
+  else if (isInt64(value)) reply.integer(value as number | bigint);
+  else reply.double(scoreText(numberOf(value)));
+}
+
+function writeChildren(key: JsonKey, container: JsonContainer, write: (child: JsonValue) => void): void {
+  for (const [name, child] of container.entries()) {
+    count(key, 0);
+    if (typeof name === 'string') writeScalar(key, name);
+    write(child);
+  }
+}
+
+export function writeFormatted(key: JsonKey, value: JsonValue, format: Format): void {
+  const { reply } = key.call;
+  if (format !== 'text' && !isContainer(value)) return writeScalar(key, value);
+  if (format !== 'EXPAND' || !isContainer(value)) return reply.bulk(printJson(value, { budget: key.budget }));
+  if (Array.isArray(value)) reply.array(value.length);
+  else reply.map(value.size);
+  writeChildren(key, value, (child) => writeFormatted(key, child, format));
+}
+
+/** Writes the form of `JSON.RESP`, in which a container is a list that begins with its bracket. */
+export function writeBracketed(key: JsonKey, value: JsonValue): void {
+  const { reply } = key.call;
+  if (typeof value === 'boolean') return reply.simple(String(value));
+  if (!isContainer(value)) return writeScalar(key, value);
+  reply.array(1 + sizeOf(value) * (Array.isArray(value) ? 1 : 2));
+  reply.simple(Array.isArray(value) ? '[' : '{');
+  writeChildren(key, value, (child) => writeBracketed(key, child));
+}

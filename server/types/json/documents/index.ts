@@ -1,0 +1,28 @@
+// JSON documents as RedisJSON has them: values, their canonical text, paths and edits. It knows no keys.
+
+export { canonicalJson } from './canonical.js';
+export { isSameJson } from './compare.js';
+export { hotDocuments, type JsonDocument, parseArgument } from './documents.js';
+export { Draft, outerFirst } from './draft.js';
+export { JSON_DOCUMENT } from './kind.js';
+export { Budget, expectDocumentBytes, MAX_JSON_DEPTH, UNMETERED_BYTES } from './limits.js';
+export { countShallowCopy, merged } from './members.js';
+export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
+export { type Layout, printJson } from './print.js';
+export { prunedText, type Reach, reachOf } from './prune.js';
+export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
+export { endOfChild, endOfString, parseStored, treeBytesOf } from './stored-text.js';
+export {
+  isContainer,
+  isJsonInteger,
+  isJsonNumber,
+  type JsonContainer,
+  type JsonNumber,
+  type JsonValue,
+  jsonFloat,
+  jsonInteger,
+  jsonTypeOf,
+  numberOf,
+  sizeOf,
+  WholeFloat,
+} from './value.js';

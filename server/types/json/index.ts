@@ -1,0 +1,29 @@
+// JSON documents, as RedisJSON has them.
+
+import type { DataType } from '../../services/data-types/index.js';
+import { editDocument, writeDocument } from './changes.js';
+import { codec } from './codec/codec.js';
+import { jsonCommands } from './commands/json.js';
+import { hotDocuments, JSON_DOCUMENT } from './documents/index.js';
+import { probe } from './probe.js';
+
+export const json: DataType = {
+  kind: { number: JSON_DOCUMENT, name: 'ReJSON-RL', form: 'bytes', clusterLevel: 15, folderFormat: 7 },
+  noun: 'a JSON document',
+  heading: 'JSON',
+  commands: jsonCommands,
+  group: 'json',
+  category: '@json',
+  module: { name: 'ReJSON', version: 20803 },
+  feature: 'json',
+  needsMajority: false,
+  events: { class: 'd', names: { 'json.forget': ['json.del'] } },
+  codec,
+  changes: { write: writeDocument, edit: editDocument },
+  probe,
+  cache: {
+    field: 'json_cache_bytes',
+    bytes: () => hotDocuments.bytes,
+    leftOf: (cacheBytes) => hotDocuments.leftOf(cacheBytes),
+  },
+};

@@ -1,0 +1,21 @@
+import type { Ask } from '../../services/data-types/index.js';
+
+/** Of a longer document only the root's type is compared, because the source's writers are paused. */
+const COMPARED_BYTES = 65_536;
+
+export async function probe(source: Ask, key: string): Promise<(ask: Ask) => Promise<unknown>> {
+  const [bytes] = await source(['JSON.DEBUG', 'MEMORY', key]);
+  if (Number(bytes) > COMPARED_BYTES) return (ask) => ask(['JSON.TYPE', key]);
+  return async (ask) => JSON.parse(String((await ask(['JSON.GET', key, '.']))[0]), comparable);
+}
+
+/**
+ * Removes from a JSON value what servers may store differently: the order of names, the last digits of a
+ * float, and an array of numbers, which Redis rounds after `FPHA`.
+ */
+function comparable(_name: string, value: unknown): unknown {
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? value : Math.fround(value);
+  if (Array.isArray(value)) return value.every((one) => typeof one === 'number') ? [value.length] : value;
+  if (value === null || typeof value !== 'object') return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

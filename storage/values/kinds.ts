@@ -1,0 +1,53 @@
+// A string with a *kind* is stored and replicated like any string, but only its own commands read it. The
+// server describes its kinds here before it opens a store. A record of any other kind counts as damaged.
+
+/** The version types that are left for kinds. The higher bits of the type's byte are flags. */
+// biome-ignore format: a range
+export type Kind = 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20 | 21 | 22 | 23 | 24 | 25 | 26 | 27 | 28 | 29 | 30 | 31;
+
+export interface ChunkSizes {
+  /** The length of a chunk, at most 4096. It is part of the disk and wire formats. */
+  readonly bytes: number;
+  /** A value of more than this many bytes is converted into chunks. */
+  readonly above: number;
+}
+
+/** For values in which one write changes a few scattered bytes. */
+export const SMALL_CHUNKS: ChunkSizes = { bytes: 256, above: 4096 };
+
+/** What the store and the cluster need to know of a kind. */
+export interface KindSpec {
+  /** The version type. It is stored on disk: frozen. */
+  readonly number: Kind;
+  /** The name that TYPE and SCAN use. */
+  readonly name: string;
+  /** Whether a long value is cut at fixed offsets, or between its named elements. */
+  readonly form: 'bytes' | 'elements';
+  /** The default is that of strings. */
+  readonly chunks?: ChunkSizes;
+  /** The lowest cluster level at which every member can read this kind. */
+  readonly clusterLevel: number;
+  /** The lowest format of a data folder that may hold this kind. */
+  readonly folderFormat: number;
+  /** Merges concurrent versions (`UnitingKind`). Without it the newest one wins whole. */
+  readonly unite?: unknown;
+}
+
+/** Indexed by version type. */
+const KINDS = new Array<KindSpec | undefined>(32).fill(undefined);
+
+export function defineKind(kind: KindSpec): void {
+  const known = KINDS[kind.number];
+  if (known !== undefined && known.name !== kind.name)
+    throw new Error(`${known.name} and ${kind.name} both have the number ${kind.number}`);
+  KINDS[kind.number] = kind;
+}
+
+export function kindOf(type: number): KindSpec | undefined {
+  return KINDS[type];
+}
+
+/** The name is in lower case. */
+export function kindNamed(name: string): KindSpec | undefined {
+  return KINDS.find((kind) => kind?.name.toLowerCase() === name);
+}
