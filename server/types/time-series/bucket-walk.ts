@@ -1,0 +1,161 @@
+import { aggregate, hasInput, SUMMARIZED, Totals, weightedAverage } from './aggregators.js';
+import type { Aggregator } from './choices.js';
+import type { Aggregation, RangeOptions } from './range-options.js';
+import { noSamples, type Sample, type Samples, sampleAt } from './samples.js';
+import type { Search, Selection } from './selection.js';
+import { bucketStart, distance, earlier, later, MAX_TIME, minus, plus, type Time } from './time.js';
+
+/** A run of empty buckets is handed out in batches of this many rows. */
+const BATCH_ROWS = 1024;
+
+/** The starts of the first and the last bucket that `EMPTY` reports, in the order of the walk. */
+interface Span {
+  readonly first: Time;
+  readonly last: Time;
+  readonly rows: number;
+}
+
+/** Turns the samples of a range into a row for each bucket. It walks once, in either direction. */
+export class BucketWalk {
+  private rows = noSamples();
+  /** The current bucket. `end` is the start of the next later one. */
+  private start: Time = 0;
+  private end: Time = 0;
+  private totals = new Totals();
+  /** The nearest numbers outside the current bucket: the one that the walk has passed, and the one to come. */
+  private passed: Sample | undefined;
+  private coming: Sample | undefined;
+  private isNothingComing = false;
+  private readonly needsNeighbours: boolean;
+  private readonly takesSummaries: boolean;
+
+  constructor(
+    private readonly selection: Selection,
+    private readonly range: RangeOptions,
+    private readonly aggregation: Aggregation,
+    private readonly isReversed: boolean,
+  ) {
+    const { aggregators, isEmptyWanted } = aggregation;
+    const mayCarry = aggregators.includes('last') && (isEmptyWanted || aggregators.length > 1);
+    this.needsNeighbours = mayCarry || aggregators.includes('twa');
+    this.takesSummaries = aggregators.every((one) => SUMMARIZED.has(one));
+  }
+
+  *batches(): Search<void> {
+    const { selection, isReversed } = this;
+    const { from, to } = this.range;
+    const span = this.aggregation.isEmptyWanted ? yield* this.span() : undefined;
+    if (span !== undefined) this.open(span.first);
+    if (this.needsNeighbours)
+      this.passed = yield* selection.nearest(isReversed ? plus(to, 1) : minus(from, 1), !isReversed, false);
+    for (const block of selection.blocks(from, to, isReversed)) {
+      const isInOneBucket = this.takesSummaries && bucketStart(this.aggregation, block.last) <= block.first;
+      const summary = isInOneBucket ? selection.summaryOf(block, from, to) : undefined;
+      if (summary !== undefined) {
+        if (!this.holds(block.first)) yield* this.moveTo(block.first, undefined);
+        this.totals.addSummary(summary);
+      } else {
+        const samples = selection.samplesIn(block, from, to, isReversed);
+        for (let at = this.gather(samples, 0); at < samples.times.length; at = this.gather(samples, at))
+          yield* this.moveTo(samples.times[at], sampleAt(samples, at));
+      }
+      yield this.takeRows();
+    }
+    if (span !== undefined && !this.holds(span.last)) yield* this.moveTo(span.last, undefined);
+    yield* this.close();
+    yield this.takeRows();
+  }
+
+  /** `EMPTY` reports the buckets of the range that lie between the first and the last sample of the series. */
+  *span(): Search<Span | undefined> {
+    const { selection, aggregation, isReversed } = this;
+    const { from, to, count } = this.range;
+    const oldest = yield* selection.nearest(0, false, true);
+    const newest = oldest && (yield* selection.nearest(MAX_TIME, true, true));
+    if (oldest === undefined || newest === undefined) return undefined;
+    const [lowest, highest] = [later(from, oldest.time), earlier(to, newest.time)];
+    if (lowest > highest) return undefined;
+    const [low, high] = [bucketStart(aggregation, lowest), bucketStart(aggregation, highest)];
+    const rows = Math.min(count, Math.round(distance(low, high) / Number(aggregation.duration)) + 1);
+    return isReversed ? { first: high, last: low, rows } : { first: low, last: high, rows };
+  }
+
+  /** Adds the samples from index `from` on that lie in the current bucket. Returns the index of the next. */
+  private gather({ times, values }: Samples, from: number): number {
+    const { totals, start, end } = this;
+    let at = from;
+    for (; at < times.length && times[at] >= start && times[at] < end; at++)
+      totals.add(times[at], values[at]);
+    return at;
+  }
+
+  private holds(time: Time): boolean {
+    return time >= this.start && time < this.end;
+  }
+
+  private open(start: Time): void {
+    this.start = start;
+    this.end = plus(start, this.aggregation.duration);
+    this.totals = new Totals();
+  }
+
+  /** Closes the buckets before the one of `time`, and opens that one. `next` is the next sample, if known. */
+  private *moveTo(time: Time, next: Sample | undefined): Search<void> {
+    const { aggregation } = this;
+    if (next !== undefined && !Number.isNaN(next.value)) this.coming = next;
+    yield* this.close();
+    if (!aggregation.isEmptyWanted) return this.open(bucketStart(aggregation, time));
+    for (;;) {
+      this.open(this.isReversed ? minus(this.start, aggregation.duration) : this.end);
+      if (this.holds(time)) return;
+      yield* this.close();
+      if (this.rows.times.length >= BATCH_ROWS) yield this.takeRows();
+    }
+  }
+
+  private *close(): Search<void> {
+    const { totals, isReversed } = this;
+    const { aggregators, isEmptyWanted } = this.aggregation;
+    if (this.start === this.end) return;
+    if (!isEmptyWanted && !aggregators.some((one) => hasInput(one, totals))) return;
+    if (this.needsNeighbours) yield* this.findComing();
+    this.rows.times.push(this.stamp());
+    for (const aggregator of aggregators) this.rows.values.push(this.resultOf(aggregator));
+    if (!this.needsNeighbours || totals.count === 0) return;
+    this.passed = isReversed
+      ? { time: totals.firstTime, value: totals.first }
+      : { time: totals.lastTime, value: totals.last };
+  }
+
+  private *findComing(): Search<void> {
+    const { coming, range, isReversed } = this;
+    const edge = isReversed ? minus(later(this.start, range.from), 1) : earlier(this.end, plus(range.to, 1));
+    const isKnown = coming !== undefined && (isReversed ? coming.time <= edge : coming.time >= edge);
+    if (isKnown || this.isNothingComing) return;
+    this.coming = yield* this.selection.nearest(edge, isReversed, false);
+    this.isNothingComing = this.coming === undefined;
+  }
+
+  private resultOf(aggregator: Aggregator): number {
+    const { totals, range, isReversed } = this;
+    const before = isReversed ? this.coming : this.passed;
+    if (aggregator === 'last' && totals.count === 0) return before?.value ?? Number.NaN;
+    if (aggregator !== 'twa') return aggregate(aggregator, totals);
+    const after = isReversed ? this.passed : this.coming;
+    return weightedAverage(totals, later(this.start, range.from), earlier(this.end, range.to), before, after);
+  }
+
+  private stamp(): Time {
+    const { stamp, duration } = this.aggregation;
+    const start = later(0, this.start);
+    if (stamp === 'start') return start;
+    const half = typeof duration === 'number' ? Math.floor(duration / 2) : duration / 2n;
+    return earlier(MAX_TIME, plus(start, stamp === 'end' ? duration : half));
+  }
+
+  private takeRows(): Samples {
+    const { rows } = this;
+    this.rows = noSamples();
+    return rows;
+  }
+}

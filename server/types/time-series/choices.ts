@@ -1,0 +1,33 @@
+// What commands and settings may choose from. This file imports nothing, because the settings load it.
+
+/** In the order of Redis's numbers, which start at 1. Stored rules use them too. */
+export const AGGREGATORS = [
+  'min',
+  'max',
+  'sum',
+  'avg',
+  'count',
+  'first',
+  'last',
+  'range',
+  'std.p',
+  'std.s',
+  'var.p',
+  'var.s',
+  'twa',
+  'countnan',
+  'countall',
+] as const;
+export type Aggregator = (typeof AGGREGATORS)[number];
+
+export function parseAggregator(text: string): Aggregator | undefined {
+  const name = text.toLowerCase();
+  return AGGREGATORS.find((one) => one === name);
+}
+
+/** In the order of Redis's numbers, which start at 1. */
+export const DUPLICATE_POLICIES = ['block', 'last', 'first', 'min', 'max', 'sum'] as const;
+export type DuplicatePolicy = (typeof DUPLICATE_POLICIES)[number];
+
+/** The bounds of `CHUNK_SIZE`, which is also a multiple of 8. */
+export const CHUNK_SIZES = { least: 48, most: 1_048_576 } as const;

@@ -1,0 +1,116 @@
+import { aggregate, hasInput, Totals, weightedAverage } from './aggregators.js';
+import type { Aggregator } from './choices.js';
+import { countField, doubleField, Fields, timeField } from './fields.js';
+import type { Rule } from './layout.js';
+import type { Sample } from './samples.js';
+import { bucketStart, plus, type Time } from './time.js';
+
+/**
+ * What a rule has gathered for one bucket. The newest bucket is stored with the source, since the source's
+ * retention may be shorter than a bucket.
+ */
+export interface OpenBucket {
+  /** The bucket's time in the destination. It is never negative. */
+  readonly start: Time;
+  /** Of a stored bucket, only `count`, `nans` and the `PARTS` of the rule's aggregator are right. */
+  readonly totals: Totals;
+  /** For `twa`: the nearest earlier sample that is not NaN. */
+  readonly before: Sample | undefined;
+}
+
+type Part =
+  | 'sum'
+  | 'scaledSum'
+  | 'least'
+  | 'greatest'
+  | 'origin'
+  | 'deviations'
+  | 'squares'
+  | 'first'
+  | 'last'
+  | 'area';
+
+const EXTREMES: readonly Part[] = ['least', 'greatest'];
+const SPREAD: readonly Part[] = ['origin', 'deviations', 'squares'];
+
+/** Each add writes the open buckets, so they hold only what their aggregator needs. `twa` also has its times. */
+const PARTS: Readonly<Record<Aggregator, readonly Part[]>> = {
+  min: EXTREMES,
+  max: EXTREMES,
+  range: EXTREMES,
+  sum: ['sum'],
+  avg: ['sum', 'scaledSum'],
+  first: ['first'],
+  last: ['last'],
+  'std.p': SPREAD,
+  'std.s': SPREAD,
+  'var.p': SPREAD,
+  'var.s': SPREAD,
+  twa: ['first', 'last', 'area'],
+  count: [],
+  countnan: [],
+  countall: [],
+};
+
+const NONE = 0;
+const OPEN = 1;
+const OPEN_WITH_BEFORE = 2;
+
+/** One for each rule. A rule has none until it has seen a sample. */
+export type OpenBuckets = (OpenBucket | undefined)[];
+
+export function encodeOpenBuckets(rules: readonly Rule[], buckets: Readonly<OpenBuckets>): string {
+  let payload = '';
+  for (let i = 0; i < rules.length; i++) {
+    const bucket = buckets[i];
+    payload += bucket === undefined ? countField(NONE) : encodeBucket(rules[i].aggregator, bucket);
+  }
+  return payload;
+}
+
+function encodeBucket(aggregator: Aggregator, { start, totals, before }: OpenBucket): string {
+  let payload = countField(before === undefined ? OPEN : OPEN_WITH_BEFORE);
+  payload += timeField(start) + timeField(totals.count) + timeField(totals.nans);
+  for (const part of PARTS[aggregator]) payload += doubleField(totals[part]);
+  if (aggregator === 'twa') payload += timeField(totals.firstTime) + timeField(totals.lastTime);
+  return before === undefined ? payload : payload + timeField(before.time) + doubleField(before.value);
+}
+
+export function decodeOpenBuckets(rules: readonly Rule[], payload = ''): OpenBuckets {
+  const fields = new Fields(payload);
+  return rules.map(({ aggregator }) => {
+    const form = fields.count();
+    if (form === NONE) return undefined;
+    const start = fields.time();
+    const totals = new Totals();
+    totals.count = Number(fields.time());
+    totals.nans = Number(fields.time());
+    for (const part of PARTS[aggregator]) totals[part] = fields.double();
+    if (aggregator === 'twa') {
+      totals.firstTime = fields.time();
+      totals.lastTime = fields.time();
+    }
+    const before = form === OPEN ? undefined : { time: fields.time(), value: fields.double() };
+    return { start, totals, before };
+  });
+}
+
+/** The start of the bucket that follows the one with this time. */
+export function bucketEnd(rule: Rule, time: Time): Time {
+  return plus(bucketStart(rule, time), rule.duration);
+}
+
+/**
+ * The destination's sample for the bucket, or undefined if the bucket holds nothing for the aggregator. `after`
+ * is the nearest later sample that is not NaN.
+ */
+export function resultOf(rule: Rule, bucket: OpenBucket, after?: Sample): Sample | undefined {
+  const { aggregator } = rule;
+  const { start, totals, before } = bucket;
+  if (!hasInput(aggregator, totals)) return undefined;
+  const value =
+    aggregator === 'twa'
+      ? weightedAverage(totals, start, bucketEnd(rule, start), before, after)
+      : aggregate(aggregator, totals);
+  return { time: start, value };
+}
