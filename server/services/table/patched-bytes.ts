@@ -1,4 +1,4 @@
-import { CHUNKS, type RangeWrite } from '../../../storage/values/index.js';
+import { type RangeWrite, SMALL_CHUNKS } from '../../../storage/values/index.js';
 import type { Meter } from './elements.js';
 import type { Text } from './text.js';
 
@@ -16,7 +16,7 @@ const NUMBER = Buffer.alloc(8);
 export class PatchedBytes {
   private readonly read = new Map<number, string>();
   private readonly changed = new Map<number, Buffer>();
-  private readonly chunkBytes = CHUNKS.filterBytes;
+  private readonly chunkBytes = SMALL_CHUNKS.bytes;
 
   constructor(
     private readonly payload: Text,
