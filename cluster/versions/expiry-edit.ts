@@ -1,6 +1,6 @@
 import {
   advanced,
-  ChunkedString,
+  type ChunkedString,
   chunkedVersion,
   chunksOf,
   countedFrom,
@@ -13,6 +13,7 @@ import {
   stampsOf,
   type TextType,
   TOMBSTONE,
+  textInChunks,
   together,
   type Version,
   visible,
@@ -53,7 +54,7 @@ export function keptUntil(
 function chunksToRenew(record: KeyRecord, dot: NewDot): ChunkedString | undefined {
   if (!(record instanceof SingleRecord) || record.expireAt === 0 || !isWorthChunking(record))
     return undefined;
-  return ChunkedString.of(record.payload, dot, record.type as TextType);
+  return textInChunks(record.payload, dot, record.type as TextType);
 }
 
 /**

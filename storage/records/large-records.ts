@@ -1,5 +1,4 @@
 import {
-  ChunkedString,
   chunkedVersion,
   firstVersion,
   inLargeForm,
@@ -12,6 +11,7 @@ import {
   makeRecord,
   oldestIn,
   SingleRecord,
+  textInChunks,
   type Version,
   type WriterTable,
 } from '../values/index.js';
@@ -69,6 +69,6 @@ export function inChunks(record: KeyRecord, writers: WriterTable): KeyRecord {
   if (version === undefined || !isLongText(version) || record.siblings.length > 1) return record;
   const { context } = record;
   return makeRecord(context, [
-    chunkedVersion(version, ChunkedString.of(version.payload, version, version.type), context, writers),
+    chunkedVersion(version, textInChunks(version.payload, version, version.type), context, writers),
   ]);
 }

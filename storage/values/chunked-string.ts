@@ -3,7 +3,7 @@ import { type Difference, Element } from './collections/element.js';
 import { LargeElements } from './collections/large-elements.js';
 import { lazyDifferences } from './collections/lazy-differences.js';
 import type { Dot } from './context.js';
-import { kindOf } from './kinds.js';
+import { hasElements, kindOf } from './kinds.js';
 import { dropBuffer } from './spare-buffers.js';
 import { STRING, type TextType } from './version-type.js';
 
@@ -25,7 +25,7 @@ export const CHUNKS = {
 
 /** A longer value of this type is converted into chunks. */
 export function longestWhole(type: TextType): number {
-  return (kindOf(type)?.chunks ?? CHUNKS).above;
+  return hasElements(type) ? CHUNKS.elementsAbove : (kindOf(type)?.chunks ?? CHUNKS).above;
 }
 
 /** An edit that overwrites a string with `bytes`, starting at `offset`. */

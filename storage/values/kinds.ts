@@ -47,6 +47,10 @@ export function kindOf(type: number): KindSpec | undefined {
   return KINDS[type];
 }
 
+export function hasElements(type: number): boolean {
+  return KINDS[type]?.form === 'elements';
+}
+
 /** The name is in lower case. */
 export function kindNamed(name: string): KindSpec | undefined {
   return KINDS.find((kind) => kind?.name.toLowerCase() === name);

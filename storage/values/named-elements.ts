@@ -1,5 +1,5 @@
 import { CHUNKS, type ChunkedString, chunkElement } from './chunked-string.js';
-import type { Element } from './collections/element.js';
+import { ELEMENT_OVERHEAD, type Element } from './collections/element.js';
 import { LargeElements } from './collections/large-elements.js';
 import { lazyComparison } from './collections/lazy-differences.js';
 import type { Dot } from './context.js';
@@ -63,8 +63,12 @@ export class NamedElements {
     );
   }
 
-  /** The bytes of the names and payloads that the next write stores. */
-  get editedBytes(): number {
+  /** The memory of the elements that the next write stores or deletes. */
+  get editedMemory(): number {
+    return this.editedBytes + this.edits.length * ELEMENT_OVERHEAD;
+  }
+
+  private get editedBytes(): number {
     let bytes = 0;
     for (const { name, payload } of this.edits) bytes += name.length + (payload?.length ?? 0);
     return bytes;

@@ -1,7 +1,6 @@
 import { largeOf, largeSiblings, PIECES, type RecordEntry } from '../../../storage/records/index.js';
 import {
   bytesOf,
-  ChunkedString,
   type Context,
   checksumOf,
   collectionOf,
@@ -9,6 +8,7 @@ import {
   type Difference,
   elementOf,
   flagged,
+  hasElements,
   isCollection,
   isHead,
   isText,
@@ -29,6 +29,7 @@ import {
   type Stamps,
   stampsBytes,
   stampsOf,
+  textInChunks,
   unpackDifferences,
   type Version,
   type VersionType,
@@ -156,8 +157,8 @@ function editsBetween(base: KeyRecord, next: KeyRecord, writers: WriterTable): D
   }
   const [before, after] = [base instanceof SingleRecord ? base : largeOf(base), largeOf(next)];
   if (before === undefined || after === undefined || !isText(after.type)) return undefined;
-  // Chunks of a kind's own size are short already.
-  if (kindOf(after.type)?.chunks !== undefined) return undefined;
+  // Named elements, and chunks of a kind's own size, are short already.
+  if (hasElements(after.type) || kindOf(after.type)?.chunks !== undefined) return undefined;
   if (before instanceof LargeVersion && !areNear(before, after)) return undefined;
   if (Math.abs(after.bytes - bytesOf(before)) > PIECES.bytes) return undefined;
   const old = treeOf(before, after.type, writers);
@@ -410,7 +411,7 @@ function withKeptPayload(version: Version, change: CollectionChange): KeyRecord 
 function treeOf(version: Version, type: PagedType, writers: WriterTable): LargeElements | undefined {
   if (!mayFollow(version.type, type) || liesByName(version.type) !== liesByName(type)) return undefined;
   if (version instanceof LargeVersion) return version.collection.elements;
-  if (isText(type)) return ChunkedString.of(version.payload, version, type).elements;
+  if (isText(type)) return textInChunks(version.payload, version, type).elements;
   return LargeElements.of(collectionOf(version, writers).elements, liesByName(type));
 }
 

@@ -1,5 +1,5 @@
 import { Errors } from '../../protocol/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type ServerCall, type ServerCommandSpec, withoutLinks } from '../../services/call/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import { parseDb, possibleDb } from './db-index.js';
 
@@ -30,7 +30,7 @@ export const copyCommands: readonly ServerCommandSpec[] = [
       const value = call.readAny(from);
       if (value === undefined) return reply.integer(0);
       if (!options.replace && call.exists(to, options.db)) return reply.integer(0);
-      call.put(to, value, value.expireAt, options.db);
+      call.put(to, withoutLinks(value), value.expireAt, options.db);
       reply.integer(1);
     },
   },

@@ -1,4 +1,5 @@
 import { Errors } from '../../protocol/resp/index.js';
+import { linksOf } from '../../services/call/index.js';
 import type { Call, CommandSpec, KeyPositions } from '../../services/table/index.js';
 
 const TWO_KEYS: KeyPositions = { first: 1, last: 2, step: 1 };
@@ -10,6 +11,7 @@ export const renameCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write'],
     keys: TWO_KEYS,
+    followsLinks: true,
     since: '1.0.0',
     group: 'generic',
     summary: 'Gives a key another name, and replaces a key of that name',
@@ -27,6 +29,7 @@ export const renameCommands: readonly CommandSpec[] = [
     arity: 3,
     flags: ['write', 'fast'],
     keys: TWO_KEYS,
+    followsLinks: true,
     serial: true,
     since: '1.0.0',
     group: 'generic',
@@ -49,4 +52,5 @@ function rename(call: Call, from: string, to: string) {
   if (value === undefined) return;
   call.move(to, value);
   call.remove(from);
+  linksOf(value.type)?.renamed(call, from, to);
 }

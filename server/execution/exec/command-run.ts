@@ -1,8 +1,15 @@
 import type { Operation } from '../../../cluster/replication/index.js';
+import { type Kind, NamedElements } from '../../../storage/values/index.js';
 import { ReplyWriter } from '../../protocol/resp/index.js';
-import { type LateReply, MARKS_DB, type ServerCall, withInternal } from '../../services/call/index.js';
+import {
+  admitLinks,
+  type LateReply,
+  MARKS_DB,
+  type ServerCall,
+  withInternal,
+} from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import type { CommandRow, Elements } from '../../services/table/index.js';
+import { type CommandRow, type Elements, KEEP_EXPIRY, textIn } from '../../services/table/index.js';
 import { HELD } from './held-value.js';
 import { KeyAccess } from './key-access.js';
 import { reach } from './linked-keys.js';
@@ -11,6 +18,8 @@ import { type HandlerEnd, runHandler } from './run-handler.js';
 import { runTracked } from './tracked-calls.js';
 
 const NOTHING: readonly string[] = [];
+/** A lone command's edits of up to this much memory are not counted against `max-command-memory`. */
+const UNCOUNTED_BYTES = 64 * 1024;
 
 /**
  * One command as its handler gets it: the arguments, the keys with their records, and the reply. It is never
@@ -90,6 +99,20 @@ export class CommandRun extends KeyAccess implements ServerCall {
   /** Whether the command has one key, apart from those that links have led to. */
   get namesOneKey(): boolean {
     return this.keys.count === 1 || (this.keys.count > 1 && this.row.oneKey);
+  }
+
+  readElements(key: string, kind: Kind): NamedElements | undefined {
+    const value = this.readKind(key, kind);
+    return value && NamedElements.of(value);
+  }
+
+  writeElements(key: string, kind: Kind, elements: NamedElements): void {
+    const { editedMemory } = elements;
+    if (this.isInner || !this.row.oneKey || editedMemory > UNCOUNTED_BYTES)
+      this.whole.workingSet.rewrite(this.db, key, editedMemory, textIn(this.readAny(key)).length);
+    if (elements.isShort) return this.writeKind(key, kind, elements.toPayload(), KEEP_EXPIRY);
+    admitLinks(this, key, kind, () => elements);
+    this.writeKind(key, kind, (dot) => elements.toChunks(kind, dot), KEEP_EXPIRY);
   }
 
   reach(keys: Iterable<string>): boolean {

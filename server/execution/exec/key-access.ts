@@ -29,6 +29,7 @@ import {
   chunksOf,
   collectionOf,
   type ElementMap,
+  hasElements,
   isCollection,
   isKind,
   isWorthChunking,
@@ -36,6 +37,7 @@ import {
   LargeElements,
   LargeVersion,
   longestWhole,
+  NamedElements,
   NEVER_WRITTEN,
   patchedText,
   type RangeWrite,
@@ -54,7 +56,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
-import { allowed, expectKind, MARKS_DB, type ServerContext } from '../../services/call/index.js';
+import { admitLinks, allowed, expectKind, MARKS_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -285,6 +287,8 @@ export abstract class KeyAccess {
   }
 
   writeKind(key: string, type: TextType, text: NewText, expireAt: number, db = this.db): void {
+    if (hasElements(type) && typeof text !== 'function')
+      admitLinks(this, key, type, () => NamedElements.in(text));
     const old = expireAt === KEEP_EXPIRY ? this.readAny(key, db) : undefined;
     this.writeText(this.placeOf(key, db), type, text, expireAt, old);
   }

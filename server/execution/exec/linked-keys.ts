@@ -4,7 +4,7 @@ import { NotAtHand } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { KeyAccess } from './key-access.js';
 
-/** See `ServerCall.reach`. Throws `NotAtHand` if a record must be fetched, or a key is locked. */
+/** See `Call.reach`. Throws `NotAtHand` if a record must be fetched, or a key is locked. */
 export function reach(command: KeyAccess, names: Iterable<string>): boolean {
   const { keys, server, row, db } = command;
   const lacking = [...new Set(names)].filter((key) => keys.indexOf(command.physical[db], key) === -1);

@@ -309,14 +309,19 @@ export class WorkingSet {
     this.wrote(db, key, old + added);
   }
 
-  /**
-   * Counts the changed chunks of a long string. Earlier writes to the key count as at most
-   * `length`, the string's size before this change.
-   */
+  /** Counts the chunks that these patches change in a long string of this length. */
   patch(db: number, key: string, patches: readonly RangeWrite[], length: number): void {
     // Each chunk in which a patch begins is written whole.
     const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
     const added = patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
+    this.rewrite(db, key, added, length);
+  }
+
+  /**
+   * Counts `added` bytes of new chunks. Earlier writes to the key count as at most `length`, the string's
+   * size before this change.
+   */
+  rewrite(db: number, key: string, added: number, length: number): void {
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 

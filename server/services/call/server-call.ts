@@ -123,12 +123,6 @@ export interface ServerCall extends Call {
    * effect.
    */
   whenCertain(tell: () => void): void;
-  /**
-   * Adds keys that the command did not declare. Only commands marked `reaches` or `followsLinks` may call
-   * this. Returns false if a key is in a slot that the command may not use. If a record must be fetched
-   * first, the handler is aborted without effect, and runs again.
-   */
-  reach(keys: Iterable<string>): boolean;
   /** Publishes a keyspace event once the command has taken effect. The row must be marked `notifies`. */
   notify(type: EventClass, name: string, key: string): void;
 }

@@ -1,6 +1,6 @@
-import type { ChunkedString, UnitingKind } from '../../../storage/values/index.js';
+import type { ChunkedString, NamedElements, UnitingKind } from '../../../storage/values/index.js';
 import type { EventClass } from '../../settings/config/index.js';
-import type { Meter, RowSpec } from '../table/index.js';
+import type { Call, Meter, RowSpec } from '../table/index.js';
 import type { KeyCommands, Steps } from './key-commands.js';
 import type { ModuleData, ModuleOutput } from './module-data.js';
 
@@ -36,6 +36,7 @@ export interface DataType {
     readonly names?: Readonly<Record<string, readonly string[]>>;
   };
   readonly codec: Codec;
+  readonly links?: Links;
   /** The commands that tell a change to a Redis replica. Without them a value is sent whole, by RESTORE. */
   readonly changes?: Changes;
   /** Yields batches of short Redis commands that replace a key with a long value. Each is safe to repeat. */
@@ -87,6 +88,19 @@ export interface ReadContext extends WriteContext {
   readonly meter: Pick<Meter, 'expect'> | undefined;
   /** The longest payload that the caller takes. */
   readonly mostBytes: number;
+}
+
+/**
+ * For a type of named elements whose values name other keys of their database. A link must count only while
+ * both ends name each other, because nothing tells the type that a key is deleted, expires or is overwritten.
+ */
+interface Links {
+  /** Returns the keys that the value names. */
+  of(elements: NamedElements): readonly string[];
+  /** Removes the links from the value that COPY is about to write. */
+  clear(elements: NamedElements): void;
+  /** Called after RENAME has moved the value. It may reach the other ends, and write them. */
+  renamed(call: Call, from: string, to: string): void;
 }
 
 interface Changes {

@@ -10,6 +10,7 @@ import type {
   CollectionType,
   Kind,
   LargeElements,
+  NamedElements,
   RangeWrite,
   VersionType,
 } from '../../../storage/values/index.js';
@@ -145,6 +146,13 @@ export interface Call {
   writeKind(key: string, kind: Kind, payload: string, expireAt: number, db?: number): void;
   /** Like `patch`, for a string of this kind. It is refused like `writeKind`. */
   patchKind(key: string, kind: Kind, patches: readonly RangeWrite[], length: number): void;
+  /** Like `readKind`, for a kind of named elements. Each call returns a working copy of its own. */
+  readElements(key: string, kind: Kind): NamedElements | undefined;
+  /**
+   * Makes these elements the key's value, and keeps its expiry. Only their edits are stored and sent. It is
+   * refused like `writeKind`.
+   */
+  writeElements(key: string, kind: Kind, elements: NamedElements): void;
   /** Counts memory that the handler needs for the key's value against `max-command-memory`. */
   meterOf(key: string): Meter;
   /**
@@ -209,6 +217,12 @@ export interface Call {
   exists(key: string, db?: number): boolean;
   /** Deletes the key. Returns false if it did not exist. */
   remove(key: string, db?: number): boolean;
+  /**
+   * Adds keys that the command did not declare. Only commands marked `reaches` or `followsLinks` may call
+   * this. Returns false if a key is in a slot that the command may not use. If a record must be fetched
+   * first, the handler is aborted without effect, and runs again.
+   */
+  reach(keys: Iterable<string>): boolean;
 }
 
 /** An estimate of a new collection, made before its elements are computed. */
@@ -315,10 +329,10 @@ export interface CommandSpec<C extends Call = Call> {
    * the command instead of fetching the key.
    */
   readonly hasShortReply?: true;
-  /** Set if the command discovers further keys to read while it runs. See `ServerCall.reach`. */
+  /** Set if the command discovers further keys to read while it runs. See `Call.reach`. */
   readonly reaches?: true;
   /**
-   * Set if the command may read or write keys that its values link to (see `ServerCall.reach`). Unlike with
+   * Set if the command may read or write keys that its values link to (see `Call.reach`). Unlike with
    * `reaches`, it runs as a plain command. A read then takes none of the ways that serve only its own keys.
    */
   readonly followsLinks?: true | ((argv: readonly string[]) => boolean);

@@ -1,7 +1,8 @@
-import { ChunkedString, longestWhole } from '../chunked-string.js';
+import { type ChunkedString, longestWhole } from '../chunked-string.js';
 import type { Context } from '../context.js';
 import type { Stamps, Version } from '../key-record.js';
 import { LONG_BYTES } from '../spare-buffers.js';
+import { stringOfChunks } from '../string-forms.js';
 import {
   type CollectionType,
   HASH,
@@ -83,7 +84,7 @@ export class LargeVersion implements Version {
 
   /** The chunks of a long string, or undefined if the version is a collection. */
   get chunks(): ChunkedString | undefined {
-    return isText(this.type) ? new ChunkedString(this.collection.elements, this.type) : undefined;
+    return isText(this.type) ? stringOfChunks(this.collection.elements, this.type) : undefined;
   }
 
   /** All elements or chunks encoded as one payload, as they appear in a complete record. */
