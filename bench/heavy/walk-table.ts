@@ -68,6 +68,9 @@ export const WALK: readonly string[] = `
   JSON.MERGE @doc $[*] "a"; JSON.STRAPPEND @doc $[*] "b" | JSON.ARRINSERT @doc $ 0 1 | JSON.ARRPOP @doc $ 0
   JSON.ARRTRIM @doc $ 1 -1 | JSON.DEL !doc $[::2]; JSON.FORGET !doc
 
+  TS.CREATE =series; TS.MADD <=series # #> | TS.RANGE @series - + | TS.REVRANGE @series - + AGGREGATION twa 2 EMPTY
+  TS.INFO @series DEBUG | TS.DEL !series - + | TS.CREATE ~out LABELS <l# v>; TS.ALTER ~out LABELS <m# v>
+
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
   <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * LOAD 1 t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
@@ -101,6 +104,7 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   log: '<XADD =log #-0 f v;>',
   tasks: '<XADD =tasks #-0 f v;> XGROUP CREATE =tasks team 0; XREADGROUP GROUP team ann STREAMS =tasks >',
   doc: 'JSON.SET =doc $ []; JSON.ARRAPPEND =doc $ <#>',
+  series: 'TS.CREATE =series; TS.MADD <=series # #>',
   key: 'MSET <=key# v>',
 };
 
@@ -114,6 +118,8 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     kv.standalone kv.ring kv.hotkeys kv.follow kv.stage kv.indexes bgrewriteaof ft.config kv.offset`,
   'they touch one item, the headers or one piece of a filter':
     'bf.reserve bf.add bf.exists bf.info bf.card bf.debug bf.loadchunk',
+  'they touch the newest samples or the rules of a series':
+    'ts.add ts.incrby ts.decrby ts.get ts.createrule ts.deleterule',
   'they only change or list the definitions of indexes': `
     ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasdel ft._aliasdelifx ft.aliasupdate
     ft._list`,

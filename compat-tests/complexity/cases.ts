@@ -28,6 +28,7 @@ const each = (line: string, keys: readonly string[] = VALUES): string =>
   keys.map((key) => line.replace(/KEY\b/g, key)).join('|');
 const DIGEST = '0123456789abcdef';
 const REFERENCES = 'KEEPREF,DELREF,ACKED';
+const SERIES_OPTIONS = 'RETENTION 0 CHUNK_SIZE 128 DUPLICATE_POLICY LAST IGNORE 0 0';
 const GEO_REPLY = 'WITHCOORD WITHDIST WITHHASH ASC,COUNT 1 ANY DESC';
 const GEO_AREA = 'FROMMEMBER home BYRADIUS 1 km,FROMLONLAT 20 40 BYBOX 1 1 km,BYPOLYGON 3 19 39 21 39 20 41';
 
@@ -129,6 +130,14 @@ export const FLAT: readonly string[] = lines(`
   BF.INFO @filter {,CAPACITY,SIZE,FILTERS,ITEMS,EXPANSION} | BF.RESERVE ~out 0.01 $CAPACITY {EXPANSION 2,NONSCALING}
   BF.SCANDUMP @filter 0 | BF.SCANDUMP @filter 0; BF.LOADCHUNK ~out 1 $FIRST
 
+  TS.ADD @series {*,$HALF} $NEXT {,ON_DUPLICATE MAX} | TS.MADD @series * 1 | {TS.INCRBY,TS.DECRBY} @series 1 TIMESTAMP *
+  {TS.CREATE ~out,TS.ADD ~out 1 1,TS.INCRBY ~out 1,TS.DECRBY ~out 1} ${SERIES_OPTIONS} ENCODING {COMPRESSED,UNCOMPRESSED} LABELS a b
+  TS.ALTER @series ${SERIES_OPTIONS} LABELS a $NEW | TS.DEL @series $HALF $HALF | TS.INFO @series
+  TS.GET @series | TYPE @series; TS.GET =averages LATEST | TS.CREATE ~out; TS.CREATERULE @series ~out AGGREGATION max 9 1
+  TS.CREATE ~out; TS.CREATERULE @series ~out AGGREGATION max 9; TS.DELETERULE @series ~out
+  {TS.RANGE,TS.REVRANGE} @series {- + COUNT 5,- + LATEST FILTER_BY_TS 7 $HALF,10 20 FILTER_BY_VALUE 0 15}
+  {TS.RANGE,TS.REVRANGE} @series 10 20 ALIGN 1 AGGREGATION twa 4 BUCKETTIMESTAMP + EMPTY
+
   ${each('{EXISTS,TOUCH,TYPE,TTL,OBJECT ENCODING,MEMORY USAGE} @KEY')}
   ${each('EXPIRE @KEY 90000 | EXPIRE @KEY 90000; PERSIST @KEY', [...MOVABLE, 'tasks'])}
   {EXPIRE,PEXPIRE,EXPIREAT,PEXPIREAT} @hash 4000000000000 {NX,XX,GT,LT} | EXPIRE @keys2 80000
@@ -173,6 +182,7 @@ export const LINEAR: readonly string[] = lines(`
   XINFO STREAM {@tasks,@consumers,@groups} FULL COUNT 0 | XINFO CONSUMERS @consumers team | XINFO GROUPS @groups
   XPENDING @consumers team | XCLAIM @tasks team ann 0 <#-0> | XAUTOCLAIM @tasks team ann 0 0 COUNT $N
   XACK !tasks team <#-0> | XDEL !log <#-0> | XTRIM !tasks MAXLEN 0 {${REFERENCES}}
+  TS.CREATE ~out; TS.MADD <~out # #> | {TS.RANGE,TS.REVRANGE} @series - + {,AGGREGATION avg 9} | TS.INFO @series DEBUG
   XGROUP DESTROY !tasks team | JSON.GET @doc | JSON.ARRINDEX @doc $.all -1
   ${each('DUMP @KEY | COPY @KEY ~out REPLACE | DEL !KEY', ['hash', 'list', 'ranks', 'tasks'])} | COPY @set ~out DB 0
   DUMP @set; {RESTORE,RESTORE-ASKING} ~out 0 $FIRST {REPLACE ABSTTL IDLETIME 5,FREQ 5}

@@ -49,6 +49,12 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
   sketch: { fill: 'PFADD =sketch <e#>' },
   doc: { fill: 'JSON.SET =doc $ $OBJECT; JSON.ARRAPPEND =doc $.all <#>', touch: 'JSON.TOGGLE =doc $.b' },
   filter: { fill: 'BF.RESERVE =filter 0.01 $CAPACITY; BF.MADD =filter <e#>' },
+  /** A series, and a rule that fills `averages`. */
+  series: {
+    fill: `TS.CREATE =series DUPLICATE_POLICY LAST; TS.CREATE =averages;
+      TS.CREATERULE =series =averages AGGREGATION avg 4; TS.MADD <=series # #>`,
+    touch: 'TS.ALTER =series RETENTION 0',
+  },
   keys: { fill: 'MSETEX $N <=keys# #> EX 90000', touch: 'SET =keys1 1' },
   indexed: {
     fill: 'FT._CREATEIFNX index PREFIX 1 =indexed SCHEMA e1 NUMERIC; HSET =indexed <e# #>',

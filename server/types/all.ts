@@ -1,11 +1,13 @@
 import { type DataType, defineDataTypes } from '../services/data-types/index.js';
 import { bloom } from './bloom/index.js';
 import { json } from './json/index.js';
+import { timeSeries } from './time-series/index.js';
 
 // biome-ignore format: one row for each type
 export const DATA_TYPES: readonly DataType[] = [
   json,
   bloom,
+  timeSeries,
 ];
 
 defineDataTypes(DATA_TYPES);

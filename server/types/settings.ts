@@ -1,7 +1,9 @@
 // The settings of the types that have some. They are apart from `all.ts`, because every program that reads a
 // config file loads them, and few of those need the types.
 
-/** The rows of each type, under their heading in `docs/settings.md`. */
-export const TYPE_TOPICS = {} as const;
+import { TIME_SERIES_SETTINGS } from './time-series/settings.js';
 
-export const TYPE_SETTINGS = {} as const;
+/** The rows of each type, under their heading in `docs/settings.md`. */
+export const TYPE_TOPICS = { 'Time series': TIME_SERIES_SETTINGS } as const;
+
+export const TYPE_SETTINGS = { ...TIME_SERIES_SETTINGS } as const;

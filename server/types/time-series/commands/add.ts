@@ -1,0 +1,161 @@
+import { parseInt64, parseScore } from '../../../protocol/formats/index.js';
+import { CommandError, Refusal, type ReplyWriter } from '../../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { wrongType } from '../access.js';
+import { parseCreateOptions, parsePolicy } from '../create-options.js';
+import type { SeriesDraft } from '../draft.js';
+import { Drafts } from '../drafts.js';
+import type { Label } from '../layout.js';
+import type { Sample } from '../samples.js';
+import { parseTime, type Time } from '../time.js';
+import { fail, indexOfWord, wrongArity } from '../words.js';
+import { addSample } from '../writes.js';
+import { CREATE_OPTIONS, LABELS_OPTION, WRITE } from './row.js';
+
+const NO_SERIES = 'ERR TSDB: the key is not a TSDB key';
+/** A value is a number as JSON has them, or NaN. */
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/;
+const NOT_A_NUMBER = /^[-+]?nan$/i;
+
+/** Returns the sample, or an error line. */
+function parseSample(timeText: string, valueText: string, now: number): Sample | string {
+  const value = NUMBER.test(valueText) ? Number(valueText) : Number.NaN;
+  if (!Number.isFinite(value) && !NOT_A_NUMBER.test(valueText)) return 'ERR TSDB: invalid value';
+  const time = timeText === '*' ? now : parseInt64(timeText);
+  if (time === undefined) return 'ERR TSDB: invalid timestamp';
+  return time < 0 ? 'ERR TSDB: invalid timestamp, must be a nonnegative integer' : { time, value };
+}
+
+function writeOutcome(reply: ReplyWriter, outcome: Time | string): void {
+  if (typeof outcome === 'string') reply.error(outcome);
+  else reply.integer(outcome);
+}
+
+/** Creates the series of a command that adds a sample, with the rules of `ts-compaction-policy`. */
+function createdBySample(drafts: Drafts, key: string, optionsAt: number): SeriesDraft {
+  const { call } = drafts;
+  const { options, labels = [] } = parseCreateOptions(call.argv, optionsAt);
+  const series = drafts.create(key, options, labels);
+  for (const { retention, ...rule } of call.server.settings.values.tsCompactionPolicy) {
+    const name = rule.aggregator.toUpperCase();
+    const destination = `${key}_${name}_${rule.duration}${rule.alignment === 0 ? '' : `_${rule.alignment}`}`;
+    // Like Redis, leave out a rule whose key is taken, or lies in another slot.
+    if (!call.reach([destination]) || call.exists(destination) || drafts.find(destination)) continue;
+    const own: Label[] = [...labels, ['aggregation', name], ['time_bucket', `${rule.duration}`]];
+    drafts.create(destination, { retention, ignoreTime: 0, ignoreValue: 0 }, own).setSource(key);
+    series.addRule({ ...rule, destination });
+  }
+  return series;
+}
+
+function add(drafts: Drafts): Time | string {
+  const { call } = drafts;
+  const { argv } = call;
+  const key = argv[1];
+  const sample = parseSample(argv[2], argv[3], call.now);
+  if (typeof sample === 'string') return sample;
+  const old = drafts.find(key);
+  if (old === undefined && call.exists(key)) return NO_SERIES;
+  const series = old ?? createdBySample(drafts, key, 4);
+  const policy = (old && parsePolicy(argv, 'on_duplicate', 4)) ?? series.options.duplicatePolicy;
+  return addSample(series, sample.time, sample.value, policy, drafts.destinationsOf(key));
+}
+
+export const addCommand: ServerCommandSpec = {
+  ...WRITE,
+  name: 'ts.add',
+  arity: -4,
+  followsLinks: true,
+  summary: 'Adds a sample to a time series, and creates the series if needed',
+  complexity: 'O(M) for M rules; a late sample also reads its bucket of each rule',
+  syntax: `TS.ADD key timestamp value ${CREATE_OPTIONS} [ON_DUPLICATE policy] ${LABELS_OPTION}`,
+  run(call) {
+    const drafts = new Drafts(call);
+    try {
+      writeOutcome(call.reply, add(drafts));
+    } catch (thrown) {
+      if (!(thrown instanceof CommandError) || thrown instanceof Refusal) throw thrown;
+      // A wrong option is an ordinary reply, because Redis publishes the event for it too.
+      call.reply.error(thrown.message);
+    }
+    drafts.store();
+    call.notify('d', 'ts.add', call.argv[1]);
+  },
+};
+
+export const maddCommand: ServerCommandSpec = {
+  ...WRITE,
+  name: 'ts.madd',
+  arity: -4,
+  keys: { first: 1, last: -1, step: 3 },
+  followsLinks: true,
+  summary: 'Adds samples to time series that exist',
+  complexity: 'O(N * M) for N samples and M rules',
+  syntax: 'TS.MADD key timestamp value [key timestamp value ...]',
+  run(call) {
+    const { argv, reply, now } = call;
+    if (argv.length % 3 !== 1) wrongArity('ts.madd');
+    const drafts = new Drafts(call);
+    reply.array((argv.length - 1) / 3);
+    for (let at = 1; at < argv.length; at += 3) {
+      const sample = parseSample(argv[at + 1], argv[at + 2], now);
+      const series = drafts.find(argv[at]);
+      if (typeof sample === 'string') reply.error(sample);
+      else if (series === undefined) reply.error(NO_SERIES);
+      else {
+        const { duplicatePolicy } = series.options;
+        const destinations = drafts.destinationsOf(argv[at]);
+        writeOutcome(reply, addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
+      }
+    }
+    drafts.store();
+    for (let at = 1; at < argv.length; at += 3) call.notify('d', 'ts.add', argv[at]);
+  },
+};
+
+function increment(call: ServerCall, name: string, sign: 1 | -1): void {
+  const { argv } = call;
+  const key = argv[1];
+  const drafts = new Drafts(call);
+  const old = drafts.find(key);
+  if (old === undefined && call.exists(key)) wrongType();
+  const amount = parseScore(argv[2]) ?? fail('invalid increase/decrease value');
+  const at = indexOfWord(argv, 'timestamp', 3);
+  const time =
+    at < 0 || argv[at + 1] === '*' ? call.now : (parseTime(argv[at + 1]) ?? fail('invalid timestamp'));
+  const series = old ?? createdBySample(drafts, key, 3);
+  const last = series.last ?? { time: 0, value: 0 };
+  if (time < last.time)
+    throw new CommandError('TSDB: timestamp must be equal to or higher than the maximum existing timestamp');
+  if (Number.isNaN(last.value)) fail('cannot increment/decrement NaN value');
+  writeOutcome(
+    call.reply,
+    addSample(series, time, last.value + sign * amount, 'last', drafts.destinationsOf(key)),
+  );
+  drafts.store();
+  call.notify('g', name, key);
+}
+
+function incrementCommand(name: string, sign: 1 | -1, summary: string): ServerCommandSpec {
+  return {
+    ...WRITE,
+    name,
+    arity: -3,
+    followsLinks: true,
+    summary,
+    complexity: 'O(M) for M rules',
+    syntax: `${name.toUpperCase()} key amount [TIMESTAMP timestamp] ${CREATE_OPTIONS} ${LABELS_OPTION}`,
+    run: (call) => increment(call, name, sign),
+  };
+}
+
+export const incrbyCommand = incrementCommand(
+  'ts.incrby',
+  1,
+  'Adds a sample that is the newest value plus an amount',
+);
+export const decrbyCommand = incrementCommand(
+  'ts.decrby',
+  -1,
+  'Adds a sample that is the newest value minus an amount',
+);

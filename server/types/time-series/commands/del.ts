@@ -1,0 +1,26 @@
+import type { ServerCommandSpec } from '../../../services/call/index.js';
+import { Drafts } from '../drafts.js';
+import { parseRange } from '../range-options.js';
+import { deleteSamples } from '../writes.js';
+import { DELETION } from './row.js';
+
+export const delCommand: ServerCommandSpec = {
+  ...DELETION,
+  name: 'ts.del',
+  arity: 4,
+  followsLinks: true,
+  summary: 'Deletes the samples between two times, and corrects the compactions',
+  complexity: 'O(N) for N deleted samples',
+  syntax: 'TS.DEL key fromTimestamp toTimestamp',
+  run(call) {
+    const [, key] = call.argv;
+    const { from, to } = parseRange(call.argv, 2);
+    const drafts = new Drafts(call);
+    const series = drafts.expect(key);
+    drafts.prune(series, key);
+    const count = deleteSamples(series, from, to, drafts.destinationsOf(key));
+    drafts.store();
+    call.notify('d', 'ts.del', key);
+    call.reply.integer(count);
+  },
+};

@@ -1,0 +1,13 @@
+import { ONE_KEY } from '../../../services/table/index.js';
+
+const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'timeseries' } as const;
+
+/** What the rows of the commands have in common. */
+export const READ = { ...ROW, flags: ['readonly', 'module'] } as const;
+export const WRITE = { ...ROW, flags: ['write', 'denyoom', 'module'], notifies: true } as const;
+/** A write that frees memory, and so runs beyond `maxmemory` too. */
+export const DELETION = { ...WRITE, flags: ['write', 'module'] } as const;
+
+export const CREATE_OPTIONS =
+  '[RETENTION retention] [ENCODING COMPRESSED | UNCOMPRESSED] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE maxTimeDiff maxValDiff]';
+export const LABELS_OPTION = '[LABELS label value [label value ...]]';

@@ -1,0 +1,106 @@
+import type { ServerCall } from '../../services/call/index.js';
+import type { Call } from '../../services/table/index.js';
+import { destinationOf, type Follow, noSeries, sourceOf } from './access.js';
+import type { Destinations } from './compaction.js';
+import { SeriesDraft } from './draft.js';
+import { type Label, type Options, type Rule, TIME_SERIES } from './layout.js';
+import type { Sample } from './samples.js';
+import { addSample } from './writes.js';
+
+/** The series that one command works on. Each is opened once, and `store` writes those that have changed. */
+export class Drafts<C extends Call = ServerCall> {
+  private readonly opened = new Map<string, SeriesDraft>();
+  /** The sources that have turned out to hold a dead rule. */
+  private stale: Set<string> | undefined;
+
+  constructor(readonly call: C) {}
+
+  /** Opens one of the command's keys. Returns undefined if it does not hold a series. */
+  find(key: string): SeriesDraft | undefined {
+    const { call, opened } = this;
+    let draft = opened.get(key);
+    if (draft !== undefined || call.typeOf(key) !== TIME_SERIES) return draft;
+    draft = new SeriesDraft(call.readElements(key, TIME_SERIES)!);
+    opened.set(key, draft);
+    return draft;
+  }
+
+  expect(key: string): SeriesDraft {
+    return this.find(key) ?? noSeries(this.call, key);
+  }
+
+  readonly follow: Follow<SeriesDraft> = (key) =>
+    this.opened.get(key) ?? (this.call.reach([key]) ? this.find(key) : undefined);
+
+  /** Creates a series. The settings fill in the options that are not given. */
+  create(this: Drafts, key: string, given: Partial<Options>, labels: readonly Label[] = []): SeriesDraft {
+    const { values } = this.call.server.settings;
+    const options: Options = {
+      retention: values.tsRetentionPolicy,
+      chunkSize: values.tsChunkSizeBytes,
+      isCompressed: values.tsEncoding === 'compressed',
+      duplicatePolicy: values.tsDuplicatePolicy,
+      ignoreTime: values.tsIgnoreMaxTimeDiff,
+      ignoreValue: values.tsIgnoreMaxValDiff,
+      ...given,
+    };
+    const draft = SeriesDraft.create(options, labels);
+    this.opened.set(key, draft);
+    return draft;
+  }
+
+  destinationsOf(this: Drafts, key: string): Destinations {
+    return new RuleEnds(this, key);
+  }
+
+  /** Has `store` remove the dead rules of this source. */
+  markStale(key: string): void {
+    this.stale ??= new Set();
+    this.stale.add(key);
+  }
+
+  /** Removes the series' links that the other end does not confirm. That end knows the series as `key`. */
+  prune(series: SeriesDraft, key: string): void {
+    const { follow, call } = this;
+    const { source, rules } = series.links;
+    call.reach(rules.map(({ destination }) => destination));
+    series.keepRules((rule) => destinationOf(rule, key, follow) !== undefined);
+    if (source !== undefined && sourceOf(series, key, follow) === undefined) series.setSource(undefined);
+  }
+
+  store(): void {
+    if (this.stale !== undefined) for (const key of this.stale) this.prune(this.expect(key), key);
+    for (const [key, draft] of this.opened)
+      if (draft.isChanged) this.call.writeElements(key, TIME_SERIES, draft.finished());
+  }
+}
+
+/** Reaches a source's destinations only when a rule writes to them, which most samples do not cause. */
+class RuleEnds implements Destinations {
+  private isReached = false;
+
+  constructor(
+    private readonly drafts: Drafts,
+    private readonly key: string,
+  ) {}
+
+  of(rule: Rule): SeriesDraft | undefined {
+    const { drafts, key } = this;
+    // Buckets tend to close together, and each fetch runs the command again. So fetch all at once.
+    if (!this.isReached)
+      drafts.call.reach(drafts.expect(key).links.rules.map(({ destination }) => destination));
+    this.isReached = true;
+    const destination = destinationOf(rule, key, drafts.follow);
+    if (destination === undefined) drafts.markStale(key);
+    return destination;
+  }
+
+  add(rule: Rule, { time, value }: Sample): void {
+    const { drafts } = this;
+    const destination = this.of(rule);
+    if (destination === undefined) return;
+    // The destination's retention and IGNORE may drop the result. That is no error of the command.
+    addSample(destination, time, value, 'last', drafts.destinationsOf(rule.destination));
+    drafts.call.notify('d', 'ts.add:dest', rule.destination);
+  }
+}

@@ -1,0 +1,24 @@
+// Time series with the commands of RedisTimeSeries. README.md describes how they are stored.
+
+import { Damage, type DataType } from '../../services/data-types/index.js';
+import { seriesCommands } from './commands/all.js';
+import { TIME_SERIES } from './layout.js';
+import { links } from './links.js';
+
+function noCodec(): never {
+  throw new Damage('a time series cannot be converted');
+}
+
+export const timeSeries: DataType = {
+  kind: { number: TIME_SERIES, name: 'TSDB-TYPE', form: 'elements', clusterLevel: 25, folderFormat: 8 },
+  noun: 'a time series',
+  heading: 'Time series',
+  commands: [...seriesCommands],
+  group: 'timeseries',
+  category: '@timeseries',
+  module: { name: 'timeseries', version: 80800 },
+  feature: 'timeseries',
+  needsMajority: true,
+  codec: { encodings: [9], written: 9, read: noCodec, write: noCodec },
+  links,
+};

@@ -1,0 +1,35 @@
+// What RENAME and COPY do to the rules of a series.
+
+import type { NamedElements } from '../../../storage/values/index.js';
+import type { Call } from '../../services/table/index.js';
+import { Drafts } from './drafts.js';
+import { decodeLinks, LINKS, OPEN_BUCKETS } from './layout.js';
+
+export const links = {
+  of(elements: NamedElements): string[] {
+    const { source, rules } = decodeLinks(elements.get(LINKS));
+    return source === undefined ? rules.map(({ destination }) => destination) : [source];
+  },
+
+  clear(elements: NamedElements): void {
+    elements.delete(LINKS);
+    elements.delete(OPEN_BUCKETS);
+  },
+
+  renamed(call: Call, from: string, to: string): void {
+    const drafts = new Drafts(call);
+    const series = drafts.expect(to);
+    // Dead links on either side are removed, since the new name could bring them back to life.
+    drafts.prune(series, from);
+    for (const { destination } of series.links.rules) drafts.expect(destination).setSource(to);
+    if (series.links.source !== undefined) {
+      const source = drafts.expect(series.links.source);
+      source.keepRules(({ destination }) => destination !== to);
+      const rules = source.links.rules.map((rule) =>
+        rule.destination === from ? { ...rule, destination: to } : rule,
+      );
+      source.setLinks({ ...source.links, rules }, source.openBuckets);
+    }
+    drafts.store();
+  },
+};

@@ -1,0 +1,119 @@
+import { z } from 'zod';
+import { parseScore } from '../../protocol/formats/index.js';
+import { integer, type Kind, oneOf } from '../../settings/config/kinds.js';
+import { mutable, mutableBytes, mutableMs, row } from '../../settings/config/setting-row.js';
+import { type Aggregator, CHUNK_SIZES, DUPLICATE_POLICIES, parseAggregator } from './choices.js';
+
+/** A rule of `ts-compaction-policy`. All three times are in milliseconds. */
+export interface DefaultRule {
+  readonly aggregator: Aggregator;
+  readonly duration: number;
+  readonly retention: number;
+  readonly alignment: number;
+}
+
+/** The units of a policy's times, largest first. */
+const UNITS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, M: 60_000, s: 1000, m: 1 };
+const MOST_MS = 999_999_999_999_999;
+
+function parseMs(text: string): number | undefined {
+  const [, digits, unit] = /^(\d+)([dhMsm]?)$/.exec(text) ?? [];
+  const ms = Number(digits) === 0 ? 0 : Number(digits) * UNITS[unit];
+  return Number.isSafeInteger(ms) ? ms : undefined;
+}
+
+function printMs(ms: number): string {
+  const unit = Object.keys(UNITS).find((one) => ms % UNITS[one] === 0)!;
+  return `${ms / UNITS[unit]}${unit}`;
+}
+
+function parseRule(text: string): DefaultRule | undefined {
+  const [name, ...times] = text.split(':');
+  const aggregator = parseAggregator(name);
+  const [duration, retention, alignment] = (times.length === 2 ? [...times, '0'] : times).map(parseMs);
+  if (aggregator === undefined || !duration || retention === undefined || alignment === undefined)
+    return undefined;
+  return times.length > 3 ? undefined : { aggregator, duration, retention, alignment };
+}
+
+function printRule({ aggregator, duration, retention, alignment }: DefaultRule): string {
+  const times = alignment === 0 ? [duration, retention] : [duration, retention, alignment];
+  return [aggregator, ...times.map(printMs)].join(':');
+}
+
+function compactionPolicy(): Kind<readonly DefaultRule[]> {
+  const allowed =
+    'aggregator:bucket:retention[:alignment], separated by semicolons; times end in m (ms), s, M, h or d';
+  const schema = z
+    .string()
+    .transform((text) => text.split(';').flatMap((one) => (one === '' ? [] : [parseRule(one)])))
+    .refine((rules): rules is DefaultRule[] => !rules.includes(undefined), allowed);
+  const objection = (text: string): string => `Invalid compaction policy: ${text}`;
+  return { schema, allowed, objection, print: (rules) => rules.map(printRule).join(';') };
+}
+
+function chunkSize(): Kind<number> {
+  const { least, most } = CHUNK_SIZES;
+  const kind = integer(least, most);
+  const allowed = `a multiple of 8 from ${least} to ${most}`;
+  const objection = (text: string): string =>
+    kind.schema.safeParse(text).success ? `argument must be ${allowed}` : kind.objection(text);
+  return { ...kind, schema: kind.schema.refine((bytes) => bytes % 8 === 0, allowed), allowed, objection };
+}
+
+function difference(): Kind<number> {
+  const allowed = 'a number from 0 up';
+  const schema = z
+    .string()
+    .transform((text) => parseScore(text) ?? -1)
+    .refine((value) => value >= 0 && Number.isFinite(value), allowed);
+  // Redis prints six decimals. More are needed where CONFIG REWRITE would otherwise change the value.
+  const print = (value: number): string =>
+    Number(value.toFixed(6)) === value ? value.toFixed(6) : `${value}`;
+  return { schema, allowed, objection: () => 'Invalid value for `ts-ignore-max-val-diff`', print };
+}
+
+function named<T extends string>(what: string, ...names: readonly T[]): Kind<T> {
+  return { ...oneOf(...names), objection: (text) => `Invalid ${what}: ${text}` };
+}
+
+export const TIME_SERIES_SETTINGS = {
+  'ts-retention-policy': row(
+    integer(0, MOST_MS),
+    '0',
+    'Default `RETENTION` of a new series. 0 keeps all samples.',
+    mutableMs,
+  ),
+  'ts-duplicate-policy': row(
+    named('duplicate policy', ...DUPLICATE_POLICIES),
+    'block',
+    'Default `DUPLICATE_POLICY` of a new series.',
+    mutable,
+  ),
+  'ts-ignore-max-time-diff': row(
+    integer(0, MOST_MS),
+    '0',
+    'Default time of `IGNORE` for a new series.',
+    mutableMs,
+  ),
+  'ts-ignore-max-val-diff': row(difference(), '0', 'Default value of `IGNORE` for a new series.', mutable),
+  'ts-compaction-policy': row(
+    compactionPolicy(),
+    '',
+    'Rules for each series that `TS.ADD`, `TS.INCRBY` or `TS.DECRBY` creates. `avg:1h:30d` adds the series `KEY_AVG_3600000`. With shards the key needs a hash tag.',
+    mutable,
+  ),
+  'ts-chunk-size-bytes': row(
+    chunkSize(),
+    '4096',
+    'Default `CHUNK_SIZE` of a new series. It only matters to a Redis that gets the series.',
+    mutableBytes,
+  ),
+  'ts-encoding': row(
+    named('encoding', 'compressed', 'uncompressed'),
+    'compressed',
+    'Default `ENCODING` of a new series. RingKV compresses every series.',
+    mutable,
+  ),
+  'ts-num-threads': row(integer(1, 16), '3', 'Accepted for a redis.conf, and has no effect.'),
+} as const;
