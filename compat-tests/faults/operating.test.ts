@@ -45,6 +45,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'What to check',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
+  "the chart's tests carry it out": ['Larger disks'],
   'history.test.ts has its cases': ['After the loss of a cluster'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
   'undo.test.ts carries it out': ['Continuous backups', 'Undoing a mistake'],
