@@ -44,6 +44,7 @@ export const FILLS = {
   strings: smallKeys('SET', 'string', 1, () => [VALUE]),
   sessions: smallKeys('SET', 'session', 1, () => [noise(SESSION_BYTES)]),
   hashes: smallKeys('HSET', 'hash', 20, (i) => [`f${i}`, VALUE]),
+  carts: smallKeys('HSET', 'cart', 4, (i) => [`f${i}`, noise(SESSION_BYTES / 5)]),
   sets: smallKeys('SADD', 'set', 200, () => [below(SET_RANGE)]),
   boards: smallKeys('ZADD', 'board', 100, (i) => [below(1e4), `m${i}`]),
   lists: smallKeys('RPUSH', 'list', 100, () => [VALUE]),

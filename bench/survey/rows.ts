@@ -48,6 +48,11 @@ export const ROWS: Readonly<Record<keyof typeof FILLS | 'nothing', Readonly<Reco
     'HGETALL of 20 fields': () => ['HGETALL', any('hash')],
     'HEXPIRE in 20 fields': () => ['HEXPIRE', any('hash'), 3600, 'FIELDS', 1, `f${below(20)}`],
   },
+  carts: {
+    'EXPIRE of a hash of 16 KB': () => ['EXPIRE', any('cart'), 3600],
+    'HINCRBY in a hash of 16 KB': () => ['HINCRBY', any('cart'), 'visits', 1],
+    'HGETEX of 4 KB': () => ['HGETEX', any('cart'), 'EX', 3600, 'FIELDS', 1, `f${below(4)}`],
+  },
   hash: {
     'HINCRBY in a large hash': () => ['HINCRBY', 'hash', `n${below(10_000)}`, 1],
     'HSCAN of 100 in a large hash': () => ['HSCAN', 'hash', 0, 'COUNT', 100],

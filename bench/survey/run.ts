@@ -4,13 +4,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { cpuSeconds, inTurn, median, repeatFor } from '../measure.js';
-import { head, row, say, whole } from '../report.js';
+import { head, row, savePart, say, table, whole } from '../report.js';
 import { ringkv, type System, threeRedis } from '../systems.js';
 import { FILLS, times, type Words } from './data.js';
 import { type Request, ROWS } from './rows.js';
 
 const CLIENTS = 20;
 const FILLS_AT_ONCE = 50;
+const SAVED_ROWS = 5;
 /** The share of a round's time for which the same requests run before it, unmeasured. */
 const WARM_UP_SHARE = 1 / 3;
 
@@ -19,8 +20,9 @@ const options = new Command('npm run bench -- survey')
   .option('--rounds <n>', 'of each row on each system', Number, 3)
   .option('--seconds <n>', 'of a round', Number, 3)
   .option('--large <n>', 'elements of a large collection', Number, 100_000)
+  .option('--save', `write the ${SAVED_ROWS} worst rows into RESULTS.md`)
   .parse()
-  .opts<{ only: string; rounds: number; seconds: number; large: number }>();
+  .opts<{ only: string; rounds: number; seconds: number; large: number; save?: true }>();
 
 async function send(connection: RespConnection, commands: readonly Words[]): Promise<void> {
   const replies = await connection.pipeline(commands.map((words) => words.map(String)));
@@ -55,10 +57,10 @@ async function play({ ports, pids }: System, request: Request): Promise<number> 
   }
 }
 
-async function compare(systems: readonly System[], name: string, request: Request): Promise<string> {
+async function compare(systems: readonly System[], name: string, request: Request): Promise<string[]> {
   const [ours, theirs] = await inTurn(systems, options.rounds, (system) => play(system, request));
   const ratio = median(ours.map((micros, round) => micros / theirs[round]));
-  return row([name, whole(median(ours)), whole(median(theirs)), ratio.toFixed(1)]);
+  return [name, whole(median(ours)), whole(median(theirs)), ratio.toFixed(1)];
 }
 
 const only = new RegExp(options.only, 'i');
@@ -76,8 +78,15 @@ try {
   for (const system of systems) await fill(system, commands);
   // The disk work that the fill has left must not count for the first row.
   await pause(2000 * options.seconds);
-  say(head(['processor time of a request', ...systems.map(({ name }) => `${name}, µs`), 'times Redis']));
-  for (const { name, request } of chosen) say(await compare(systems, name, request));
+  const heads = ['processor time of a request', ...systems.map(({ name }) => `${name}, µs`), 'times Redis'];
+  const rows: string[][] = [];
+  say(head(heads));
+  for (const { name, request } of chosen) {
+    rows.push(await compare(systems, name, request));
+    say(row(rows.at(-1)!));
+  }
+  const worst = rows.toSorted((a, b) => Number(b.at(-1)) - Number(a.at(-1))).slice(0, SAVED_ROWS);
+  if (options.save) savePart('survey', table(heads, worst));
 } finally {
   for (const system of systems) await system.stop();
 }
