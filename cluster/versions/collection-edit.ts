@@ -14,9 +14,12 @@ import {
   isCollection,
   joinContexts,
   type KeyRecord,
+  LARGE,
   LargeElements,
   LargeVersion,
   LIST,
+  LISTPACK_BYTES,
+  liesByName,
   makeRecord,
   naming,
   ordered,
@@ -125,8 +128,30 @@ export function edited(
   const expireAt = newExpiry ?? shown?.expireAt ?? 0;
   const what = newExpiry === undefined ? 'value' : 'expiry';
   const stamps = newStamps(record, now, dot, { type, expireAt, payload: '' }, what, writers);
-  const collection = { context, elements: ordered(elements, type) };
+  const isPaged = record instanceof SingleRecord && isWorthPaging(record, edits, elements);
+  const collection = {
+    context,
+    elements: isPaged ? LargeElements.of(elements, false) : ordered(elements, type),
+  };
   return collectionVersion({ writer, hlc, stamps }, type, expireAt, collection, writers);
+}
+
+/**
+ * Whether a write should turn this whole collection into a tree, so that later ones write only their changes.
+ * The write must keep most of it, and a first expiry is usually the only one. A tree loses the order of the
+ * elements, which Redis also gives up for a long one.
+ */
+function isWorthPaging(whole: SingleRecord, edits: readonly Edit[], elements: ElementMap): boolean {
+  const { type, payload, expireAt } = whole;
+  if (payload.length <= LARGE.aboveKept || !isCollection(type) || liesByName(type)) return false;
+  if (edits.length === 0 && expireAt === 0) return false;
+  let written = 0;
+  for (const edit of edits) if ('name' in edit) written += elements.get(edit.name)?.payload.length ?? 0;
+  if (4 * written > payload.length) return false;
+  for (const [name, element] of elements)
+    if (Math.max(name.length, element.type === STRING ? element.payload.length : 0) > LISTPACK_BYTES)
+      return true;
+  return false;
 }
 
 function keepsExpiry({ expireAt }: Partial<Change>): boolean {

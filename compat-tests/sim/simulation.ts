@@ -147,7 +147,11 @@ const PATIENT_MS = 2000;
  * Size thresholds at which no collection counts as large, for runs in which only reads repair the replicas. A
  * read leaves the repair of a large collection to hints and Merkle trees.
  */
-const NO_BOUNDS = { above: Number.POSITIVE_INFINITY, aboveOfFew: Number.POSITIVE_INFINITY };
+const NO_BOUNDS = {
+  above: Number.POSITIVE_INFINITY,
+  aboveOfFew: Number.POSITIVE_INFINITY,
+  aboveKept: Number.POSITIVE_INFINITY,
+};
 
 /**
  * Runs one simulation: the cluster forms, clients work under faults, the faults are healed, and the checks

@@ -1,5 +1,6 @@
 import { patchedText } from '../../storage/values/chunked-string.js';
 import { STRING, TOMBSTONE } from '../../storage/values/record.js';
+import { writeTexts } from '../execution/exec/held-value.js';
 import { ReplyWriter, type RespVersion } from '../protocol/resp/reply.js';
 import {
   type Call,
@@ -81,7 +82,7 @@ export class TestBench {
       move: (key, { payload, expireAt }) => write(key, payload, expireAt),
       patch: (key, patches, length) =>
         write(key, patchedText(read(key)?.payload ?? '', patches, length), KEEP_EXPIRY),
-      replyWithValue: (text) => reply.bulk(text),
+      show: (shown, texts) => writeTexts(reply, shown, texts),
       replyFromText: (_, slices) => void Array.from({ [Symbol.iterator]: () => slices }),
       increment: (key, amount, db = current) => {
         const { payload = '0', expireAt = 0 } = read(key, db) ?? {};

@@ -42,6 +42,7 @@ export {
   isLongText,
   LARGE,
   LargeVersion,
+  LISTPACK_BYTES,
   memoryOf,
   oldestIn,
 } from './collections/collection-version.js';
@@ -168,7 +169,7 @@ export {
   hlcIn,
   joinContexts,
 } from './context.js';
-export { addShare, baseAt, type Counter, encodeCounter, nothingAt } from './counter.js';
+export { addShare, baseAt, type Counter, counterText, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export type { NamedElement } from './element-string.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';

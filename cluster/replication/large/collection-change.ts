@@ -6,8 +6,10 @@ import {
   collectionOf,
   collectionVersion,
   type Difference,
-  elementOf,
+  Element,
+  firstFieldExpiry,
   flagged,
+  HASH,
   hasElements,
   isCollection,
   isHead,
@@ -80,8 +82,8 @@ export const NO_BASE: Digests = { a: 0, b: 0 };
 
 /** A shorter payload is sent again, which costs a replica less than to look for its base. */
 const KEPT_PAYLOAD_BYTES = 2048;
-/** A change of more chunks than this writes them in bulk, so they are not compared. */
-const MOST_EDITED_CHUNKS = 256;
+/** A change of more elements than this writes them in bulk, so they are not compared. */
+const MOST_EDITED_ELEMENTS = 256;
 /** Flag in the type byte of a change that `hasEdits`. Frozen. */
 const EDITS = 0x40;
 
@@ -153,43 +155,44 @@ function editsBetween(base: KeyRecord, next: KeyRecord, writers: WriterTable): D
   if (next instanceof SingleRecord) {
     const edit = base instanceof SingleRecord ? editBetween(base.payload, next.payload) : undefined;
     const { writer, hlc } = next;
-    return edit === undefined ? undefined : [holding('', { writer, hlc, type: STRING, expireAt: 0 }, edit)];
+    if (edit === undefined) return undefined;
+    return [{ name: '', element: new Element('', 0, writer, hlc, STRING, 0, edit) }];
   }
   const [before, after] = [base instanceof SingleRecord ? base : largeOf(base), largeOf(next)];
-  if (before === undefined || after === undefined || !isText(after.type)) return undefined;
-  // Named elements, and chunks of a kind's own size, are short already.
-  if (hasElements(after.type) || kindOf(after.type)?.chunks !== undefined) return undefined;
+  if (before === undefined || after === undefined || !mayKeepElements(before, after)) return undefined;
   if (before instanceof LargeVersion && !areNear(before, after)) return undefined;
   if (Math.abs(after.bytes - bytesOf(before)) > PIECES.bytes) return undefined;
   const old = treeOf(before, after.type, writers);
   const differences = old?.differencesTo(after.collection.elements);
-  if (differences === undefined || differences.length > MOST_EDITED_CHUNKS) return undefined;
+  if (differences === undefined || differences.length > MOST_EDITED_ELEMENTS) return undefined;
   return differences.map((difference) => {
     const { name, element } = difference;
     if (element === undefined) return difference;
     const { payload } = element;
-    return holding(
-      name,
-      element,
-      editBetween(old!.get(name)?.payload ?? '', payload) ?? replacingEdit(payload),
-    );
+    return holding(element, editBetween(old!.get(name)?.payload ?? '', payload) ?? replacingEdit(payload));
   });
 }
 
-/** Returns the differences that these edits stand for, or undefined if they were made for other chunks. */
+/** Whether a changed element may keep most of its bytes: a chunk does, and a field whose expiry changes. */
+function mayKeepElements(before: Version, after: LargeVersion): boolean {
+  // Named elements, and chunks of a kind's own size, are short already.
+  if (isText(after.type)) return !hasElements(after.type) && kindOf(after.type)?.chunks === undefined;
+  return after.type === HASH && (firstFieldExpiry(before) !== 0 || firstFieldExpiry(after) !== 0);
+}
+
+/** Returns the differences that these edits stand for, or undefined if they were made for other elements. */
 function withoutEdits(old: LargeElements, edits: readonly Difference[]): Difference[] | undefined {
   const differences: Difference[] = [];
   for (const { name, element } of edits) {
     const payload = element && withEdit(old.get(name)?.payload ?? '', element.payload);
     if (element !== undefined && payload === undefined) return undefined;
-    differences.push(element === undefined ? { name, element } : holding(name, element, payload!));
+    differences.push(element === undefined ? { name, element } : holding(element, payload!));
   }
   return differences;
 }
 
-function holding(name: string, rest: Omit<Version, 'payload'>, payload: string): Difference {
-  const { writer, hlc, type, expireAt } = rest;
-  return { name, element: elementOf(name, true, { writer, hlc, type, expireAt, payload }) };
+function holding({ name, hash, writer, hlc, type, expireAt, stamps }: Element, payload: string): Difference {
+  return { name, element: new Element(name, hash, writer, hlc, type, expireAt, payload, stamps) };
 }
 
 /**

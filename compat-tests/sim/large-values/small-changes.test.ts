@@ -24,6 +24,9 @@ const VALUES = {
   HyperLogLog: ['PFADD', 'k', ...times(3000, String)],
   'short hash': ['HSET', 'k', ...elements(30, 500)],
   'short set': ['SADD', 'k', ...elements(30, 500)],
+  'hash with a long field': ['HSET', 'k', 'data', textOf(15_000), 'seen', '0'],
+  'paged hash with a long field': ['HSET', 'k', 'data', textOf(30_000), 'seen', '0'],
+  'ordered hash': ['HSET', 'k', ...elements(256, 50)],
   'long hash': ['HSET', 'k', ...elements(400, 100)],
   list: ['RPUSH', 'k', ...elements(30, 500)],
 } satisfies Record<string, Command>;
@@ -31,6 +34,9 @@ const VALUES = {
 type Change = (i: number) => string;
 const expire: Change = (i) => `EXPIREAT k ${LATER + i}`;
 const getex: Change = (i) => `GETEX k EXAT ${LATER + i}`;
+const hexpire: Change = (i) => `HEXPIREAT k ${LATER + i} FIELDS 1 data`;
+const hgetex: Change = (i) => `HGETEX k EXAT ${LATER + i} FIELDS 3 data none seen`;
+const hincrby: Change = () => 'HINCRBY k seen 1';
 const setbit: Change = (i) => `SETBIT k ${i * 4000} 1`;
 const setrange: Change = (i) => `SETRANGE k ${4090 + i} changed${i}`;
 const append: Change = (i) => `APPEND k line${i}`;
@@ -89,9 +95,16 @@ describe('the bus carries no value', () => {
     ['string of 100 KB', 'APPEND', append],
     ['HyperLogLog', 'PFADD', pfadd],
     ['short hash', 'HSET', (i) => `HSET k field ${'x'.repeat(i + 1)}`],
+    ['hash with a long field', 'HEXPIREAT', hexpire],
+    ['hash with a long field', 'HGETEX', hgetex],
+    ['hash with a long field', 'HINCRBY', hincrby],
+    ['paged hash with a long field', 'HEXPIREAT', hexpire],
+    ['paged hash with a long field', 'HGETEX', hgetex],
     ['document', 'JSON.NUMINCRBY', () => 'JSON.NUMINCRBY k $.n 1'],
   ])('of a %s for %s', (value, _, change) => {
     const scene = holding(value);
+    // A collection is sent once more when it becomes a tree.
+    if (/hash|set/.test(value)) for (const i of [98, 99]) scene.ask(scene.first, change(i));
     expect(bytesOf(scene, scene.first, change).bus).toBeLessThan(FEW_BYTES);
     expect(bytesOf(scene, scene.second, change, ROUNDS).bus).toBeLessThan(FEW_BYTES);
     expect([new Set(copies(scene)).size, scene.violations]).toEqual([1, []]);
@@ -104,6 +117,9 @@ describe('once a value is in chunks or pages, the disk gets', () => {
     ['no string for GETEX', 'string of 20 KB', getex, FEW_BYTES],
     ['no document for EXPIREAT', 'document', expire, FEW_BYTES],
     ['no hash for EXPIREAT', 'long hash', expire, FEW_BYTES],
+    ['no short hash for EXPIREAT', 'short hash', expire, FEW_BYTES],
+    ['no short set for EXPIREAT', 'short set', expire, FEW_BYTES],
+    ['no other field for HINCRBY', 'hash with a long field', hincrby, FEW_BYTES],
     ['no list for EXPIREAT', 'list', expire, FEW_BYTES],
     ['about a chunk for SETBIT', 'string of 20 KB', setbit, 8192],
     ['about a chunk for APPEND', 'string of 100 KB', append, 8192],
@@ -114,6 +130,24 @@ describe('once a value is in chunks or pages, the disk gets', () => {
     scene.world.runFor(500);
     expect(bytesOf(scene, scene.second, change, 2).disk).toBeLessThan(most);
   });
+});
+
+it('a hash that Redis keeps in order stays in order when it is renewed and edited', () => {
+  const scene = holding('ordered hash');
+  const before = scene.ask(scene.first, 'HKEYS k');
+  for (const command of [expire(0), expire(1), `HSET k ${elements(1, 50)[0]} other`])
+    scene.ask(scene.first, command);
+  expect(scene.ask(scene.second, 'HKEYS k')).toBe(before);
+});
+
+it('HGETEX answers with the fields that it has found, also if its node holds older ones', () => {
+  const scene = holding('hash with a long field');
+  const { first, second, world } = scene;
+  for (const node of [first, second, second])
+    expect(scene.ask(node, hgetex(0))).toBe(scene.ask(first, 'HMGET k data none seen'));
+  world.network.lag(first.address, second.address, 50);
+  scene.ask(first, 'HSET k none there');
+  expect(scene.ask(second, hgetex(1))).toMatch(/there 0]$/);
 });
 
 it('a string in chunks keeps its row in the expiry index while it is renewed, and is swept in the end', () => {
@@ -189,6 +223,8 @@ describe.each<readonly [keyof typeof VALUES, Change]>([
   ['string of 20 KB', setrange],
   ['HyperLogLog', pfadd],
   ['short hash', expire],
+  ['hash with a long field', hincrby],
+  ['paged hash with a long field', hexpire],
 ])('edits of a %s', (value, change) => {
   function edited(count: number): ThreeNodes {
     const scene = holding(value);
@@ -212,7 +248,7 @@ describe.each<readonly [keyof typeof VALUES, Change]>([
     scene.ask(first, change(1));
     world.network.healAll();
     second.freeze();
-    expect(scene.ask(first, change(2))).toMatch(/^\d+$/);
+    expect(scene.ask(first, change(2))).toMatch(/^\[?\d+]?$/);
     second.thaw();
     expect([copies(scene), scene.violations]).toEqual([copies(edited(3)), []]);
   });

@@ -1,12 +1,11 @@
-import { type CollectionType, HASH, SET } from '../../../storage/values/index.js';
+import { type CollectionType, HASH, LISTPACK_BYTES, SET } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { type Elements, walk } from '../../services/table/index.js';
 
-/** Redis's defaults of `set-max-intset-entries`, `*-max-listpack-entries` and `*-max-listpack-value`. */
+/** Redis's defaults of `set-max-intset-entries` and `*-max-listpack-entries`. */
 const INTSET_MEMBERS = 512;
 const LISTPACK_FIELDS = 512;
 const LISTPACK_MEMBERS = 128;
-const LISTPACK_BYTES = 64;
 /** A collection that is stored in more bytes than this is not compact, so its elements need not be read. */
 export const HUGE_BYTES = 1 << 20;
 

@@ -103,6 +103,10 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
     name: 'hgetex',
     arity: -5,
     returnsValues: true,
+    shows: (argv) => {
+      const options = parseOptions(argv, 0, GETEX);
+      return typeof options === 'string' ? [] : options.fields;
+    },
     expiryPlaces: (argv) => expiryPlaces(argv, GETEX),
     magnifies: namesMany,
     flags: ['write', 'fast'],
@@ -121,6 +125,13 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
       const { fields, keyword, expireAt = 0 } = options;
       const isOver = options.expireAt !== undefined && expireAt <= call.expiredUpTo;
       const found = new Set(fields.filter((name) => hash.has(name)));
+      const left = new Set(found);
+      // A field that this command deletes is missing when it is named again.
+      const isThere = (name: string): boolean => (isOver ? left.delete(name) : left.has(name));
+      call.show(
+        fields,
+        fields.map((name) => (isThere(name) ? hash.get(name) : undefined)),
+      );
       if (isOver) removeFields(call, found);
       else if (keyword || options.expireAt !== undefined) {
         const changed = [...found].filter((name) => hash.expiryOf(name) !== expireAt);
@@ -130,11 +141,6 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
             HASH,
             changed.map((name) => ({ name, expireAt })),
           );
-      }
-      reply.array(fields.length);
-      for (const name of fields) {
-        reply.bulk(found.has(name) ? hash.get(name) : undefined);
-        if (isOver) found.delete(name);
       }
     },
   },

@@ -61,7 +61,7 @@ export const getCommands: readonly CommandSpec[] = [
   {
     name: 'getex',
     returnsValues: true,
-    repliesWithValue: true,
+    shows: () => 'string',
     expiryPlaces: (argv) => expiryPlacesFrom(2, argv),
     arity: -2,
     flags: ['write', 'fast'],
@@ -81,7 +81,7 @@ export const getCommands: readonly CommandSpec[] = [
       if (value === undefined) return reply.null();
       const expireAt = expiry.expireAt(now, 'getex');
       if (typeof expireAt === 'string') return reply.error(expireAt);
-      call.replyWithValue(value.payload);
+      call.show('string', [value.payload]);
       if (expireAt !== 0 && expireAt <= call.expiredUpTo) call.remove(argv[1]);
       else if (expireAt !== 0 || (expiry.keyword && value.expireAt !== 0)) call.keepUntil(argv[1], expireAt);
     },

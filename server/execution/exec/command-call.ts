@@ -10,7 +10,14 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import { type CommandRow, isSerial, type Levels, namedElements } from '../../services/table/index.js';
+import {
+  type CommandRow,
+  isSerial,
+  type Levels,
+  namedElements,
+  type Shown,
+  type Texts,
+} from '../../services/table/index.js';
 import { KeyTrace, type TraceMode, type TrackedRequest, withUses } from '../../services/tracking/index.js';
 import {
   encodeCommand,
@@ -21,7 +28,15 @@ import {
 } from './call-codec.js';
 import { CommandRun } from './command-run.js';
 import { restsOnExpiry } from './expired-read.js';
-import { HELD, type HeldValue, heldValue, isWorthHolding, nameOf, valueToHold } from './held-value.js';
+import {
+  HELD,
+  type HeldValue,
+  heldValue,
+  isWorthHolding,
+  nameOf,
+  valueToHold,
+  writeTexts,
+} from './held-value.js';
 import { Routable } from './routable.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
 import { modeToForward, takeUses } from './tracked-calls.js';
@@ -334,20 +349,21 @@ export class CommandCall extends Routable implements OwnCall {
 
   encode(): Payload {
     const { row, argv } = this.command;
-    if (row.spec.repliesWithValue && this.server.topology()!.clusterLevel >= ClusterLevel.HeldValues) {
+    if (row.spec.shows !== undefined && this.server.topology()!.clusterLevel >= ClusterLevel.HeldValues) {
       const { db, key } = this.keys.at(0);
-      this.held ??= valueToHold(this.coordinator.store.peek(db, key)?.record);
+      const { store, writers } = this.coordinator;
+      this.held ??= valueToHold(store.peek(db, key)?.record, row.spec.shows(argv), writers);
       if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held));
     }
     return encodeCommand(this.settings, argv);
   }
 
-  holds(text: string): boolean {
-    if (!isWorthHolding(text)) return false;
-    const found = heldValue(this.command.record(0)!, text);
+  holds(shown: Shown, texts: Texts): boolean {
+    if (!isWorthHolding(texts)) return false;
+    const found = heldValue(this.command.record(0)!, shown, texts, this.coordinator.writers);
     if (this.incoming !== undefined) return this.heldName !== undefined && this.heldName === nameOf(found);
     if (this.step !== undefined) this.held ??= found;
-    return this.held?.text === text;
+    return this.held?.texts.every((text, i) => text === texts[i]) ?? false;
   }
 
   /** Finishes the call with the reply of another node, or of a request that has run on its behalf. */
@@ -381,7 +397,7 @@ export class CommandCall extends Routable implements OwnCall {
     }
     if (this.held !== undefined && command.reply.short === HELD) {
       command.reply.take();
-      command.reply.bulk(this.held.text);
+      writeTexts(command.reply, command.row.spec.shows!(command.argv), this.held.texts);
     }
     if (this.isWrite) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null) this.noteWrite();

@@ -9,8 +9,15 @@ import {
   withInternal,
 } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import { type CommandRow, type Elements, KEEP_EXPIRY, textIn } from '../../services/table/index.js';
-import { HELD } from './held-value.js';
+import {
+  type CommandRow,
+  type Elements,
+  KEEP_EXPIRY,
+  type Shown,
+  type Texts,
+  textIn,
+} from '../../services/table/index.js';
+import { HELD, writeTexts } from './held-value.js';
 import { KeyAccess } from './key-access.js';
 import { reach } from './linked-keys.js';
 import { type RestOfReply, replyFromText, replyInSlices, replyLater } from './long-reply.js';
@@ -130,9 +137,9 @@ export class CommandRun extends KeyAccess implements ServerCall {
     replyFromText(this, bytes, slices, isShort);
   }
 
-  replyWithValue(text: string): void {
-    if (this.call?.holds(text)) this.reply.raw(HELD);
-    else this.reply.bulk(text);
+  show(shown: Shown, texts: Texts): void {
+    if (this.call?.holds(shown, texts)) this.reply.raw(HELD);
+    else writeTexts(this.reply, shown, texts);
   }
 
   replyLater(bytes: number, slices: Iterator<void>): boolean {

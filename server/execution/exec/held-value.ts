@@ -1,46 +1,85 @@
-// Keeps the value of `GETEX` off the bus and out of the reply log. The node that sends a step holds its own
-// copy of the value and names it. If the step finds that value, its reply is only `HELD`.
+// Keeps the values of `GETEX` and `HGETEX` off the bus and out of the reply log. The node that sends a step
+// holds its own copy of the values and names it. If the step finds those values, its reply is only `HELD`.
 
 import { ifReadable } from '../../../cluster/replication/index.js';
 import {
+  COUNTER,
   checksumOfText,
   chunksOf,
+  collectionOf,
+  counterText,
   firstVersion,
+  HASH,
   type KeyRecord,
   STRING,
   stampsOf,
+  type Version,
+  type WriterTable,
 } from '../../../storage/values/index.js';
+import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { Shown, Texts } from '../../services/table/index.js';
 import { LONG_REPLY } from './long-reply.js';
 
-/** The reply of a step that has found the held value. It is stored in reply logs: frozen. */
+/** The reply of a step that has found the held values. It is stored in reply logs: frozen. */
 export const HELD = '+HELD\r\n';
-/** A shorter value costs less to send than to name. */
+/** Fewer bytes cost less to send than to name. */
 const LEAST_BYTES = 512;
 
 export interface HeldValue {
-  readonly text: string;
-  /** When the value was written. A change of the expiry keeps that time. */
+  readonly texts: Texts;
+  /** When the newest of them was written. A change of the expiry keeps that time. */
   readonly valueAt: number;
 }
 
-/** Returns the string of the record, unless it is not worth holding or cannot be read. */
-export function valueToHold(record: KeyRecord | null | undefined): HeldValue | undefined {
+/** Returns what the record shows, unless that is not worth holding or cannot be read. */
+export function valueToHold(
+  record: KeyRecord | null | undefined,
+  shown: Shown,
+  writers: WriterTable,
+): HeldValue | undefined {
+  return ifReadable(() => {
+    const versions = versionsIn(record, shown, writers);
+    const stored = versions.map(
+      (one) => one && (one.type === COUNTER ? counterText(one.payload) : (chunksOf(one) ?? one.payload)),
+    );
+    if (!isWorthHolding(stored)) return undefined;
+    return { texts: stored.map((one) => one?.slice(0, one.length)), valueAt: lastWritten(versions) };
+  });
+}
+
+/** Like `valueToHold`, for texts that a command has read from the record. */
+export function heldValue(record: KeyRecord, shown: Shown, texts: Texts, writers: WriterTable): HeldValue {
+  return { texts, valueAt: lastWritten(versionsIn(record, shown, writers)) };
+}
+
+function versionsIn(
+  record: KeyRecord | null | undefined,
+  shown: Shown,
+  writers: WriterTable,
+): (Version | undefined)[] {
   const version = firstVersion(record);
-  if (version?.type !== STRING) return undefined;
-  const stored = chunksOf(version) ?? version.payload;
-  const text = isWorthHolding(stored) ? ifReadable(() => stored.slice(0, stored.length)) : undefined;
-  return text === undefined ? undefined : heldValue(record!, text);
+  if (shown === 'string') return version?.type === STRING ? [version] : [];
+  if (version?.type !== HASH) return [];
+  const { elements } = collectionOf(version, writers);
+  return shown.map((field) => elements.get(field));
 }
 
-export function heldValue(record: KeyRecord, text: string): HeldValue {
-  return { text, valueAt: stampsOf(firstVersion(record)!).valueAt };
+function lastWritten(versions: readonly (Version | undefined)[]): number {
+  return versions.reduce((last, one) => Math.max(last, one === undefined ? 0 : stampsOf(one).valueAt), 0);
 }
 
-export function isWorthHolding({ length }: { readonly length: number }): boolean {
-  return length >= LEAST_BYTES && length <= LONG_REPLY.bytes;
+export function isWorthHolding(texts: readonly ({ readonly length: number } | undefined)[]): boolean {
+  const bytes = texts.reduce((sum, text) => sum + (text?.length ?? 0), 0);
+  return bytes >= LEAST_BYTES && bytes <= LONG_REPLY.bytes;
 }
 
-/** The checksum tells apart values that were written at the same time, or merged from siblings. */
-export function nameOf({ text, valueAt }: HeldValue): string {
-  return `${valueAt} ${text.length} ${checksumOfText(text)}`;
+/** The checksums tell apart values that were written at the same time, or merged from siblings. */
+export function nameOf({ texts, valueAt }: HeldValue): string {
+  const names = texts.map((text) => (text === undefined ? '-' : `${text.length} ${checksumOfText(text)}`));
+  return `${valueAt} ${names.join(' ')}`;
+}
+
+export function writeTexts(reply: ReplyWriter, shown: Shown, texts: Texts): void {
+  if (shown !== 'string') reply.array(texts.length);
+  for (const text of texts) reply.bulk(text);
 }

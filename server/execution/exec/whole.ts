@@ -3,7 +3,7 @@
 import type { Request } from '../../../cluster/replication/index.js';
 import type { Rights } from '../../services/acl/index.js';
 import type { WholeRequest } from '../../services/call/index.js';
-import type { KeyRef } from '../../services/table/index.js';
+import type { KeyRef, Shown, Texts } from '../../services/table/index.js';
 import type { DraftReads, KeyTrace } from '../../services/tracking/index.js';
 import type { WorkingSet } from './working-set.js';
 
@@ -39,6 +39,6 @@ export interface OwnCall extends Whole, Pick<Request, 'keys' | 'now' | 'isWrite'
   readonly maySlice: boolean;
   readonly mayStageOnDisk: boolean;
   finishLater(): () => void;
-  /** Whether the client's node holds this value of the command's key, so that the reply need not have it. */
-  holds(text: string): boolean;
+  /** Whether the client's node holds these values of the command's key, so that the reply need not. */
+  holds(shown: Shown, texts: Texts): boolean;
 }

@@ -48,7 +48,9 @@ export {
   type NewElement,
   NO_KEYS,
   ONE_KEY,
+  type Shown,
   type Staged,
+  type Texts,
   type Value,
   type WaitGroup,
 } from './spec.js';

@@ -182,8 +182,8 @@ export interface Call {
    * reply is only a number.
    */
   replyFromText(bytes: number, slices: Iterator<void>, isShort?: boolean): void;
-  /** Replies with the whole string of the command's only key, before a write. See `repliesWithValue`. */
-  replyWithValue(text: string): void;
+  /** Replies with values of the command's only key, before a write. See `shows`. */
+  show(shown: Shown, texts: Texts): void;
   /**
    * Has `slices` write the rest of the reply, about `bytes` bytes, as the client reads it. If this is missing
    * or returns false, the handler must write the reply itself.
@@ -349,8 +349,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly script?: 'writes' | 'reads';
   /** Set if the reply may be long although the command writes or has `hasShortReply`. */
   readonly returnsValues?: true | ((argv: readonly string[]) => boolean);
-  /** Set if the handler calls `replyWithValue`. A node that forwards the command then uses its own copy. */
-  readonly repliesWithValue?: true;
+  /** What the handler passes to `show`. A node that forwards the command then uses its own copy of that. */
+  readonly shows?: (argv: readonly string[]) => Shown;
   /**
    * Set if the command, though not one on strings, may reply with its keys' whole payloads. `'like GET'` if
    * that is its usual use.
@@ -396,3 +396,8 @@ export const NO_KEYS: KeyPositions = { first: 0, last: 0, step: 0 };
 export const ONE_KEY: KeyPositions = { first: 1, last: 1, step: 1 };
 /** All arguments are keys. */
 export const ALL_KEYS: KeyPositions = { first: 1, last: -1, step: 1 };
+
+/** What a write replies with: its key's string, or these fields of its hash. */
+export type Shown = 'string' | readonly string[];
+/** The values that are shown. A missing field has none. */
+export type Texts = readonly (string | undefined)[];

@@ -44,6 +44,8 @@ export const LARGE = {
    * those in insertion order, which a tree does not keep.
    */
   aboveOfFew: 20_000,
+  /** The threshold for such a collection with a long element, when a write keeps most of it. */
+  aboveKept: 8192,
   /**
    * A large collection stays large down to this many bytes, so that one near the threshold is not rewritten
    * again and again.
@@ -54,6 +56,8 @@ export const LARGE = {
  * Up to this many elements count as few. It matches Redis's `hash-max-listpack-entries` and similar settings.
  */
 const FEW_ELEMENTS = 128;
+/** Redis's default of `*-max-listpack-value`. A longer element makes it use a hash table. */
+export const LISTPACK_BYTES = 64;
 
 const PAYLOAD: PropertyDescriptor = {
   enumerable: true,
