@@ -74,6 +74,9 @@ export const WALK: readonly string[] = `
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
   <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * LOAD 1 t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
+  CF.INSERT ~out CAPACITY $N ITEMS <e#>; CF.MEXISTS ~out <e#>; CF.COMPACT ~out; CF.SCANDUMP ~out 1
+  CF.INSERTNX ~out CAPACITY $N ITEMS <e#> | CMS.INITBYDIM ~out $N 4; CMS.INCRBY ~out <e# 1>; CMS.QUERY ~out <e#>
+  CMS.INITBYDIM ~out $N 4; CMS.INCRBY ~out <e# 1>; CMS.MERGE ~out 2 ~out ~out
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
   SUBSCRIBE <c#>; UNSUBSCRIBE | PSUBSCRIBE <c#*>; PUNSUBSCRIBE | SSUBSCRIBE <{w}c#>; SUNSUBSCRIBE | PUBSUB NUMSUB <c#>
 
@@ -120,6 +123,8 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     'bf.reserve bf.add bf.exists bf.info bf.card bf.debug bf.loadchunk',
   'they touch the newest samples or the rules of a series':
     'ts.add ts.incrby ts.decrby ts.get ts.createrule ts.deleterule',
+  'they touch one item, the header or one piece of a cuckoo filter or count-min sketch':
+    'cf.reserve cf.add cf.addnx cf.exists cf.count cf.del cf.info cf.debug cf.loadchunk cms.initbyprob cms.info',
   'they only change or list the definitions of indexes': `
     ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasdel ft._aliasdelifx ft.aliasupdate
     ft._list`,

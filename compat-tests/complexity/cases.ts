@@ -129,6 +129,12 @@ export const FLAT: readonly string[] = lines(`
   BF.INSERT @filter {NOCREATE,CAPACITY 9 ERROR 0.1 EXPANSION 2,NONSCALING} ITEMS $NEW
   BF.INFO @filter {,CAPACITY,SIZE,FILTERS,ITEMS,EXPANSION} | BF.RESERVE ~out 0.01 $CAPACITY {EXPANSION 2,NONSCALING}
   BF.SCANDUMP @filter 0 | BF.SCANDUMP @filter 0; BF.LOADCHUNK ~out 1 $FIRST
+  {CF.ADD,CF.ADDNX,CF.EXISTS,CF.MEXISTS,CF.COUNT} @cuckoo $NEW | CF.DEL @cuckoo e$NEXT
+  {CF.INSERT,CF.INSERTNX} @cuckoo {NOCREATE,CAPACITY 9} ITEMS $NEW | {CF.INFO,CF.DEBUG,CF.COMPACT} @cuckoo
+  CF.RESERVE ~out $CAPACITY BUCKETSIZE 4 MAXITERATIONS 9 EXPANSION 2
+  CF.SCANDUMP @cuckoo 0 | CF.SCANDUMP @cuckoo 0; CF.LOADCHUNK ~out 1 $FIRST
+  CMS.INCRBY @counts $NEW 1 | CMS.QUERY @counts $NEW | CMS.INFO @counts
+  CMS.INITBYDIM ~out $CAPACITY 4 | CMS.INITBYPROB ~out 0.001 0.01
 
   TS.ADD @series {*,$HALF} $NEXT {,ON_DUPLICATE MAX} | TS.MADD @series * 1 | {TS.INCRBY,TS.DECRBY} @series 1 TIMESTAMP *
   {TS.CREATE ~out,TS.ADD ~out 1 1,TS.INCRBY ~out 1,TS.DECRBY ~out 1} ${SERIES_OPTIONS} ENCODING {COMPRESSED,UNCOMPRESSED} LABELS a b
@@ -167,6 +173,8 @@ export const LINEAR: readonly string[] = lines(`
   BITOP {AND,OR,XOR,DIFF,DIFF1,ANDOR,ONE} ~out @text @zeros | LCS @words @words {,LEN,IDX MINMATCHLEN 2 WITHMATCHLEN}
   PFMERGE ~out @sketch | PFDEBUG {GETREG,ENCODING,TODENSE} @sketch | PFADD ~out a; PFDEBUG DECODE ~out
   BITFIELD ~out <SET u8 # 1> | PFADD ~out <e#> | BF.MADD ~out <e#> | BF.SCANDUMP @filter 1
+  CF.INSERT ~out CAPACITY $CAPACITY ITEMS <e#> | CF.SCANDUMP @cuckoo 1
+  CMS.INCRBY @counts <e# 1> | CMS.MERGE @counts 2 @counts @counts WEIGHTS 2 -1
   {HKEYS,HVALS,HGETALL} {@hash,@timed} | HSET ~out <e# v> | HMGET @hash <e#> | HDEL !hash <e#>
   HEXPIRE @timed 91000 FIELDS $N <e#> | HRANDFIELD @hash $HALF | HSCAN @hash 0 COUNT $N
   RPUSH ~out <e#> | LPUSH ~out <e#> | LRANGE @list 0 -1 | LPOS @list none | LINSERT @list BEFORE $MIDDLE a

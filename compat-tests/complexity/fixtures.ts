@@ -55,6 +55,8 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
       TS.CREATERULE =series =averages AGGREGATION avg 4; TS.MADD <=series # #>`,
     touch: 'TS.ALTER =series RETENTION 0',
   },
+  cuckoo: { fill: 'CF.INSERT =cuckoo CAPACITY $CAPACITY ITEMS <e#>' },
+  counts: { fill: 'CMS.INITBYDIM =counts $CAPACITY 2; CMS.INCRBY =counts <e# 1>' },
   keys: { fill: 'MSETEX $N <=keys# #> EX 90000', touch: 'SET =keys1 1' },
   indexed: {
     fill: 'FT._CREATEIFNX index PREFIX 1 =indexed SCHEMA e1 NUMERIC; HSET =indexed <e# #>',

@@ -1,5 +1,7 @@
 import { type DataType, defineDataTypes } from '../services/data-types/index.js';
 import { bloom } from './bloom/index.js';
+import { countMin } from './count-min/index.js';
+import { cuckoo } from './cuckoo/index.js';
 import { json } from './json/index.js';
 import { timeSeries } from './time-series/index.js';
 
@@ -8,6 +10,8 @@ export const DATA_TYPES: readonly DataType[] = [
   json,
   bloom,
   timeSeries,
+  cuckoo,
+  countMin,
 ];
 
 defineDataTypes(DATA_TYPES);

@@ -11,7 +11,7 @@ import {
   Variadic,
   writesBetween,
 } from '../../services/data-types/index.js';
-import type { Meter, Text } from '../../services/table/index.js';
+import { type Text, UNMETERED } from '../../services/table/index.js';
 import { dumpHeader } from './dumps.js';
 import { Filter } from './filter.js';
 import type { Layer } from './layout.js';
@@ -23,7 +23,6 @@ const BYTES_PER_BIT = 128;
 const MOST_BITS = 100_000;
 /** A crowded filter takes most items for known. The search ends after this many tries for each new item. */
 const MOST_TRIES = 20;
-const UNMETERED: Meter = { take: () => {}, expect: () => {} };
 
 export function* writeFilter(out: KeyCommands, payload: Text): Steps {
   const { options, layers } = new Filter(payload, UNMETERED);

@@ -1,8 +1,7 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { type Halves, murmur64 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import type { Meter, Text } from '../../services/table/index.js';
-import { Bits } from './bits.js';
+import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
 import { endOfLayers, headerWrite, type Layer, type LayerHeader, layersIn, nextLayer } from './layout.js';
 import { encodeOptions, expectLength, type FilterOptions, layerAfter, optionsIn, scales } from './shape.js';
 
@@ -24,7 +23,7 @@ type OpenLayer = Omit<Layer, 'size'> & { size: number };
 /** A Bloom filter for the time of one command. Changes stay here until the command writes its `patches`. */
 export class Filter {
   readonly layers: OpenLayer[];
-  private readonly bits: Bits;
+  private readonly bytes: PatchedBytes;
   private readonly changed = new Set<Layer>();
   private probes = 0;
 
@@ -34,7 +33,7 @@ export class Filter {
     readonly options: FilterOptions = optionsIn(payload),
   ) {
     this.layers = layersIn(payload);
-    this.bits = new Bits(payload, meter);
+    this.bytes = new PatchedBytes(payload, meter);
   }
 
   /** Makes a filter whose bits are all zeros. */
@@ -50,7 +49,7 @@ export class Filter {
 
   patches(): RangeWrite[] {
     // The headers come last, because a chunk of bits may include an old header.
-    const patches = this.bits.patches(this.length).concat(Array.from(this.changed, headerWrite));
+    const patches = this.bytes.patches(this.length).concat(Array.from(this.changed, headerWrite));
     if (this.payload.length === 0) patches.push([0, encodeOptions(this.options)]);
     return patches;
   }
@@ -104,8 +103,11 @@ export class Filter {
         remainder(high * 0x1_0000 + (low >>> 16), used) * 0x1_0000 + (low & 0xffff),
         used,
       );
-      if (sets) this.bits.set(at + (bit >>> 3), 1 << (bit & 7));
-      else if (!this.bits.has(at + (bit >>> 3), 1 << (bit & 7))) return false;
+      const byte = this.bytes.byte(at + (bit >>> 3));
+      if ((byte & (1 << (bit & 7))) === 0) {
+        if (!sets) return false;
+        this.bytes.setByte(at + (bit >>> 3), byte | (1 << (bit & 7)));
+      }
       const sum = low + (step.low >>> 0);
       low = sum >>> 0;
       high = (high + step.high + (sum === low ? 0 : 1)) >>> 0;

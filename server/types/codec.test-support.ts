@@ -1,0 +1,27 @@
+// Takes a payload through its type's codec, without the bytes of an RDB file in between.
+
+import { type DataType, ModuleData, type Part } from '../services/data-types/index.js';
+
+const CONTEXT = { key: 'key', isWholeFile: false, meter: undefined, mostBytes: 2 ** 29 };
+
+export function partsOf({ codec }: DataType, payload: string): Part[] {
+  const parts: Part[] = [];
+  const steps = codec.write(
+    {
+      unsigned: (...numbers) => parts.push(...numbers.map(BigInt)),
+      double: (number) => parts.push(number),
+      string: (text) => parts.push(text.slice(0, text.length)),
+    },
+    payload,
+    CONTEXT,
+  );
+  Array.from(steps ?? []);
+  return parts;
+}
+
+export function payloadOfParts({ codec }: DataType, parts: readonly Part[]): string {
+  const data = new ModuleData(parts);
+  const payload = codec.read(data, codec.written, CONTEXT);
+  data.expectEnd();
+  return payload;
+}

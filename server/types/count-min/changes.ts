@@ -1,0 +1,54 @@
+// A replica repeats the increments in the sketch's journal, if a model shows that they give the same
+// counters. After any other change it gets the whole sketch.
+
+import { Refusal } from '../../protocol/resp/index.js';
+import { type KeyCommands, rangesToCompare, type Steps, Variadic } from '../../services/data-types/index.js';
+import { type Text, UNMETERED } from '../../services/table/index.js';
+import type { Increment } from './journal.js';
+import { HEADER_BYTES, Sketch } from './sketch.js';
+
+/** A sketch is sent whole if more counters were raised, which bounds the memory of the model. */
+const MOST_COUNTERS = 100_000;
+/** The work for one counter in the model, in bytes copied. */
+const COUNTER_WORK = 512;
+
+/** Returns false if the sketch should be sent whole. */
+export function* editSketch(out: KeyCommands, before: Text, after: Text): Steps<boolean> {
+  const [replica, sketch] = [new Sketch(before, UNMETERED), new Sketch(after, UNMETERED)];
+  if (replica.width !== sketch.width || replica.depth !== sketch.depth) return false;
+  const { position } = replica.journal;
+  // A new expiry changes no byte.
+  const increments = position === sketch.journal.position ? [] : sketch.journal.since(position);
+  if (increments === undefined || increments.length * sketch.depth > MOST_COUNTERS) return false;
+  if (!(yield* rehearse(out, replica, increments)) || !(yield* areEqual(out, replica, sketch))) return false;
+  const command = new Variadic(out, 'CMS.INCRBY');
+  for (const [item, amount] of increments) command.add(item, String(amount));
+  command.flush();
+  return true;
+}
+
+function* rehearse(out: KeyCommands, replica: Sketch, increments: readonly Increment[]): Steps<boolean> {
+  try {
+    for (const increment of increments) {
+      replica.add([increment]);
+      if (out.shouldPause(replica.depth * (COUNTER_WORK + increment[0].length))) yield;
+    }
+  } catch (error) {
+    if (error instanceof Refusal) return false;
+    throw error;
+  }
+  return true;
+}
+
+/** Compares the counters wherever the model or the sketch has changed. */
+function* areEqual(out: KeyCommands, replica: Sketch, { payload, total, end }: Sketch): Steps<boolean> {
+  if (replica.total !== total) return false;
+  const raised = replica.patches().map(([at, { length }]) => [at, at + length] as const);
+  for (const ranges of [raised, rangesToCompare(replica.payload, payload)])
+    for (const range of ranges) {
+      const [from, to] = [Math.max(range[0], HEADER_BYTES), Math.min(range[1], end)];
+      if (from < to && replica.bytes.slice(from, to) !== payload.slice(from, to)) return false;
+      if (out.shouldPause(range[1] - range[0])) yield;
+    }
+  return true;
+}

@@ -1,0 +1,30 @@
+// Count-min sketches with RedisBloom's hashes and dumps. README.md describes how they are stored.
+
+import { SMALL_CHUNKS } from '../../../storage/values/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { editSketch } from './changes.js';
+import { ENCODING, readSketch, writeSketch } from './codec.js';
+import { countMinCommands } from './commands.js';
+import { COUNT_MIN } from './sketch.js';
+
+export const countMin: DataType = {
+  kind: {
+    number: COUNT_MIN,
+    name: 'CMSk-TYPE',
+    form: 'bytes',
+    chunks: SMALL_CHUNKS,
+    clusterLevel: 25,
+    folderFormat: 8,
+  },
+  noun: 'a count-min sketch',
+  heading: 'Count-min sketches',
+  commands: countMinCommands,
+  group: 'cms',
+  category: '@cms',
+  module: { name: 'bf', version: 20802 },
+  feature: 'cms',
+  needsMajority: true,
+  codec: { encodings: [ENCODING], written: ENCODING, read: readSketch, write: writeSketch },
+  changes: { edit: editSketch },
+  replay: { lists: { 'cms.incrby': [2, 2] } },
+};

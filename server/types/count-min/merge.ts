@@ -1,0 +1,58 @@
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { addInt64 } from '../../protocol/formats/index.js';
+import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import { type Meter, slicesOf } from '../../services/table/index.js';
+import { COUNTER_BYTES, HEADER_BYTES, SATURATED, type Sketch } from './sketch.js';
+
+/** A merge that would read more counters is refused. */
+const MAX_COUNTERS = 100_000_000;
+/** The memory of changed counters, as a patch and as chunks, in multiples of their length. */
+const COPIES = 3;
+
+type Int64 = number | bigint;
+export type Source = readonly [Sketch, weight: Int64];
+
+function overflow(): never {
+  throw new CommandError('CMS: MERGE overflow');
+}
+
+/** As in Redis, each product and each partial sum must fit into 64 bits with a sign. */
+function addProduct(sum: Int64, count: Int64, weight: Int64): Int64 {
+  const rough = Number(count) * Number(weight);
+  const product = Number.isSafeInteger(rough) ? rough : addInt64(0, BigInt(count) * BigInt(weight));
+  return addInt64(sum, product ?? overflow()) ?? overflow();
+}
+
+/** Returns the writes that make `target` the weighted sum of the sources, which have its dimensions. */
+export function mergePatches(target: Sketch, sources: readonly Source[], meter: Meter): RangeWrite[] {
+  if (target.width * target.depth * sources.length > MAX_COUNTERS)
+    throw new Refusal(`ERR this would read more than ${MAX_COUNTERS} counters: merge fewer sketches at once`);
+  const total = sources.reduce<Int64>((sum, [sketch, weight]) => addProduct(sum, sketch.total, weight), 0);
+  target.total = total < 0 ? overflow() : BigInt(total);
+  // The header comes first, because its chunk includes old counters.
+  const patches = target.patches();
+  let changed = 0;
+  for (const [old, start] of slicesOf(target.payload, HEADER_BYTES, target.end)) {
+    const merged = mergedSlice(sources, start, old.length);
+    if (merged === old) continue;
+    changed += merged.length;
+    meter.expect(changed * COPIES);
+    patches.push([start, merged]);
+  }
+  return patches;
+}
+
+function mergedSlice(sources: readonly Source[], start: number, length: number): string {
+  const bytes = Buffer.allocUnsafe(length);
+  const sums = new Array<Int64>(length / COUNTER_BYTES).fill(0);
+  for (const [{ payload }, weight] of sources) {
+    bytes.latin1Write(payload.slice(start, start + length));
+    for (let i = 0; i < sums.length; i++) {
+      const count = bytes.readUInt32LE(i * COUNTER_BYTES);
+      if (count > 0) sums[i] = addProduct(sums[i], count, weight);
+    }
+  }
+  for (let i = 0; i < sums.length; i++)
+    bytes.writeUInt32LE(sums[i] < 0 || sums[i] > SATURATED ? overflow() : Number(sums[i]), i * COUNTER_BYTES);
+  return bytes.latin1Slice();
+}

@@ -1,0 +1,118 @@
+// The payload of a count-min sketch. Numbers are little-endian. Frozen:
+//
+//     u32 width | u32 depth | u64 total | u64 bytes ever journalled | u32 counters, row after row | journal
+//
+// journal.ts describes the journal.
+
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { murmur32 } from '../../protocol/formats/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
+import { type Increment, Journal, journalBytesFor } from './journal.js';
+
+/** The type's number on disk: frozen. */
+export const COUNT_MIN = 12;
+const TOTAL_AT = 8;
+const JOURNALLED_AT = 16;
+export const HEADER_BYTES = 24;
+export const COUNTER_BYTES = 4;
+/** A counter stays at this value. */
+export const SATURATED = 0xffff_ffff;
+
+/** A sketch with more bytes of counters is refused, because a dump must fit into one string. */
+const MAX_SKETCH_BYTES = 500 * 1024 * 1024;
+/**
+ * A command is refused if it would hash more bytes, about a second's work. Each row hashes the item, and
+ * counts `ROW_WORK` more. A million short items in ten rows need half as much.
+ */
+const MAX_WORK = 1_000_000_000;
+const ROW_WORK = 32;
+
+export interface Dimensions {
+  readonly width: number;
+  readonly depth: number;
+}
+
+export function encodeHeader({ width, depth }: Dimensions, total: bigint): string {
+  const out = Buffer.alloc(HEADER_BYTES);
+  out.writeBigUInt64LE(total, out.writeUInt32LE(depth, out.writeUInt32LE(width)));
+  return out.latin1Slice();
+}
+
+/** Returns the length of the payload. Throws a `Refusal` if the sketch is beyond the limit. */
+export function lengthFor({ width, depth }: Dimensions): number {
+  const bytes = width * depth * COUNTER_BYTES;
+  if (bytes <= MAX_SKETCH_BYTES) return HEADER_BYTES + bytes + journalBytesFor(bytes);
+  throw new Refusal(
+    `ERR this count-min sketch would have ${bytes} bytes, and the limit is ${MAX_SKETCH_BYTES}: allow a larger error`,
+  );
+}
+
+/** A sketch for the time of one command. Changes stay here until the command writes its `patches`. */
+export class Sketch implements Dimensions {
+  readonly bytes: PatchedBytes;
+  readonly width: number;
+  readonly depth: number;
+  /** The offset of the end of the counters. */
+  readonly end: number;
+  readonly journal: Journal;
+
+  constructor(
+    readonly payload: Text,
+    meter: Meter,
+  ) {
+    this.bytes = new PatchedBytes(payload, meter);
+    this.width = this.bytes.u32(0);
+    this.depth = this.bytes.u32(4);
+    const counterBytes = this.width * this.depth * COUNTER_BYTES;
+    this.end = HEADER_BYTES + counterBytes;
+    this.journal = new Journal(this.bytes, JOURNALLED_AT, this.end, journalBytesFor(counterBytes));
+  }
+
+  /** The sum of all increments, modulo 2^64. */
+  get total(): bigint {
+    return (BigInt(this.bytes.u32(TOTAL_AT + 4)) << 32n) | BigInt(this.bytes.u32(TOTAL_AT));
+  }
+
+  set total(total: bigint) {
+    this.bytes.setU32(TOTAL_AT, Number(BigInt.asUintN(32, total)));
+    this.bytes.setU32(TOTAL_AT + 4, Number(BigInt.asUintN(32, total >> 32n)));
+  }
+
+  patches(): RangeWrite[] {
+    return this.bytes.patches(this.payload.length);
+  }
+
+  counts(items: readonly string[]): number[] {
+    this.expectWork(items);
+    return items.map((item) => this.raise(item, 0));
+  }
+
+  /** Returns each item's count after its increment. */
+  add(increments: readonly Increment[]): number[] {
+    this.expectWork(increments.map(([item]) => item));
+    this.total = increments.reduce((total, [, amount]) => total + BigInt(amount), this.total);
+    this.journal.append(increments);
+    return increments.map(([item, amount]) => this.raise(item, Number(amount)));
+  }
+
+  /** Raises the item's counter in each row, and returns the least of them. */
+  private raise(item: string, amount: number): number {
+    const { bytes, width, depth } = this;
+    let least = SATURATED;
+    for (let row = 0; row < depth; row++) {
+      const at = HEADER_BYTES + (row * width + (murmur32(item, row) % width)) * COUNTER_BYTES;
+      const count = Math.min(SATURATED, bytes.u32(at) + amount);
+      if (amount > 0) bytes.setU32(at, count);
+      least = Math.min(least, count);
+    }
+    return least;
+  }
+
+  private expectWork(items: readonly string[]): void {
+    if (this.depth * items.reduce((sum, { length }) => sum + length + ROW_WORK, 0) > MAX_WORK)
+      throw new Refusal(
+        `ERR hashing these items for the ${this.depth} rows of a count-min sketch would take too long: use fewer items at once`,
+      );
+  }
+}

@@ -1,0 +1,33 @@
+// The module type `MBbloomCF` in a dump or an RDB file.
+
+import { Damage, type ModuleData, type ModuleOutput } from '../../services/data-types/index.js';
+import { type Text, windowOf } from '../../services/table/index.js';
+import { encodeHeader, headerIn, isValidHeader, subFiltersOf } from './layout.js';
+
+/** Earlier encodings do not say how large a bucket is. */
+export const ENCODING = 4;
+
+export function readFilter(data: ModuleData): string {
+  const [filters, buckets, items, deletes, bucketSize, iterations, expansion] = data.list(
+    () => data.unsigned(),
+    7,
+  );
+  const header = { filters, buckets, items, deletes, bucketSize, iterations, expansion };
+  if (!isValidHeader(header)) throw new Damage('its cuckoo filter has an invalid header');
+  const parts = subFiltersOf(header).map((filter) => {
+    const [count, slots] = [data.unsigned(), data.string()];
+    if (count === filter.buckets && slots.length === filter.end - filter.start) return slots;
+    throw new Damage('its cuckoo filter has a sub-filter of the wrong size');
+  });
+  return [encodeHeader(header), ...parts].join('');
+}
+
+export function writeFilter(out: ModuleOutput, payload: Text): void {
+  const header = headerIn(payload);
+  const { filters, buckets, items, deletes, bucketSize, iterations, expansion } = header;
+  out.unsigned(filters, buckets, items, deletes, bucketSize, iterations, expansion);
+  for (const filter of subFiltersOf(header)) {
+    out.unsigned(filter.buckets);
+    out.string(windowOf(payload, filter.start, filter.end - filter.start));
+  }
+}

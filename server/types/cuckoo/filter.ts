@@ -1,0 +1,222 @@
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
+import { otherBucket, type Trace } from './hashes.js';
+import {
+  encodeHeader,
+  type Header,
+  headerIn,
+  nextSubFilter,
+  type Shape,
+  type SubFilter,
+  subFiltersOf,
+} from './layout.js';
+
+/** A command that looks at more slots is refused. A million items in ten sub-filters need 40 %. */
+const MAX_PROBES = 100_000_000;
+/**
+ * A compaction ends early when it has looked at this many slots, or has changed this many bytes. A refusal
+ * would make every later delete fail. Tests lower the limits.
+ */
+export const COMPACTION = { probes: 20_000_000, changedBytes: 4 * 1024 * 1024 };
+/** A compaction reads this many slots at once, which costs as much as looking at `RUN_PROBES` single ones. */
+const RUN_SLOTS = 256;
+const RUN_PROBES = 32;
+const FREE = 0;
+const FREE_RUN = '\0'.repeat(RUN_SLOTS);
+const NOWHERE = -1;
+
+/**
+ * A cuckoo filter for the time of one command. It chooses the same slots as RedisBloom. Changes stay here
+ * until the command writes its `patches`.
+ */
+export class CuckooFilter {
+  readonly bytes: PatchedBytes;
+  readonly shape: Shape;
+  readonly filters: SubFilter[];
+  private items: number;
+  private deletes: number;
+  private probes = 0;
+
+  constructor(
+    readonly payload: Text,
+    meter: Meter,
+    header: Header = headerIn(payload),
+  ) {
+    this.bytes = new PatchedBytes(payload, meter);
+    this.shape = header;
+    this.filters = subFiltersOf(header);
+    this.items = header.items;
+    this.deletes = header.deletes;
+  }
+
+  get header(): Header {
+    const { buckets, bucketSize, iterations, expansion } = this.shape;
+    const { items, deletes } = this;
+    return { items, buckets, deletes, filters: this.filters.length, bucketSize, iterations, expansion };
+  }
+
+  get length(): number {
+    return Math.max(this.payload.length, this.filters.at(-1)!.end);
+  }
+
+  /** Whether the next delete is followed by a compaction, because deletes exceed a tenth of the items. */
+  get compactsNext(): boolean {
+    return this.filters.length > 1 && this.deletes + 1 > (this.items - 1) * 0.1;
+  }
+
+  patches(): RangeWrite[] {
+    this.bytes.write(0, encodeHeader(this.header));
+    return this.bytes.patches(this.length);
+  }
+
+  has(trace: Trace): boolean {
+    return this.newestSlot(trace, trace.fingerprint) !== NOWHERE;
+  }
+
+  /** As in Redis, a bucket counts twice if it is both buckets of the item. */
+  count({ fingerprint, bucket }: Trace): number {
+    let count = 0;
+    for (const filter of this.filters)
+      for (const one of [bucket, otherBucket(fingerprint, bucket)]) {
+        const start = this.startOf(filter, one);
+        for (let at = start; at < start + this.shape.bucketSize; at++)
+          if (this.bytes.byte(at) === fingerprint) count++;
+      }
+    return count;
+  }
+
+  /** Returns false if the filter is full and may not grow. */
+  add(trace: Trace): boolean {
+    const slot = this.newestSlot(trace, FREE);
+    if (slot !== NOWHERE) this.bytes.setByte(slot, trace.fingerprint);
+    else if (!this.squeezeIn(trace)) {
+      if (this.shape.expansion === 0) return false;
+      this.filters.push(nextSubFilter(this.shape, this.filters));
+      return this.add(trace);
+    }
+    this.items++;
+    return true;
+  }
+
+  /** Removes one copy of the item. Returns false if there is none. */
+  remove(trace: Trace): boolean {
+    const slot = this.newestSlot(trace, trace.fingerprint);
+    if (slot === NOWHERE) return false;
+    const { compactsNext } = this;
+    this.bytes.setByte(slot, FREE);
+    // CF.LOADCHUNK may have brought fingerprints that the header does not count.
+    this.items = Math.max(0, this.items - 1);
+    this.deletes++;
+    if (compactsNext) this.compact(false);
+    return true;
+  }
+
+  /**
+   * Moves fingerprints into older sub-filters, and drops the newest ones that are empty then. Unless it
+   * `isThorough`, it ends after the first sub-filter that stays.
+   */
+  compact(isThorough: boolean): void {
+    const { filters } = this;
+    for (let index = filters.length - 1; index > 0 && !this.isExhausted; index--) {
+      const isEmpty = this.drain(index);
+      if (isEmpty && index === filters.length - 1) filters.pop();
+      else if (!isThorough) break;
+    }
+    this.deletes = 0;
+  }
+
+  private get isExhausted(): boolean {
+    return this.probes > COMPACTION.probes || this.bytes.changedBytes > COMPACTION.changedBytes;
+  }
+
+  /** Returns whether the sub-filter is empty afterwards. */
+  private drain(index: number): boolean {
+    const { start, end } = this.filters[index];
+    let isEmpty = true;
+    for (let at = start; at < end; at += RUN_SLOTS) {
+      const run = this.bytes.slice(at, Math.min(end, at + RUN_SLOTS));
+      this.probes += RUN_PROBES;
+      if (this.isExhausted) return false;
+      for (let i = 0; i < run.length && run !== FREE_RUN; i++) {
+        const fingerprint = run.charCodeAt(i);
+        if (fingerprint === FREE) continue;
+        if (this.isExhausted) return false;
+        const bucket = Math.floor((at + i - start) / this.shape.bucketSize);
+        if (this.addBefore(index, { fingerprint, bucket })) this.bytes.setByte(at + i, FREE);
+        else isEmpty = false;
+      }
+    }
+    return isEmpty;
+  }
+
+  /** An older sub-filter has no more buckets than a newer one, so the newer one's bucket gives its own. */
+  private addBefore(index: number, trace: Trace): boolean {
+    for (let older = 0; older < index; older++) {
+      const slot = this.slotIn(this.filters[older], trace, FREE);
+      if (slot === NOWHERE) continue;
+      this.bytes.setByte(slot, trace.fingerprint);
+      return true;
+    }
+    return false;
+  }
+
+  /**
+   * Takes a slot in the newest sub-filter, whose fingerprint moves to its other bucket, and so on. Undoes it
+   * all and returns false if that leads to no free slot.
+   */
+  private squeezeIn({ fingerprint, bucket }: Trace): boolean {
+    const { bytes, shape } = this;
+    const filter = this.filters.at(-1)!;
+    const taken: number[] = [];
+    let homeless = fingerprint;
+    const swap = (slot: number): void => {
+      const victim = bytes.byte(slot);
+      bytes.setByte(slot, homeless);
+      homeless = victim;
+    };
+    for (let round = 0, next = bucket; round < shape.iterations; round++) {
+      taken.push(this.startOf(filter, next) + (round % shape.bucketSize));
+      swap(taken[round]);
+      next = otherBucket(homeless, next);
+      const free = this.slotInBucket(filter, next, FREE);
+      if (free === NOWHERE) continue;
+      swap(free);
+      return true;
+    }
+    for (const slot of taken.reverse()) swap(slot);
+    return false;
+  }
+
+  /** Returns the offset of the first of the item's slots that holds `wanted`, or NOWHERE. */
+  private newestSlot(trace: Trace, wanted: number): number {
+    for (let index = this.filters.length - 1; index >= 0; index--) {
+      const slot = this.slotIn(this.filters[index], trace, wanted);
+      if (slot !== NOWHERE) return slot;
+    }
+    return NOWHERE;
+  }
+
+  private slotIn(filter: SubFilter, { fingerprint, bucket }: Trace, wanted: number): number {
+    const slot = this.slotInBucket(filter, bucket, wanted);
+    return slot === NOWHERE ? this.slotInBucket(filter, otherBucket(fingerprint, bucket), wanted) : slot;
+  }
+
+  private slotInBucket(filter: SubFilter, bucket: number, wanted: number): number {
+    const start = this.startOf(filter, bucket);
+    for (let at = start; at < start + this.shape.bucketSize; at++)
+      if (this.bytes.byte(at) === wanted) return at;
+    return NOWHERE;
+  }
+
+  /** Returns the offset of a bucket that is about to be read, and counts its slots as probes. */
+  private startOf({ start, buckets }: SubFilter, bucket: number): number {
+    const { bucketSize } = this.shape;
+    this.probes += bucketSize;
+    if (this.probes > MAX_PROBES)
+      throw new Refusal(
+        `ERR this would look at more than ${MAX_PROBES} slots of a cuckoo filter: use fewer items at once`,
+      );
+    return start + (bucket & (buckets - 1)) * bucketSize;
+  }
+}

@@ -1,0 +1,30 @@
+// Cuckoo filters with RedisBloom's hash, slots and dumps. README.md describes how they are stored.
+
+import { SMALL_CHUNKS } from '../../../storage/values/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { createFilter, editFilter } from './changes.js';
+import { ENCODING, readFilter, writeFilter } from './codec.js';
+import { itemCommands } from './item-commands.js';
+import { CUCKOO_FILTER } from './layout.js';
+import { wholeCommands } from './whole-commands.js';
+
+export const cuckoo: DataType = {
+  kind: {
+    number: CUCKOO_FILTER,
+    name: 'MBbloomCF',
+    form: 'bytes',
+    chunks: SMALL_CHUNKS,
+    clusterLevel: 25,
+    folderFormat: 8,
+  },
+  noun: 'a cuckoo filter',
+  heading: 'Cuckoo filters',
+  commands: [...itemCommands, ...wholeCommands],
+  group: 'cf',
+  category: '@cuckoo',
+  module: { name: 'bf', version: 20802 },
+  feature: 'cuckoo',
+  needsMajority: true,
+  codec: { encodings: [ENCODING], written: ENCODING, read: readFilter, write: writeFilter },
+  changes: { write: createFilter, edit: editFilter },
+};

@@ -1,0 +1,183 @@
+import { CommandError } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import type { Call } from '../../services/table/index.js';
+import {
+  EXISTS,
+  filterIfAny,
+  filterOf,
+  newFilter,
+  notFound,
+  READING,
+  REMOVING,
+  save,
+  WRITING,
+} from './access.js';
+import { traceOf } from './hashes.js';
+import { defaultShape, type Insertion, parseInsert, parseReserve } from './options.js';
+
+/** The answers for one item, with the numbers of CF.INSERTNX. */
+const ADDED = 1;
+const KNOWN = 0;
+const FULL = -1;
+
+const EMPTY = { items: 0, deletes: 0, filters: 1 };
+const ONE_ITEM: Insertion = { first: 2, creates: true };
+
+function reserve(call: ServerCall): void {
+  const shape = parseReserve(call);
+  if (filterOf(call) !== undefined) return call.reply.error(EXISTS);
+  save(call, newFilter(call, { ...shape, ...EMPTY }));
+  call.reply.ok();
+}
+
+function insert(call: ServerCall, { first, creates, capacity }: Insertion, onlyNew: boolean): number[] {
+  const filter =
+    filterOf(call) ?? (creates ? newFilter(call, { ...defaultShape(call, capacity), ...EMPTY }) : notFound());
+  // As in Redis, a command that begins below the limit may grow the filter beyond it.
+  if (filter.filters.length >= call.server.settings.values.cfMaxExpansions)
+    throw new CommandError('Maximum expansions reached');
+  const answers = call.argv.slice(first).map((item) => {
+    const trace = traceOf(item);
+    if (onlyNew && filter.has(trace)) return KNOWN;
+    return filter.add(trace) ? ADDED : FULL;
+  });
+  save(call, filter);
+  return answers;
+}
+
+function addOne(call: ServerCall, onlyNew: boolean): void {
+  const [answer] = insert(call, ONE_ITEM, onlyNew);
+  if (answer === FULL) call.reply.error('Filter is full');
+  else call.reply.boolean(answer === ADDED);
+}
+
+function addMany(call: ServerCall, onlyNew: boolean): void {
+  const { reply } = call;
+  const answers = insert(call, parseInsert(call), onlyNew);
+  reply.array(answers.length);
+  for (const answer of answers)
+    if (onlyNew || reply.resp === 2) reply.integer(answer);
+    else reply.boolean(answer === ADDED);
+}
+
+function findMany(call: Call): void {
+  const filter = filterIfAny(call);
+  const answers = call.argv.slice(2).map((item) => filter?.has(traceOf(item)) ?? false);
+  call.reply.array(answers.length);
+  for (const answer of answers) call.reply.boolean(answer);
+}
+
+function remove(call: Call): void {
+  const filter = filterIfAny(call);
+  if (filter === undefined) return call.reply.error('Not found');
+  const wasThere = filter.remove(traceOf(call.argv[2]));
+  save(call, filter);
+  call.reply.boolean(wasThere);
+}
+
+function compact(call: Call): void {
+  const filter = filterIfAny(call);
+  if (filter === undefined) return call.reply.error('Cuckoo filter was not found');
+  filter.compact(true);
+  save(call, filter);
+  call.reply.ok();
+}
+
+const LOOKUP = 'O(F) for F sub-filters';
+const ADD = 'O(F+I) for F sub-filters and I iterations';
+const ADD_MANY = 'O(N*(F+I)) for N items, F sub-filters and I iterations';
+
+export const itemCommands: readonly ServerCommandSpec[] = [
+  {
+    ...WRITING,
+    name: 'cf.reserve',
+    arity: -3,
+    summary: 'Creates an empty cuckoo filter',
+    complexity: 'O(1)',
+    syntax:
+      'CF.RESERVE key capacity [BUCKETSIZE bucketsize] [MAXITERATIONS maxiterations] [EXPANSION expansion]',
+    run: reserve,
+  },
+  {
+    ...WRITING,
+    name: 'cf.add',
+    arity: 3,
+    summary: 'Adds an item to a cuckoo filter, also if it is there already',
+    complexity: ADD,
+    syntax: 'CF.ADD key item',
+    run: (call) => addOne(call, false),
+  },
+  {
+    ...WRITING,
+    name: 'cf.addnx',
+    arity: 3,
+    summary: 'Adds an item to a cuckoo filter, unless it seems to be there',
+    complexity: ADD,
+    syntax: 'CF.ADDNX key item',
+    run: (call) => addOne(call, true),
+  },
+  {
+    ...WRITING,
+    name: 'cf.insert',
+    arity: -4,
+    summary: 'Adds items to a cuckoo filter, with options for creating it',
+    complexity: ADD_MANY,
+    syntax: 'CF.INSERT key [CAPACITY capacity] [NOCREATE] ITEMS item [item ...]',
+    run: (call) => addMany(call, false),
+  },
+  {
+    ...WRITING,
+    name: 'cf.insertnx',
+    arity: -4,
+    summary: 'Adds those items to a cuckoo filter that do not seem to be there',
+    complexity: ADD_MANY,
+    syntax: 'CF.INSERTNX key [CAPACITY capacity] [NOCREATE] ITEMS item [item ...]',
+    run: (call) => addMany(call, true),
+  },
+  {
+    ...READING,
+    name: 'cf.exists',
+    arity: 3,
+    summary: 'Asks whether a cuckoo filter may have an item',
+    complexity: LOOKUP,
+    syntax: 'CF.EXISTS key item',
+    run: (call) => call.reply.boolean(filterIfAny(call)?.has(traceOf(call.argv[2])) ?? false),
+  },
+  {
+    ...READING,
+    name: 'cf.mexists',
+    arity: -3,
+    summary: 'Asks which of several items a cuckoo filter may have',
+    complexity: 'O(N*F) for N items and F sub-filters',
+    syntax: 'CF.MEXISTS key item [item ...]',
+    run: findMany,
+  },
+  {
+    ...READING,
+    name: 'cf.count',
+    arity: 3,
+    summary: 'Estimates how many copies of an item a cuckoo filter has',
+    complexity: LOOKUP,
+    syntax: 'CF.COUNT key item',
+    run: (call) => call.reply.integer(filterIfAny(call)?.count(traceOf(call.argv[2])) ?? 0),
+  },
+  {
+    ...REMOVING,
+    name: 'cf.del',
+    arity: 3,
+    summary: 'Removes one copy of an item from a cuckoo filter',
+    complexity: `${LOOKUP}, and now and then a compaction`,
+    syntax: 'CF.DEL key item',
+    run: remove,
+  },
+  {
+    ...REMOVING,
+    name: 'cf.compact',
+    arity: 2,
+    note: 'It counts as a write, and as a read in Redis. One call changes at most 4 MB',
+    summary: 'Moves the items of a cuckoo filter into its older sub-filters',
+    complexity: 'O(N*F) for N slots and F sub-filters',
+    syntax: 'CF.COMPACT key',
+    run: compact,
+  },
+];

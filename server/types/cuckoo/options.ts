@@ -1,0 +1,67 @@
+import { parseInteger } from '../../protocol/formats/index.js';
+import { CommandError, Errors } from '../../protocol/resp/index.js';
+import type { ServerCall } from '../../services/call/index.js';
+import { powerOfTwoFrom, type Shape } from './layout.js';
+import { BUCKET_SIZE, CAPACITY, EXPANSION, ITERATIONS, type Range } from './ranges.js';
+
+const MAX_CAPACITY = CAPACITY[1];
+
+function fail(line: string): never {
+  throw new CommandError(line);
+}
+
+function shapeFor(capacity: number, bucketSize: number, iterations: number, expansion: number): Shape {
+  const buckets = powerOfTwoFrom(Math.floor(capacity / bucketSize));
+  return { buckets, bucketSize, iterations, expansion: expansion && powerOfTwoFrom(expansion) };
+}
+
+/** Returns the shape of a filter that is created by adding an item. */
+export function defaultShape({ server }: ServerCall, capacity?: number): Shape {
+  const { cfInitialSize, cfBucketSize, cfMaxIterations, cfExpansionFactor } = server.settings.values;
+  return shapeFor(capacity ?? cfInitialSize, cfBucketSize, cfMaxIterations, cfExpansionFactor);
+}
+
+/** Parses CF.RESERVE, which in Redis ignores words that are no options. */
+export function parseReserve({ argv, server }: ServerCall): Shape {
+  if (argv.length % 2 === 0) fail(Errors.arity('cf.reserve'));
+  const capacity = parseInteger(argv[2]) ?? fail('Bad capacity');
+  const words = argv.slice(3).map((word) => word.toUpperCase());
+  const option = (name: string, [least, most]: Range): number | undefined => {
+    const at = words.indexOf(name);
+    if (at === -1) return undefined;
+    const value = parseInteger(words[at + 1] ?? '') ?? fail(`Couldn't parse ${name}`);
+    if (value < least || value > most) fail(`${name}: value must be in the range [${least}, ${most}]`);
+    return value;
+  };
+  const { values } = server.settings;
+  const iterations = option('MAXITERATIONS', ITERATIONS) ?? values.cfMaxIterations;
+  const bucketSize = option('BUCKETSIZE', BUCKET_SIZE) ?? values.cfBucketSize;
+  const expansion = option('EXPANSION', EXPANSION) ?? values.cfExpansionFactor;
+  if (capacity < 2 * bucketSize || capacity > MAX_CAPACITY)
+    fail(`Capacity must be in the range [2 * BUCKETSIZE, ${MAX_CAPACITY}]`);
+  return shapeFor(capacity, bucketSize, iterations, expansion);
+}
+
+export interface Insertion {
+  /** The index of the first item. */
+  readonly first: number;
+  readonly creates: boolean;
+  readonly capacity?: number | undefined;
+}
+
+/** Parses CF.INSERT and CF.INSERTNX. Redis knows their options by the first letter. */
+export function parseInsert({ argv, server }: ServerCall): Insertion {
+  let [at, creates] = [2, true];
+  let capacity: number | undefined;
+  const wrongArity = (): never => fail(Errors.arity(argv[0].toLowerCase()));
+  const next = (): string => argv[at++] ?? wrongArity();
+  for (let word = next(); !/^i/i.test(word); word = next()) {
+    if (/^n/i.test(word)) creates = false;
+    else if (/^c/i.test(word)) {
+      capacity = parseInteger(next()) ?? fail('Bad capacity');
+      if (capacity < 2 * server.settings.values.cfBucketSize || capacity > MAX_CAPACITY)
+        fail(`Capacity must be in the range [cf-bucket-size * 2, ${MAX_CAPACITY}]`);
+    } else fail('Unknown argument received');
+  }
+  return at === argv.length ? wrongArity() : { first: at, creates, capacity };
+}
