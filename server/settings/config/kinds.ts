@@ -168,29 +168,30 @@ export function level(): Kind<string> {
 
 /** A setting that takes pairs of a key pattern and a conflict policy. */
 export function policyTable(): Kind<readonly PolicyRule[]> {
-  return table(parseRules, RULES_ALLOWED, (rules) =>
+  return parsed(parseRules, RULES_ALLOWED, (rules) =>
     printWords(rules.flatMap(({ pattern, policy }) => [pattern, policy])),
   );
 }
 
 /** A setting that takes the user definitions of `user` lines. */
 export function userTable(): Kind<readonly UserLine[]> {
-  return table(parseUsers, USERS_ALLOWED, printUsers);
+  return parsed(parseUsers, USERS_ALLOWED, printUsers);
 }
 
 export function renameTable(): Kind<readonly Rename[]> {
-  return table(parseRenames, RENAMES_ALLOWED, (renames) => printWords(renames.flat()));
+  return parsed(parseRenames, RENAMES_ALLOWED, (renames) => printWords(renames.flat()));
 }
 
-function table<T>(
-  parse: (text: string) => readonly T[] | undefined,
+/** A setting with a syntax of its own. `parse` returns undefined for an invalid text. */
+export function parsed<T>(
+  parse: (text: string) => T | undefined,
   allowed: string,
-  print: (rows: readonly T[]) => string,
-): Kind<readonly T[]> {
+  print: (value: T) => string,
+): Kind<T> {
   const schema = z
     .string()
     .transform(parse)
-    .refine((rows) => rows !== undefined, allowed);
+    .refine((value) => value !== undefined, allowed);
   return { schema, allowed, objection: mustBe(allowed), print };
 }
 

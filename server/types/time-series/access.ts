@@ -21,7 +21,10 @@ export function wrongType(): never {
   throw new CommandError(`ERR ${Errors.wrongType}`);
 }
 
-/** Opens a series that a link names. Returns undefined if there is none, or if it lies in another shard's slot. */
+/**
+ * Opens a series that a link names. Returns undefined if there is none, or if it lies in another shard's
+ * slot.
+ */
 export type Follow<S extends Series> = (key: string) => S | undefined;
 
 export function following(call: ServerCall): Follow<Series> {

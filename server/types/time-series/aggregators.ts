@@ -95,7 +95,9 @@ export function hasInput(aggregator: Aggregator, { count, nans }: Summary): bool
   return count > 0 || (aggregator === 'countall' && nans > 0);
 }
 
-/** The aggregator's result from a bucket's own samples. Without any, sums and counts are 0, and the rest NaN. */
+/**
+ * The aggregator's result from a bucket's own samples. Without any, sums and counts are 0, and the rest NaN.
+ */
 export function aggregate(aggregator: Aggregator, totals: Totals): number {
   const { count, nans, sum } = totals;
   if (aggregator === 'sum') return sum;
@@ -135,8 +137,8 @@ function variance({ count, deviations, squares }: Totals, divisor: number): numb
 
 /**
  * The time-weighted average from `from` to `to`: the mean height of the straight lines that join the samples.
- * `before` and `after` are the nearest samples outside. Where one is missing, the lines end at the bucket's own
- * first or last sample.
+ * `before` and `after` are the nearest samples outside. Where one is missing, the lines end at the bucket's
+ * own first or last sample.
  */
 export function weightedAverage(
   totals: Totals,

@@ -22,7 +22,9 @@ export class BucketWalk {
   private start: Time = 0;
   private end: Time = 0;
   private totals = new Totals();
-  /** The nearest numbers outside the current bucket: the one that the walk has passed, and the one to come. */
+  /**
+   * The nearest numbers outside the current bucket: the one that the walk has passed, and the one to come.
+   */
   private passed: Sample | undefined;
   private coming: Sample | undefined;
   private isNothingComing = false;
@@ -66,7 +68,9 @@ export class BucketWalk {
     yield this.takeRows();
   }
 
-  /** `EMPTY` reports the buckets of the range that lie between the first and the last sample of the series. */
+  /**
+   * `EMPTY` reports the buckets of the range that lie between the first and the last sample of the series.
+   */
   *span(): Search<Span | undefined> {
     const { selection, aggregation, isReversed } = this;
     const { from, to, count } = this.range;

@@ -109,7 +109,9 @@ export class Compaction {
       this.source.setOpenBucket(this.index, { ...open, before: this.neighbour(minus(open.start, 1), true) });
   }
 
-  /** Leaves a bucket alone if the rule has never seen it, or if the retention has taken some of its samples. */
+  /**
+   * Leaves a bucket alone if the rule has never seen it, or if the retention has taken some of its samples.
+   */
   private refreshNeighbour({ time }: Sample): void {
     const { source } = this;
     const start = this.startOf(time);

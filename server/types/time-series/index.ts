@@ -9,6 +9,9 @@ function noCodec(): never {
   throw new Damage('a time series cannot be converted');
 }
 
+/** Two servers are compared by this many samples from each end of a series. */
+const PROBED = '100';
+
 export const timeSeries: DataType = {
   kind: { number: TIME_SERIES, name: 'TSDB-TYPE', form: 'elements', clusterLevel: 25, folderFormat: 8 },
   noun: 'a time series',
@@ -21,4 +24,7 @@ export const timeSeries: DataType = {
   needsMajority: true,
   codec: { encodings: [9], written: 9, read: noCodec, write: noCodec },
   links,
+  replay: { lists: { 'ts.madd': [1, 3] } },
+  probe: async (_, key) => (ask) =>
+    ask(['TS.RANGE', key, '-', '+', 'COUNT', PROBED], ['TS.REVRANGE', key, '-', '+', 'COUNT', PROBED]),
 };

@@ -25,7 +25,9 @@ export function isBlock(name: string): boolean {
 export interface Options {
   /** How far samples may lie before the newest one, or 0 to keep all. */
   readonly retention: Time;
-  /** `chunkSize` and `isCompressed` are only kept for TS.INFO and for Redis. They do not change our chunks. */
+  /**
+   * `chunkSize` and `isCompressed` are only kept for TS.INFO and for Redis. They do not change our chunks.
+   */
   readonly chunkSize: number;
   readonly isCompressed: boolean;
   readonly duplicatePolicy: DuplicatePolicy;

@@ -1,4 +1,4 @@
-// A time series in the plainest terms, for the property tests: a list of samples, and a definition of each query.
+// A time series in the plainest terms, for the tests: a list of samples, and a definition of each query.
 
 import type { Aggregator, DuplicatePolicy } from './choices.js';
 

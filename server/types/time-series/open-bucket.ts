@@ -33,7 +33,9 @@ type Part =
 const EXTREMES: readonly Part[] = ['least', 'greatest'];
 const SPREAD: readonly Part[] = ['origin', 'deviations', 'squares'];
 
-/** Each add writes the open buckets, so they hold only what their aggregator needs. `twa` also has its times. */
+/**
+ * Each add writes the open buckets, so they hold only what their aggregator needs. `twa` also has its times.
+ */
 const PARTS: Readonly<Record<Aggregator, readonly Part[]>> = {
   min: EXTREMES,
   max: EXTREMES,
@@ -101,8 +103,8 @@ export function bucketEnd(rule: Rule, time: Time): Time {
 }
 
 /**
- * The destination's sample for the bucket, or undefined if the bucket holds nothing for the aggregator. `after`
- * is the nearest later sample that is not NaN.
+ * The destination's sample for the bucket, or undefined if the bucket holds nothing for the aggregator.
+ * `after` is the nearest later sample that is not NaN.
  */
 export function resultOf(rule: Rule, bucket: OpenBucket, after?: Sample): Sample | undefined {
   const { aggregator } = rule;

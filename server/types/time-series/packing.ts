@@ -1,4 +1,3 @@
-import { assert } from '../../../storage/invariants.js';
 import type { Samples } from './samples.js';
 import { fromHalves, highOf, lowOf, type Time } from './time.js';
 
@@ -23,9 +22,9 @@ const HIGH = new Int32Array(CHUNK_SAMPLES);
 const LOW = new Int32Array(CHUNK_SAMPLES);
 const DOUBLE = new DataView(new ArrayBuffer(8));
 
+/** Takes from one to `CHUNK_SAMPLES` samples. */
 export function packed({ times, values }: Samples): string {
   const count = times.length;
-  assert(count > 0 && count <= CHUNK_SAMPLES, 'a chunk holds a sample, and no more than fit');
   for (let i = 0; i < count; i++) setHalves(i, times[i]);
   let at = writeColumn(LOW, count, writeColumn(HIGH, count, 0));
   const decimals = decimalsOf(values);

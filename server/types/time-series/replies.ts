@@ -4,8 +4,8 @@ import type { Label } from './layout.js';
 import type { Sample, Samples } from './samples.js';
 
 /**
- * A value as RESP2 has it, with the fewest digits that identify it. Magnitudes below 1 take an exponent, as do
- * those from 1e17, and those from 2^52 that end in zero.
+ * A value as RESP2 has it, with the fewest digits that identify it. Magnitudes below 1 take an exponent, as
+ * do those from 1e17, and those from 2^52 that end in zero.
  */
 export function valueText(value: number): string {
   const size = Math.abs(value);
@@ -20,7 +20,9 @@ function doubleText(value: number): string {
   return Number.isNaN(value) ? 'nan' : scoreText(value);
 }
 
-/** Writes each row as an array of its time and its `width` values. The caller writes the outer array's header. */
+/**
+ * Writes each row as an array of its time and its `width` values. The caller writes the outer array's header.
+ */
 export function writeRows(reply: ReplyWriter, { times, values }: Samples, width: number): void {
   const header = `*${width + 1}\r\n:`;
   const isResp3 = reply.resp === 3;

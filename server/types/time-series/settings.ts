@@ -1,6 +1,5 @@
-import { z } from 'zod';
 import { parseScore } from '../../protocol/formats/index.js';
-import { integer, type Kind, oneOf } from '../../settings/config/kinds.js';
+import { integer, type Kind, oneOf, parsed } from '../../settings/config/kinds.js';
 import { mutable, mutableBytes, mutableMs, row } from '../../settings/config/setting-row.js';
 import { type Aggregator, CHUNK_SIZES, DUPLICATE_POLICIES, parseAggregator } from './choices.js';
 
@@ -44,12 +43,12 @@ function printRule({ aggregator, duration, retention, alignment }: DefaultRule):
 function compactionPolicy(): Kind<readonly DefaultRule[]> {
   const allowed =
     'aggregator:bucket:retention[:alignment], separated by semicolons; times end in m (ms), s, M, h or d';
-  const schema = z
-    .string()
-    .transform((text) => text.split(';').flatMap((one) => (one === '' ? [] : [parseRule(one)])))
-    .refine((rules): rules is DefaultRule[] => !rules.includes(undefined), allowed);
-  const objection = (text: string): string => `Invalid compaction policy: ${text}`;
-  return { schema, allowed, objection, print: (rules) => rules.map(printRule).join(';') };
+  const parse = (text: string): readonly DefaultRule[] | undefined => {
+    const rules = text.split(';').flatMap((one) => (one === '' ? [] : [parseRule(one)]));
+    return rules.every((rule) => rule !== undefined) ? rules : undefined;
+  };
+  const kind = parsed(parse, allowed, (rules) => rules.map(printRule).join(';'));
+  return { ...kind, objection: (text) => `Invalid compaction policy: ${text}` };
 }
 
 function chunkSize(): Kind<number> {
@@ -62,15 +61,17 @@ function chunkSize(): Kind<number> {
 }
 
 function difference(): Kind<number> {
-  const allowed = 'a number from 0 up';
-  const schema = z
-    .string()
-    .transform((text) => parseScore(text) ?? -1)
-    .refine((value) => value >= 0 && Number.isFinite(value), allowed);
+  const parse = (text: string): number | undefined => {
+    const value = parseScore(text) ?? -1;
+    return value >= 0 && Number.isFinite(value) ? value : undefined;
+  };
   // Redis prints six decimals. More are needed where CONFIG REWRITE would otherwise change the value.
   const print = (value: number): string =>
     Number(value.toFixed(6)) === value ? value.toFixed(6) : `${value}`;
-  return { schema, allowed, objection: () => 'Invalid value for `ts-ignore-max-val-diff`', print };
+  return {
+    ...parsed(parse, 'a number from 0 up', print),
+    objection: () => 'Invalid value for `ts-ignore-max-val-diff`',
+  };
 }
 
 function named<T extends string>(what: string, ...names: readonly T[]): Kind<T> {

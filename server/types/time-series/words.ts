@@ -10,8 +10,8 @@ export function wrongArity(command: string): never {
 }
 
 /**
- * The index of an option's name, which is given in lower case, or -1. Like Redis, it takes the first such word
- * wherever it stands, even among labels. Clients rely on that: some send options behind the labels.
+ * The index of an option's name, which is given in lower case, or -1. Like Redis, it takes the first such
+ * word wherever it stands, even among labels. Clients rely on that: some send options behind the labels.
  */
 export function indexOfWord(argv: readonly string[], word: string, from: number): number {
   for (let at = from; at < argv.length; at++)

@@ -31,7 +31,7 @@ export const alterCommand: ServerCommandSpec = {
   summary: 'Changes the options or the labels of a time series',
   complexity: 'O(N) for N labels',
   syntax:
-    'TS.ALTER key [RETENTION retention] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE maxTimeDiff maxValDiff] [LABELS [label value ...]]',
+    'TS.ALTER key [RETENTION retention] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE time difference] [LABELS [label value ...]]',
   run(call) {
     const [, key] = call.argv;
     const { options, labels } = parseCreateOptions(call.argv, 2);

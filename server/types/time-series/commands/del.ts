@@ -11,7 +11,7 @@ export const delCommand: ServerCommandSpec = {
   followsLinks: true,
   summary: 'Deletes the samples between two times, and corrects the compactions',
   complexity: 'O(N) for N deleted samples',
-  syntax: 'TS.DEL key fromTimestamp toTimestamp',
+  syntax: 'TS.DEL key from to',
   run(call) {
     const [, key] = call.argv;
     const { from, to } = parseRange(call.argv, 2);

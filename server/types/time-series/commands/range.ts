@@ -10,7 +10,9 @@ import type { Series } from '../series.js';
 import { fail, indexOfWord, wrongArity } from '../words.js';
 import { READ } from './row.js';
 
-/** A reply begins with its length. Up to this many values wait in memory for that; more are computed twice. */
+/**
+ * A reply begins with its length. Up to this many values wait in memory for that; more are computed twice.
+ */
 const MOST_KEPT = 128 * 1024;
 /** Other clients may run after this many batches, which take about a millisecond. */
 const BATCHES_IN_SLICE = 8;
@@ -90,7 +92,7 @@ function rangeRow(name: string, isReversed: boolean, summary: string): ServerCom
     followsLinks: wantsLatest,
     summary,
     complexity: 'O(N) for N samples in the range',
-    syntax: `${name.toUpperCase()} key fromTimestamp toTimestamp [LATEST] [FILTER_BY_TS timestamp [timestamp ...]] [FILTER_BY_VALUE min max] [COUNT count] [[ALIGN align] AGGREGATION aggregators bucketDuration [BUCKETTIMESTAMP bucketTime] [EMPTY]]`,
+    syntax: `${name.toUpperCase()} key from to [LATEST] [FILTER_BY_TS timestamp [timestamp ...]] [FILTER_BY_VALUE min max] [COUNT count] [[ALIGN align] AGGREGATION aggregators duration [BUCKETTIMESTAMP edge] [EMPTY]]`,
     run: (call) => replyWithRange(call, isReversed),
   };
 }

@@ -9,5 +9,5 @@ export const WRITE = { ...ROW, flags: ['write', 'denyoom', 'module'], notifies: 
 export const DELETION = { ...WRITE, flags: ['write', 'module'] } as const;
 
 export const CREATE_OPTIONS =
-  '[RETENTION retention] [ENCODING COMPRESSED | UNCOMPRESSED] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE maxTimeDiff maxValDiff]';
+  '[RETENTION retention] [ENCODING COMPRESSED | UNCOMPRESSED] [CHUNK_SIZE size] [DUPLICATE_POLICY policy] [IGNORE time difference]';
 export const LABELS_OPTION = '[LABELS label value [label value ...]]';

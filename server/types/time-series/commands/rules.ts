@@ -18,7 +18,7 @@ export const createRuleCommand: ServerCommandSpec = {
   arity: -5,
   summary: 'Has a second time series receive an aggregate of each bucket of new samples',
   note: 'With shards, both keys must share a slot',
-  syntax: 'TS.CREATERULE sourceKey destKey AGGREGATION aggregator bucketDuration [alignTimestamp]',
+  syntax: 'TS.CREATERULE source destination AGGREGATION aggregator duration [alignment]',
   run(call) {
     const { argv } = call;
     const [, sourceKey, destinationKey] = argv;
@@ -50,7 +50,7 @@ export const deleteRuleCommand: ServerCommandSpec = {
   name: 'ts.deleterule',
   arity: 3,
   summary: 'Deletes a compaction rule, and keeps the samples of its destination',
-  syntax: 'TS.DELETERULE sourceKey destKey',
+  syntax: 'TS.DELETERULE source destination',
   run(call) {
     const [, sourceKey, destinationKey] = call.argv;
     const drafts = new Drafts(call);
