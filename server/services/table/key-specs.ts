@@ -202,7 +202,7 @@ function ownKeySpecs({ spec, isWrite }: CommandRow): KeySpec[] {
   const { counted, countedStride } = spec;
   if (first === 0 && counted === undefined) return [];
   const usual = isWrite ? 'RW access update' : 'RO access';
-  const [own, rest] = (FLAGS[spec.name] ?? [usual]).map((flags) => flags.split(' '));
+  const [own, rest] = (spec.keyFlags ?? FLAGS[spec.name] ?? [usual]).map((flags) => flags.split(' '));
   if (counted !== undefined) {
     const numbered: KeySpec = {
       flags: rest ?? own,

@@ -263,6 +263,8 @@ export interface CommandSpec<C extends Call = Call> {
    * that name keys).
    */
   readonly keysOf?: (argv: readonly string[], db: number) => KeyRef[];
+  /** The key-spec flags of the first key and of the others, if they differ from a plain read's or write's. */
+  readonly keyFlags?: readonly string[];
   /** The index of the argument that gives the number of keys after it, as in `SINTERCARD 2 a b`. */
   readonly counted?: number;
   /** The number of arguments per counted key, if it is not one, as in `MSETEX 2 a 1 b 2`. */
