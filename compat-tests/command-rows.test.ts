@@ -32,7 +32,7 @@ afterAll(async () => {
 const NEWER =
   /^(h(p?expire(at|time)?|p?ttl|persist|getex|setex|getdel)|z(rev)?rank|xdelex|xackdel|xnack|xcfgset|xidmprecord|digest|delex|msetex|increx|[ps]?subscribe|wait(aof)?|cluster\|(myshardid|slot-stats))$/;
 /** Not in Redis 7.0.15 either: RingKV's own, those of modules, and subcommands of later versions. */
-const OURS = /^((kv|json|ft|bf)\.|cas$|delifeq$|client\|(setinfo|no-touch|maint_notifications)$)/;
+const OURS = /^(\w+\.|cas$|delifeq$|client\|(setinfo|no-touch|maint_notifications)$)/;
 const everyName = [...commandTable().everyRow()].map(({ spec }) => spec.name);
 const newer = everyName.filter((name) => NEWER.test(name));
 const names = everyName.filter((name) => !OURS.test(name) && !NEWER.test(name));

@@ -77,6 +77,12 @@ export const WALK: readonly string[] = `
   CF.INSERT ~out CAPACITY $N ITEMS <e#>; CF.MEXISTS ~out <e#>; CF.COMPACT ~out; CF.SCANDUMP ~out 1
   CF.INSERTNX ~out CAPACITY $N ITEMS <e#> | CMS.INITBYDIM ~out $N 4; CMS.INCRBY ~out <e# 1>; CMS.QUERY ~out <e#>
   CMS.INITBYDIM ~out $N 4; CMS.INCRBY ~out <e# 1>; CMS.MERGE ~out 2 ~out ~out
+  TOPK.RESERVE ~out $N; TOPK.ADD ~out <e#>; TOPK.QUERY ~out <e#>; TOPK.COUNT ~out <e#>; TOPK.LIST ~out
+  TOPK.RESERVE ~out 10; TOPK.INCRBY ~out <e# 100000>; TOPK.INFO ~out
+  TDIGEST.CREATE ~out; TDIGEST.ADD ~out <#>; TDIGEST.QUANTILE ~out <0.#>; TDIGEST.CDF ~out <#>; TDIGEST.MIN ~out
+  TDIGEST.CREATE ~out; TDIGEST.ADD ~out <#>; TDIGEST.RANK ~out <#>; TDIGEST.REVRANK ~out <#>; TDIGEST.MAX ~out
+  TDIGEST.CREATE ~out; TDIGEST.ADD ~out <#>; TDIGEST.BYRANK ~out <#>; TDIGEST.BYREVRANK ~out <#>; TDIGEST.INFO ~out
+  TDIGEST.CREATE ~out; TDIGEST.MERGE ~out $N <~out>; TDIGEST.TRIMMED_MEAN ~out 0 1; TDIGEST.RESET ~out
   BZPOPMIN <{w}none#> 0.01 | BZPOPMAX <{w}none#> 0.01
   SUBSCRIBE <c#>; UNSUBSCRIBE | PSUBSCRIBE <c#*>; PUNSUBSCRIBE | SSUBSCRIBE <{w}c#>; SUNSUBSCRIBE | PUBSUB NUMSUB <c#>
 

@@ -135,6 +135,9 @@ export const FLAT: readonly string[] = lines(`
   CF.SCANDUMP @cuckoo 0 | CF.SCANDUMP @cuckoo 0; CF.LOADCHUNK ~out 1 $FIRST
   CMS.INCRBY @counts $NEW 1 | CMS.QUERY @counts $NEW | CMS.INFO @counts
   CMS.INITBYDIM ~out $CAPACITY 4 | CMS.INITBYPROB ~out 0.001 0.01
+  {TOPK.ADD,TOPK.QUERY,TOPK.COUNT} @top $NEW | TOPK.INCRBY @top $NEW 100000 | TOPK.INFO @top
+  TOPK.RESERVE ~out $N {,$N 7 0.9} | TDIGEST.CREATE ~out {,COMPRESSION $N} | TDIGEST.ADD @digest $NEXT
+  {TDIGEST.MIN,TDIGEST.MAX,TDIGEST.INFO} @digest | TDIGEST.RESET !digest
 
   TS.ADD @series {*,$HALF} $NEXT {,ON_DUPLICATE MAX} | TS.MADD @series * 1 | {TS.INCRBY,TS.DECRBY} @series 1 TIMESTAMP *
   {TS.CREATE ~out,TS.ADD ~out 1 1,TS.INCRBY ~out 1,TS.DECRBY ~out 1} ${SERIES_OPTIONS} ENCODING {COMPRESSED,UNCOMPRESSED} LABELS a b
@@ -175,6 +178,8 @@ export const LINEAR: readonly string[] = lines(`
   BITFIELD ~out <SET u8 # 1> | PFADD ~out <e#> | BF.MADD ~out <e#> | BF.SCANDUMP @filter 1
   CF.INSERT ~out CAPACITY $CAPACITY ITEMS <e#> | CF.SCANDUMP @cuckoo 1
   CMS.INCRBY @counts <e# 1> | CMS.MERGE @counts 2 @counts @counts WEIGHTS 2 -1
+  TOPK.LIST @top {,WITHCOUNT} | TDIGEST.MERGE ~out 1 @digest {,COMPRESSION 50 OVERRIDE}
+  TDIGEST.{QUANTILE,CDF,RANK,REVRANK,BYRANK,BYREVRANK} @digest 1 | TDIGEST.TRIMMED_MEAN @digest 0.1 0.9
   {HKEYS,HVALS,HGETALL} {@hash,@timed} | HSET ~out <e# v> | HMGET @hash <e#> | HDEL !hash <e#>
   HEXPIRE @timed 91000 FIELDS $N <e#> | HRANDFIELD @hash $HALF | HSCAN @hash 0 COUNT $N
   RPUSH ~out <e#> | LPUSH ~out <e#> | LRANGE @list 0 -1 | LPOS @list none | LINSERT @list BEFORE $MIDDLE a

@@ -57,6 +57,8 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
   },
   cuckoo: { fill: 'CF.INSERT =cuckoo CAPACITY $CAPACITY ITEMS <e#>' },
   counts: { fill: 'CMS.INITBYDIM =counts $CAPACITY 2; CMS.INCRBY =counts <e# 1>' },
+  top: { fill: 'TOPK.RESERVE =top $N $N 3 0.9; TOPK.ADD =top <e#>' },
+  digest: { fill: 'TDIGEST.CREATE =digest COMPRESSION $N; TDIGEST.ADD =digest <#>' },
   keys: { fill: 'MSETEX $N <=keys# #> EX 90000', touch: 'SET =keys1 1' },
   indexed: {
     fill: 'FT._CREATEIFNX index PREFIX 1 =indexed SCHEMA e1 NUMERIC; HSET =indexed <e# #>',

@@ -3,7 +3,9 @@ import { bloom } from './bloom/index.js';
 import { countMin } from './count-min/index.js';
 import { cuckoo } from './cuckoo/index.js';
 import { json } from './json/index.js';
+import { tDigest } from './t-digest/index.js';
 import { timeSeries } from './time-series/index.js';
+import { topK } from './top-k/index.js';
 
 // biome-ignore format: one row for each type
 export const DATA_TYPES: readonly DataType[] = [
@@ -12,6 +14,8 @@ export const DATA_TYPES: readonly DataType[] = [
   timeSeries,
   cuckoo,
   countMin,
+  topK,
+  tDigest,
 ];
 
 defineDataTypes(DATA_TYPES);

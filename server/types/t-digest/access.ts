@@ -1,0 +1,27 @@
+import { CommandError } from '../../protocol/resp/index.js';
+import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
+import { Digest, type Merged, T_DIGEST } from './digest.js';
+
+export const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'tdigest' } as const;
+
+/** The memory for merging a digest's buffer, in multiples of the stored length. */
+const COPIES_TO_MERGE = 6;
+
+export function fail(text: string): never {
+  throw new CommandError(`ERR T-Digest: ${text}`);
+}
+
+export function findDigest(call: Call, key: string): Digest | undefined {
+  const value = call.readKind(key, T_DIGEST);
+  return value && new Digest(textIn(value));
+}
+
+export function digestOf(call: Call, key = call.argv[1]): Digest {
+  return findDigest(call, key) ?? fail('key does not exist');
+}
+
+/** Merges the buffer for this command alone. The stored value stays as it is. */
+export function mergedOf(call: Call, digest: Digest, key = call.argv[1]): Merged {
+  call.meterOf(key).expect(COPIES_TO_MERGE * digest.payload.length);
+  return digest.merged();
+}

@@ -1,0 +1,158 @@
+// A stored t-digest. README.md has the layout, which is frozen.
+
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import type { Text } from '../../services/table/index.js';
+import { type Centroids, compressed, NO_CENTROIDS, pointsOf, rangeOf, weightOf } from './centroids.js';
+
+export const T_DIGEST = 14;
+
+/** A higher compression is refused, because each estimate sorts up to six times as many values. */
+export const MAX_COMPRESSION = 100_000;
+/** Redis counts the values in 64 bits. Only merging a digest with itself again and again gets there. */
+export const MAX_WEIGHT = 2 ** 63;
+
+const OVERFLOW = 'ERR T-Digest: overflow detected';
+
+const NUMBER_BYTES = 8;
+const HEADER_NUMBERS = 6;
+const HEADER_BYTES = HEADER_NUMBERS * NUMBER_BYTES;
+
+export interface Header {
+  readonly compression: number;
+  readonly min: number;
+  readonly max: number;
+  readonly compressions: number;
+  /** The number of centroids, and their weight. */
+  readonly merged: number;
+  readonly mergedWeight: number;
+}
+
+/** A digest with all its values in centroids. */
+export interface Merged extends Omit<Header, 'merged' | 'mergedWeight'> {
+  readonly centroids: Centroids;
+}
+
+export function capacityOf(compression: number): number {
+  return 6 * Math.floor(compression) + 10;
+}
+
+export function blank(compression: number): Merged {
+  if (compression > MAX_COMPRESSION)
+    throw new Refusal(`ERR the compression of a t-digest can be at most ${MAX_COMPRESSION}`);
+  const max = -Number.MAX_VALUE;
+  return { compression, min: Number.MAX_VALUE, max, compressions: 0, centroids: NO_CENTROIDS };
+}
+
+export function payloadOf(digest: Merged, buffer: Float64Array = NO_CENTROIDS.means): string {
+  const { means, weights } = digest.centroids;
+  const header = headerText({ ...digest, merged: means.length, mergedWeight: weightOf(digest.centroids) });
+  return header + textOf(means) + textOf(weights) + textOf(buffer);
+}
+
+/** Opening a digest reads only its header. */
+export class Digest {
+  readonly header: Header;
+  /** The number of values that wait behind the centroids. */
+  readonly buffered: number;
+  private readonly bufferAt: number;
+
+  constructor(readonly payload: Text) {
+    const [compression, min, max, compressions, merged, mergedWeight] = this.numbers(0, HEADER_NUMBERS);
+    this.header = { compression, min, max, compressions, merged, mergedWeight };
+    this.bufferAt = HEADER_BYTES + 2 * merged * NUMBER_BYTES;
+    this.buffered = (payload.length - this.bufferAt) / NUMBER_BYTES;
+  }
+
+  get observations(): number {
+    return this.header.mergedWeight + this.buffered;
+  }
+
+  /** While every value is still a point of its own, none are united, so that the estimates are exact. */
+  merged(): Merged {
+    const { header } = this;
+    if (this.buffered === 0) return { ...header, centroids: this.centroids() };
+    const compression = header.merged === header.mergedWeight ? Number.POSITIVE_INFINITY : header.compression;
+    return { ...header, centroids: compressed(this.centroids(), pointsOf(this.buffer()), compression) };
+  }
+
+  /** Returns patches if the values fit into the buffer, and otherwise a new payload. */
+  adding(values: readonly number[]): RangeWrite[] | string {
+    const { header, payload, buffered } = this;
+    let { min, max } = header;
+    for (const value of values) {
+      if (value < min) min = value;
+      if (value > max) max = value;
+    }
+    if (buffered + values.length <= roomBeside(header.merged, header.compression)) {
+      const appended: RangeWrite = [payload.length, textOf(Float64Array.from(values))];
+      if (min === header.min && max === header.max) return [appended];
+      return [[0, headerText({ ...header, min, max })], appended];
+    }
+    let waiting = new Float64Array(buffered + values.length);
+    waiting.set(this.buffer());
+    waiting.set(values, buffered);
+    let digest: Merged = { ...header, min, max, centroids: this.centroids() };
+    for (let room = roomIn(digest); waiting.length > room; room = roomIn(digest)) {
+      digest = withCentroids(digest, pointsOf(waiting.subarray(0, room)));
+      waiting = waiting.subarray(room);
+    }
+    return payloadOf(digest, waiting);
+  }
+
+  private centroids(): Centroids {
+    const { merged } = this.header;
+    const numbers = this.numbers(HEADER_BYTES, 2 * merged);
+    return { means: numbers.subarray(0, merged), weights: numbers.subarray(merged) };
+  }
+
+  private buffer(): Float64Array {
+    return this.numbers(this.bufferAt, this.buffered);
+  }
+
+  private numbers(at: number, count: number): Float64Array {
+    const bytes = Buffer.from(this.payload.slice(at, at + count * NUMBER_BYTES), 'latin1');
+    const numbers = new Float64Array(count);
+    for (let i = 0; i < count; i++) numbers[i] = bytes.readDoubleLE(i * NUMBER_BYTES);
+    return numbers;
+  }
+}
+
+/** Adds another digest's centroids, as many at a time as Redis's buffer would take. */
+export function united(into: Merged, added: Centroids): Merged {
+  if (weightOf(into.centroids) + weightOf(added) >= MAX_WEIGHT) throw new CommandError(OVERFLOW);
+  const { means } = added;
+  if (means.length === 0) return into;
+  let digest = { ...into, min: Math.min(into.min, means[0]), max: Math.max(into.max, means.at(-1)!) };
+  for (let at = 0, end = 0; at < means.length; at = end) {
+    end = at + roomIn(digest);
+    digest = withCentroids(digest, rangeOf(added, at, end));
+  }
+  return digest;
+}
+
+/** At a tiny compression, huge weights can fill all places with centroids that do not unite. */
+function withCentroids(digest: Merged, added: Centroids): Merged {
+  const centroids = compressed(digest.centroids, added, digest.compression);
+  if (roomBeside(centroids.means.length, digest.compression) === 0) throw new CommandError(OVERFLOW);
+  return { ...digest, centroids, compressions: digest.compressions + 1 };
+}
+
+function roomIn({ centroids, compression }: Merged): number {
+  return roomBeside(centroids.means.length, compression);
+}
+
+/** Redis merges when one place is left. A dump may have filled all places with centroids. */
+function roomBeside(centroids: number, compression: number): number {
+  return Math.max(0, capacityOf(compression) - 1 - centroids);
+}
+
+function headerText({ compression, min, max, compressions, merged, mergedWeight }: Header): string {
+  return textOf(Float64Array.of(compression, min, max, compressions, merged, mergedWeight));
+}
+
+function textOf(numbers: Float64Array): string {
+  const bytes = Buffer.allocUnsafe(numbers.length * NUMBER_BYTES);
+  for (let i = 0; i < numbers.length; i++) bytes.writeDoubleLE(numbers[i], i * NUMBER_BYTES);
+  return bytes.latin1Slice();
+}

@@ -1,0 +1,30 @@
+// Estimates of quantiles, with RedisBloom's centroids and dumps. README.md describes how they are stored.
+
+import { SMALL_CHUNKS } from '../../../storage/values/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { readDigest, writeDigest } from './codec.js';
+import { T_DIGEST } from './digest.js';
+import { readCommands } from './reads.js';
+import { writeCommands } from './writes.js';
+
+export const tDigest: DataType = {
+  kind: {
+    number: T_DIGEST,
+    name: 'TDIS-TYPE',
+    form: 'bytes',
+    chunks: SMALL_CHUNKS,
+    clusterLevel: 25,
+    folderFormat: 8,
+  },
+  noun: 'a t-digest',
+  heading: 'T-digests',
+  commands: [...writeCommands, ...readCommands],
+  group: 'tdigest',
+  category: '@tdigest',
+  module: { name: 'bf', version: 20802 },
+  feature: 'tdigest',
+  needsMajority: true,
+  codec: { encodings: [0], written: 0, read: readDigest, write: writeDigest },
+  replay: { lists: { 'tdigest.add': [2, 1] } },
+  probe: async (_, key) => (ask) => ask(['TDIGEST.MIN', key], ['TDIGEST.MAX', key]),
+};

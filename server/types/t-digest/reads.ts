@@ -1,0 +1,208 @@
+import { parseInteger, parseScore, scoreText } from '../../protocol/formats/index.js';
+import type { Call, CommandSpec } from '../../services/table/index.js';
+import { digestOf, fail, mergedOf, ROW } from './access.js';
+import { capacityOf, type Digest } from './digest.js';
+import { Estimates } from './estimates.js';
+
+const READING = { ...ROW, flags: ['readonly', 'module', 'fast'], hasShortReply: true } as const;
+const ESTIMATING = {
+  ...READING,
+  arity: -3,
+  complexity: 'O((C+N)*log(C)) for N arguments and the compression C',
+} as const;
+
+/** `Memory usage` is what Redis allocates: a header, and a mean and a weight for each place. */
+const REDIS_BYTES = { header: 80, place: 16 } as const;
+const RANK_IF_EMPTY = -2;
+
+function replyDouble({ reply }: Call, number: number): void {
+  reply.double(Number.isNaN(number) ? 'nan' : scoreText(number));
+}
+
+function replyInteger({ reply }: Call, number: number): void {
+  reply.integer(Number.isSafeInteger(number) ? number : BigInt(Math.trunc(Math.min(number, 2 ** 63 - 1024))));
+}
+
+function estimatesOf(call: Call, digest: Digest): Estimates | undefined {
+  if (digest.observations === 0) return undefined;
+  const { centroids, min, max } = mergedOf(call, digest);
+  return new Estimates(centroids, min, max);
+}
+
+interface Question {
+  parse(word: string): number;
+  answer(estimates: Estimates, asked: number, digest: Digest): number;
+  /** The answer is a rank, and not a double. */
+  readonly isRank?: true;
+}
+
+/** Makes the handler of a command that gives one answer for each argument. */
+function answering({ parse, answer, isRank }: Question): (call: Call) => void {
+  return (call) => {
+    const digest = digestOf(call);
+    const asked = call.argv.slice(2).map(parse);
+    const estimates = estimatesOf(call, digest);
+    call.reply.array(asked.length);
+    for (const one of asked) {
+      const result = estimates && answer(estimates, one, digest);
+      if (isRank) replyInteger(call, result ?? RANK_IF_EMPTY);
+      else replyDouble(call, result ?? Number.NaN);
+    }
+  };
+}
+
+function parseQuantile(word: string): number {
+  const fraction = parseScore(word) ?? fail('error parsing quantile');
+  return fraction >= 0 && fraction <= 1 ? fraction : fail('quantile should be in [0,1]');
+}
+
+/** A half rounds down in both directions. */
+function rankOf(isReverse: boolean): Question {
+  return {
+    isRank: true,
+    parse: (word) => parseScore(word) ?? fail('error parsing value'),
+    answer(estimates, value, { header: { min, max } }) {
+      const { total } = estimates;
+      if (value < min || value > max) return value < min === isReverse ? total : -1;
+      const rank = estimates.fractionBelow(value) * total;
+      return isReverse ? total - Math.round(rank) : 0 - Math.round(-rank);
+    },
+  };
+}
+
+function valueAt(isReverse: boolean): Question {
+  return {
+    parse(word) {
+      const rank = parseInteger(word) ?? fail('error parsing rank');
+      return rank >= 0 ? rank : fail('rank needs to be non negative');
+    },
+    answer(estimates, rank, { header: { min, max } }) {
+      const { total } = estimates;
+      if (rank === 0) return isReverse ? max : min;
+      if (rank >= total) return isReverse ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+      return estimates.quantile((isReverse ? total - rank - 1 : rank) / total);
+    },
+  };
+}
+
+function trimmedMean(call: Call): void {
+  const digest = digestOf(call);
+  const low = parseScore(call.argv[2]) ?? fail('error parsing low_cut_percentile');
+  const high = parseScore(call.argv[3]) ?? fail('error parsing high_cut_percentile');
+  if (Math.min(low, high) < 0 || Math.max(low, high) > 1)
+    fail('low_cut_percentile and high_cut_percentile should be in [0,1]');
+  if (low >= high) fail('low_cut_percentile should be lower than high_cut_percentile');
+  replyDouble(call, estimatesOf(call, digest)?.trimmedMean(low, high) ?? Number.NaN);
+}
+
+function extreme(call: Call, which: 'min' | 'max'): void {
+  const { header, observations } = digestOf(call);
+  replyDouble(call, observations > 0 ? header[which] : Number.NaN);
+}
+
+function info(call: Call): void {
+  const { header, buffered, observations } = digestOf(call);
+  const capacity = capacityOf(header.compression);
+  const fields = Object.entries({
+    Compression: header.compression,
+    Capacity: capacity,
+    'Merged nodes': header.merged,
+    'Unmerged nodes': buffered,
+    'Merged weight': header.mergedWeight,
+    'Unmerged weight': buffered,
+    Observations: observations,
+    'Total compressions': header.compressions,
+    'Memory usage': REDIS_BYTES.header + REDIS_BYTES.place * capacity,
+  });
+  call.reply.map(fields.length);
+  for (const [name, number] of fields) {
+    call.reply.simple(name);
+    replyInteger(call, number);
+  }
+}
+
+export const readCommands: readonly CommandSpec[] = [
+  {
+    ...READING,
+    name: 'tdigest.min',
+    arity: 2,
+    summary: 'Returns the smallest value of a t-digest',
+    complexity: 'O(1)',
+    syntax: 'TDIGEST.MIN key',
+    run: (call) => extreme(call, 'min'),
+  },
+  {
+    ...READING,
+    name: 'tdigest.max',
+    arity: 2,
+    summary: 'Returns the largest value of a t-digest',
+    complexity: 'O(1)',
+    syntax: 'TDIGEST.MAX key',
+    run: (call) => extreme(call, 'max'),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.quantile',
+    summary: 'Estimates the values below which these fractions of a t-digest lie',
+    syntax: 'TDIGEST.QUANTILE key quantile [quantile ...]',
+    run: answering({ parse: parseQuantile, answer: (estimates, fraction) => estimates.quantile(fraction) }),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.cdf',
+    summary: 'Estimates the fractions of a t-digest that lie below these values',
+    syntax: 'TDIGEST.CDF key value [value ...]',
+    run: answering({
+      parse: (word) => parseScore(word) ?? fail('error parsing cdf'),
+      answer: (estimates, value) => estimates.fractionBelow(value),
+    }),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.rank',
+    summary: 'Estimates how many values of a t-digest lie below each of these',
+    syntax: 'TDIGEST.RANK key value [value ...]',
+    run: answering(rankOf(false)),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.revrank',
+    summary: 'Estimates how many values of a t-digest lie above each of these',
+    syntax: 'TDIGEST.REVRANK key value [value ...]',
+    run: answering(rankOf(true)),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.byrank',
+    summary: 'Estimates the values of a t-digest at these ranks, from the smallest',
+    syntax: 'TDIGEST.BYRANK key rank [rank ...]',
+    run: answering(valueAt(false)),
+  },
+  {
+    ...ESTIMATING,
+    name: 'tdigest.byrevrank',
+    summary: 'Estimates the values of a t-digest at these ranks, from the largest',
+    syntax: 'TDIGEST.BYREVRANK key rank [rank ...]',
+    run: answering(valueAt(true)),
+  },
+  {
+    ...READING,
+    flags: ['readonly', 'module'],
+    name: 'tdigest.trimmed_mean',
+    arity: 4,
+    summary: 'Estimates the mean of the values of a t-digest between two quantiles',
+    complexity: 'O(C*log(C)) for the compression C',
+    syntax: 'TDIGEST.TRIMMED_MEAN key low high',
+    run: trimmedMean,
+  },
+  {
+    ...READING,
+    name: 'tdigest.info',
+    arity: 2,
+    note: 'Reads leave the buffer unmerged, so the numbers of nodes and compressions differ from those of Redis',
+    summary: 'Describes a t-digest',
+    complexity: 'O(1)',
+    syntax: 'TDIGEST.INFO key',
+    run: info,
+  },
+];

@@ -1,0 +1,132 @@
+import { parseInteger, parseScore } from '../../protocol/formats/index.js';
+import { CommandError, Errors, Refusal } from '../../protocol/resp/index.js';
+import { type Call, type CommandSpec, KEEP_EXPIRY } from '../../services/table/index.js';
+import { digestOf, fail, findDigest, mergedOf, ROW } from './access.js';
+import { blank, payloadOf, T_DIGEST, united } from './digest.js';
+
+const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
+const FAST_WRITING = { ...ROW, flags: [...WRITING.flags, 'fast'] } as const;
+
+const DEFAULT_COMPRESSION = 100;
+/** A TDIGEST.MERGE that would sweep over more centroids and buffered values is refused. */
+export const MAX_SWEPT = 20_000_000;
+
+function parseCompression(word: string): number {
+  const compression = parseInteger(word) ?? fail('error parsing compression parameter');
+  return compression > 0 ? compression : fail('compression parameter needs to be a positive integer');
+}
+
+function create(call: Call): void {
+  const { argv } = call;
+  if (argv.length !== 2 && argv.length !== 4) throw new CommandError(Errors.arity('tdigest.create'));
+  if (findDigest(call, argv[1]) !== undefined) fail('key already exists');
+  const words = argv.slice(2).map((word) => word.toLowerCase());
+  if (words.length > 0 && !words.includes('compression')) fail('wrong keyword');
+  const compression = words.length > 0 ? parseCompression(words[1]) : DEFAULT_COMPRESSION;
+  call.writeKind(argv[1], T_DIGEST, payloadOf(blank(compression)), 0);
+  call.reply.ok();
+}
+
+function reset(call: Call): void {
+  call.writeKind(call.argv[1], T_DIGEST, payloadOf(blank(digestOf(call).header.compression)), KEEP_EXPIRY);
+  call.reply.ok();
+}
+
+function parseValue(word: string): number {
+  const value = parseScore(word) ?? fail('error parsing val parameter');
+  return Number.isFinite(value) ? value : fail('val parameter needs to be a finite number');
+}
+
+function add(call: Call): void {
+  const { argv } = call;
+  const change = digestOf(call).adding(argv.slice(2).map(parseValue));
+  if (typeof change === 'string') call.writeKind(argv[1], T_DIGEST, change, KEEP_EXPIRY);
+  else {
+    const [at, appended] = change.at(-1)!;
+    call.patchKind(argv[1], T_DIGEST, change, at + appended.length);
+  }
+  call.reply.ok();
+}
+
+interface MergeRequest {
+  readonly sources: readonly string[];
+  readonly compression: number | undefined;
+  readonly overrides: boolean;
+}
+
+/** As in Redis, other words are ignored if one option is among them. */
+function parseMerge(argv: readonly string[]): MergeRequest {
+  const count = parseInteger(argv[2]) ?? fail('error parsing numkeys');
+  if (count <= 0) fail('numkeys needs to be a positive integer');
+  const words = argv.slice(3 + count).map((word) => word.toLowerCase());
+  const at = words.indexOf('compression');
+  if (count > argv.length - 3 || (at >= 0 && at === words.length - 1))
+    throw new CommandError(Errors.arity('tdigest.merge'));
+  const compression = at >= 0 ? parseCompression(words[at + 1]) : undefined;
+  const overrides = words.includes('override');
+  if (words.length > 0 && at < 0 && !overrides) fail('wrong keyword');
+  return { sources: argv.slice(3, 3 + count), compression, overrides };
+}
+
+/** As in Redis, the result is a new value without an expiry. */
+function merge(call: Call): void {
+  const target = call.argv[1];
+  const old = findDigest(call, target);
+  const { sources, compression, overrides } = parseMerge(call.argv);
+  const kept = overrides ? undefined : old;
+  const keys = kept === undefined ? sources : [target, ...sources];
+  const digests = keys.map((key) => digestOf(call, key));
+  const highest = digests.reduce((most, { header }) => Math.max(most, header.compression), 0);
+  let result = blank(compression ?? kept?.header.compression ?? highest);
+  let swept = 0;
+  for (const [i, digest] of digests.entries()) {
+    swept += result.centroids.means.length + digest.header.merged + digest.buffered;
+    if (swept > MAX_SWEPT)
+      throw new Refusal(`ERR this would merge more than ${MAX_SWEPT} centroids: use fewer t-digests at once`);
+    result = united(result, mergedOf(call, digest, keys[i]).centroids);
+  }
+  call.writeKind(target, T_DIGEST, payloadOf(result), 0);
+  call.reply.ok();
+}
+
+export const writeCommands: readonly CommandSpec[] = [
+  {
+    ...FAST_WRITING,
+    name: 'tdigest.create',
+    arity: -2,
+    summary: 'Creates an empty t-digest, which estimates quantiles',
+    complexity: 'O(1)',
+    syntax: 'TDIGEST.CREATE key [COMPRESSION compression]',
+    run: create,
+  },
+  {
+    ...FAST_WRITING,
+    name: 'tdigest.reset',
+    arity: 2,
+    summary: 'Empties a t-digest',
+    complexity: 'O(1)',
+    syntax: 'TDIGEST.RESET key',
+    run: reset,
+  },
+  {
+    ...WRITING,
+    name: 'tdigest.add',
+    arity: -3,
+    summary: 'Adds values to a t-digest',
+    complexity: 'O(N*log(C)) on average, for N values and the compression C',
+    syntax: 'TDIGEST.ADD key value [value ...]',
+    run: add,
+  },
+  {
+    ...WRITING,
+    flags: [...WRITING.flags, 'movablekeys'],
+    name: 'tdigest.merge',
+    arity: -4,
+    counted: 2,
+    keyFlags: ['RW access update', 'RO access'],
+    summary: 'Merges t-digests into one',
+    complexity: 'O(K*C*log(C)) for K keys and the compression C',
+    syntax: 'TDIGEST.MERGE destination numkeys source [source ...] [COMPRESSION compression] [OVERRIDE]',
+    run: merge,
+  },
+];

@@ -1,0 +1,176 @@
+import { parseInteger, parseScore, scoreText } from '../../protocol/formats/index.js';
+import { CommandError, Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
+import { isDecay, isSize, type Shape, TOP_K } from './shape.js';
+import { Sketch } from './sketch.js';
+
+const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'topk' } as const;
+const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
+const READING = { ...ROW, flags: ['readonly', 'module'], hasShortReply: true } as const;
+
+const DEFAULTS = { width: 8, depth: 7, decay: 0.9 } as const;
+const MAX_INCREMENT = 100_000;
+/** Redis's text has this run of spaces. */
+const BAD_INCREMENT = `TopK: increment must be an integer greater or equal to 0${' '.repeat(28)}and smaller or equal to 100,000`;
+
+function fail(line: string): never {
+  throw new CommandError(line);
+}
+
+function sketchOf(call: Call): Sketch {
+  const key = call.argv[1];
+  const value = call.readKind(key, TOP_K) ?? fail('TopK: key does not exist');
+  return new Sketch(textIn(value), call.meterOf(key));
+}
+
+function save(call: Call, sketch: Sketch): void {
+  const patches = sketch.patches();
+  if (patches.length > 0) call.patchKind(call.argv[1], TOP_K, patches, sketch.length);
+}
+
+function parseShape(argv: readonly string[]): Shape {
+  const size = (at: number, name: string): number => {
+    const number = parseInteger(argv[at]) ?? 0;
+    return isSize(number) ? number : fail(`TopK: invalid ${name}`);
+  };
+  const k = size(2, 'k');
+  if (argv.length === 3) return { k, ...DEFAULTS };
+  const shape = { k, width: size(3, 'width'), depth: size(4, 'depth'), decay: parseScore(argv[5]) ?? 0 };
+  return isDecay(shape.decay) ? shape : fail("TopK: invalid decay value. must be '<= 1' & '> 0'");
+}
+
+function reserve(call: Call): void {
+  const { argv, reply } = call;
+  if (argv.length !== 3 && argv.length !== 6) fail(Errors.arity('topk.reserve'));
+  if (call.exists(argv[1])) fail('TopK: key already exists');
+  save(call, new Sketch('', call.meterOf(argv[1]), parseShape(argv)));
+  reply.ok();
+}
+
+/** As in Redis, a bad increment ends the command, and the items before it stay counted. */
+function add(call: ServerCall, hasIncrements: boolean): void {
+  const { argv, reply } = call;
+  if (hasIncrements && argv.length % 2 === 1) fail(Errors.arity('topk.incrby'));
+  const sketch = sketchOf(call);
+  const expelled: (string | undefined)[] = [];
+  let at = 2;
+  for (; at < argv.length; at += hasIncrements ? 2 : 1) {
+    const increment = hasIncrements ? (parseInteger(argv[at + 1]) ?? -1) : 1;
+    if (increment < 0 || increment > MAX_INCREMENT) break;
+    expelled.push(sketch.add(argv[at], increment, call.server.random));
+  }
+  save(call, sketch);
+  reply.array(expelled.length + (at < argv.length ? 1 : 0));
+  for (const item of expelled) reply.bulk(item);
+  if (at < argv.length) reply.error(BAD_INCREMENT);
+}
+
+function query(call: Call): void {
+  const sketch = sketchOf(call);
+  const answers = call.argv.slice(2).map((item) => sketch.has(item));
+  call.reply.array(answers.length);
+  for (const answer of answers) call.reply.boolean(answer);
+}
+
+function count(call: Call): void {
+  const sketch = sketchOf(call);
+  const counts = call.argv.slice(2).map((item) => sketch.count(item));
+  call.reply.array(counts.length);
+  for (const one of counts) call.reply.integer(one);
+}
+
+function list(call: Call): void {
+  const { argv, reply } = call;
+  if (argv.length > 3) fail(Errors.arity('topk.list'));
+  const hasCounts = argv.length === 3;
+  // Redis takes any beginning of the keyword.
+  if (hasCounts && !'withcount'.startsWith(argv[2].toLowerCase())) fail('WITHCOUNT keyword expected');
+  const listed = sketchOf(call).list();
+  reply.array(listed.length * (hasCounts ? 2 : 1));
+  for (const [item, number] of listed) {
+    reply.bulk(item);
+    if (hasCounts) reply.integer(number);
+  }
+}
+
+function info(call: Call): void {
+  const { reply } = call;
+  const { shape } = sketchOf(call);
+  reply.map(4);
+  for (const name of ['k', 'width', 'depth'] as const) {
+    reply.simple(name);
+    reply.integer(shape[name]);
+  }
+  reply.simple('decay');
+  reply.double(scoreText(shape.decay));
+}
+
+export const topKCommands: readonly ServerCommandSpec[] = [
+  {
+    ...WRITING,
+    flags: [...WRITING.flags, 'fast'],
+    name: 'topk.reserve',
+    arity: -3,
+    summary: 'Creates a sketch that keeps the k most frequent items',
+    complexity: 'O(1)',
+    syntax: 'TOPK.RESERVE key topk [width depth decay]',
+    run: reserve,
+  },
+  {
+    ...WRITING,
+    name: 'topk.add',
+    arity: -3,
+    summary: 'Counts items in a Top-K, and returns those that they expel',
+    complexity: 'O(N*(D+log(K))) for N items, the depth D and K kept items',
+    syntax: 'TOPK.ADD key item [item ...]',
+    run: (call) => add(call, false),
+  },
+  {
+    ...WRITING,
+    name: 'topk.incrby',
+    arity: -4,
+    summary: 'Counts items in a Top-K several times, and returns those that they expel',
+    complexity: 'O(N*(D+log(K))+M) for N items, the depth D, K kept items, and M counts that decay',
+    syntax: 'TOPK.INCRBY key item increment [item increment ...]',
+    run: (call) => add(call, true),
+  },
+  {
+    ...READING,
+    name: 'topk.query',
+    arity: -3,
+    summary: 'Asks which of several items a Top-K keeps',
+    complexity: 'O(N) for N items',
+    syntax: 'TOPK.QUERY key item [item ...]',
+    run: query,
+  },
+  {
+    ...READING,
+    name: 'topk.count',
+    arity: -3,
+    summary: 'Estimates how often a Top-K has seen each of several items',
+    complexity: 'O(N*D) for N items and the depth D',
+    syntax: 'TOPK.COUNT key item [item ...]',
+    run: count,
+  },
+  {
+    ...READING,
+    name: 'topk.list',
+    arity: -2,
+    returnsValues: true,
+    summary: 'Lists the items that a Top-K keeps, the most frequent first',
+    complexity: 'O(K*log(K)) for K kept items',
+    syntax: 'TOPK.LIST key [WITHCOUNT]',
+    run: list,
+  },
+  {
+    ...READING,
+    flags: [...READING.flags, 'fast'],
+    name: 'topk.info',
+    arity: 2,
+    summary: 'Describes a Top-K',
+    complexity: 'O(1)',
+    syntax: 'TOPK.INFO key',
+    run: info,
+  },
+];

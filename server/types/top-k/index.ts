@@ -1,0 +1,33 @@
+// The most frequent items, with RedisBloom's hashes and dumps. README.md describes how they are stored.
+
+import { SMALL_CHUNKS } from '../../../storage/values/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { readTopK, writeTopK } from './codec.js';
+import { topKCommands } from './commands.js';
+import { TOP_K } from './shape.js';
+
+export const topK: DataType = {
+  kind: {
+    number: TOP_K,
+    name: 'TopK-TYPE',
+    form: 'bytes',
+    chunks: SMALL_CHUNKS,
+    clusterLevel: 25,
+    folderFormat: 8,
+  },
+  noun: 'a Top-K',
+  heading: 'Top-K',
+  commands: topKCommands,
+  group: 'topk',
+  category: '@topk',
+  module: { name: 'bf', version: 20802 },
+  feature: 'topk',
+  needsMajority: true,
+  codec: {
+    encodings: [0],
+    written: 0,
+    read: (data, _, { meter }) => readTopK(data, meter),
+    write: writeTopK,
+  },
+  replay: { lists: { 'topk.add': [2, 1], 'topk.incrby': [2, 2] } },
+};

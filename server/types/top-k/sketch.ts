@@ -1,0 +1,130 @@
+import type { Random } from '../../../cluster/environment.js';
+import type { RangeWrite } from '../../../storage/values/index.js';
+import { murmur32 } from '../../protocol/formats/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
+import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
+import { attack } from './decay.js';
+import { Heap } from './heap.js';
+import { CELL_BYTES, endOfCells, HEADER_BYTES, type Shape, shapeIn, writeShape } from './shape.js';
+
+const FINGERPRINT_SEED = 1919;
+/** A counter stays at this value. Redis's begins again at zero. */
+const MAX_COUNT = 0xffff_ffff;
+/**
+ * A command that needs more steps is refused. A step is a visit to a cell, a successful attack on it, or
+ * hashing `BYTES_PER_STEP` of an item.
+ */
+export const MAX_STEPS = 10_000_000;
+const BYTES_PER_STEP = 32;
+/** The memory of a listed item, besides its bytes. */
+const LISTED_BYTES = 96;
+
+export function fingerprintOf(item: string): number {
+  return murmur32(item, FINGERPRINT_SEED);
+}
+
+/** A HeavyKeeper sketch for the time of one command. Changes stay here until it writes the `patches`. */
+export class Sketch {
+  readonly bytes: PatchedBytes;
+  readonly shape: Shape;
+  readonly heap: Heap;
+  private steps = 0;
+
+  /** With a `shape`, the payload must be empty, and the sketch is new. */
+  constructor(
+    payload: Text,
+    private readonly meter: Meter,
+    shape?: Shape,
+  ) {
+    this.bytes = new PatchedBytes(payload, meter);
+    if (shape !== undefined) writeShape(this.bytes, shape);
+    this.shape = shape ?? shapeIn(this.bytes);
+    this.heap = new Heap(this.bytes, endOfCells(this.shape), this.shape.k, payload.length);
+  }
+
+  get length(): number {
+    return this.heap.end;
+  }
+
+  patches(): RangeWrite[] {
+    return this.bytes.patches(this.length);
+  }
+
+  /** Returns the item that this one has expelled from the heap. */
+  add(item: string, increment: number, random: Random): string | undefined {
+    this.spendOn(item);
+    const fingerprint = fingerprintOf(item);
+    let most = 0;
+    for (let row = 0; row < this.shape.depth; row++)
+      most = Math.max(most, this.addToCell(this.cellOf(item, row), fingerprint, increment, random));
+    return most >= this.heap.countAt(0) ? this.heap.put(item, fingerprint, most) : undefined;
+  }
+
+  has(item: string): boolean {
+    return this.heap.has(item, fingerprintOf(item));
+  }
+
+  /** As in Redis, an item of the heap counts as 0 once all its cells have fallen below the heap's root. */
+  count(item: string): number {
+    this.spendOn(item);
+    const { bytes, heap } = this;
+    const fingerprint = fingerprintOf(item);
+    let most = 0;
+    for (let row = 0; row < this.shape.depth; row++) {
+      const cell = this.cellOf(item, row);
+      if (bytes.u32(cell) === fingerprint) most = Math.max(most, bytes.u32(cell + 4));
+    }
+    return most < heap.countAt(0) && heap.has(item, fingerprint) ? 0 : most;
+  }
+
+  /** Returns the items with falling counts. Equal counts keep the order of the heap. */
+  list(): (readonly [item: string, count: number])[] {
+    const { heap } = this;
+    const listed: (readonly [string, number])[] = [];
+    for (let place = 0; place < this.shape.k; place++) {
+      if (heap.countAt(place) === 0) continue;
+      const entry = heap.entry(place);
+      const item = heap.itemOf(entry)!;
+      this.meter.take(LISTED_BYTES + item.length);
+      listed.push([item, entry.count]);
+    }
+    return listed.sort((a, b) => b[1] - a[1]);
+  }
+
+  /** Returns the cell's count if the cell is the item's afterwards, and otherwise 0. */
+  private addToCell(cell: number, fingerprint: number, increment: number, random: Random): number {
+    const { bytes } = this;
+    const count = bytes.u32(cell + 4);
+    let own = Math.min(MAX_COUNT, count + increment);
+    if (count > 0 && bytes.u32(cell) !== fingerprint) {
+      const { decay } = this.shape;
+      const left = attack(count, increment, decay, random);
+      if (decay < 1) this.spend(count - Math.max(0, left));
+      if (left > 0) {
+        if (left < count) bytes.setU32(cell + 4, left);
+        return 0;
+      }
+      own = -left;
+    }
+    bytes.setU32(cell, fingerprint);
+    bytes.setU32(cell + 4, own);
+    return own;
+  }
+
+  private cellOf(item: string, row: number): number {
+    const { width } = this.shape;
+    return HEADER_BYTES + (row * width + (murmur32(item, row) % width)) * CELL_BYTES;
+  }
+
+  private spendOn(item: string): void {
+    this.spend(this.shape.depth * (1 + Math.floor(item.length / BYTES_PER_STEP)));
+  }
+
+  private spend(steps: number): void {
+    this.steps += steps;
+    if (this.steps > MAX_STEPS)
+      throw new Refusal(
+        `ERR this would take more than ${MAX_STEPS} steps in a Top-K: use fewer items at once`,
+      );
+  }
+}
