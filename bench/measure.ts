@@ -49,6 +49,8 @@ export const ROW_SECONDS = 6;
 const LEAST_BATCH_SHARE = 0.25;
 /** `sysconf(_SC_CLK_TCK)` on every Linux. */
 const TICKS_PER_SECOND = 100;
+/** Nodes that use less of a core than this count as idle. */
+const IDLE_SHARE = 0.15;
 
 /**
  * One run of redis-benchmark, with 50 clients and all keys unless told otherwise. Rejects when it reports an
@@ -103,6 +105,17 @@ export function cpuSeconds(pids: readonly number[]): number {
     ticks += Number(fields[11]) + Number(fields[12]);
   }
   return ticks / TICKS_PER_SECOND;
+}
+
+/** Returns the processor time of all nodes, in ms. */
+export async function processorMs({ pids }: System, work: () => Promise<unknown>): Promise<number> {
+  const before = cpuSeconds(pids);
+  await work();
+  return 1000 * (cpuSeconds(pids) - before);
+}
+
+export async function untilIdle(system: System): Promise<void> {
+  while ((await processorMs(system, () => pause(1000))) > 1000 * IDLE_SHARE * system.pids.length);
 }
 
 /** The scheduler counts nanoseconds. The ticks of `stat` are too coarse for one node of twelve. */

@@ -4,16 +4,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import {
-  cpuSeconds,
   inTurn,
   measure,
   median,
   medianFigures,
   pairedRatio,
+  processorMs,
   ROW_SECONDS,
   repeatFor,
   residentMB,
   sizedByTime,
+  untilIdle,
 } from './measure.js';
 import { Report, savePart, say, table, whole } from './report.js';
 import { ringkv, type System } from './systems.js';
@@ -182,19 +183,6 @@ const BROAD: Record<string, (run: number, documents: number) => string[]> = {
   'an infix with no hit': (run) => ['FT.SEARCH', `*absent${run}*`, 'LIMIT 0 10'],
   'GROUPBY a tag, with COUNT': () => ['FT.AGGREGATE', '*', 'GROUPBY 1 @city REDUCE COUNT 0'],
 };
-/** Nodes that use less of a core than this count as idle. */
-const IDLE_SHARE = 0.15;
-
-/** Returns the processor time of all nodes, in ms. */
-async function processorMs({ pids }: System, work: () => Promise<unknown>): Promise<number> {
-  const before = cpuSeconds(pids);
-  await work();
-  return 1000 * (cpuSeconds(pids) - before);
-}
-
-async function untilIdle(system: System): Promise<void> {
-  while ((await processorMs(system, () => pause(1000))) > 1000 * IDLE_SHARE * system.pids.length);
-}
 
 /** The first run of a query counts with the background work that it starts. */
 async function broad(system: System, client: RespConnection): Promise<void> {

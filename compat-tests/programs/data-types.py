@@ -1,0 +1,114 @@
+# Uses time series and every sketch through redis-py. Arguments: the server's URL, and the protocol's number.
+import sys
+
+import redis
+
+protocol = int(sys.argv[2])
+client = redis.Redis.from_url(sys.argv[1], protocol=protocol)
+
+
+def check(found, *expected):
+    """redis-py shapes some replies only for RESP2. The last expectation is then the one for RESP3."""
+    due = expected[-1] if protocol == 3 else expected[0]
+    assert found == due, '%r instead of %r' % (found, due)
+
+
+def field(info, attribute, title):
+    return getattr(info, attribute) if protocol == 2 else info[title.encode()]
+
+
+def series():
+    ts = client.ts()
+    check(ts.create('raw', retention_msecs=60_000, labels={'room': 'hall', 'kind': 'heat'}), True)
+    check(ts.create('means'), True)
+    check(ts.createrule('raw', 'means', 'avg', 1000), True)
+    check(ts.add('raw', 1000, 20.5), 1000)
+    check(ts.madd([('raw', 1500, 21.5), ('raw', 2000, 0.25)]), [1500, 2000])
+    check(ts.incrby('other', 5, timestamp=1000, labels={'room': 'attic', 'kind': 'heat'}), 1000)
+    check(ts.decrby('other', 2, timestamp=2000), 2000)
+    check(ts.get('raw'), (2000, 0.25), [2000, 0.25])
+    check(ts.range('means', '-', '+'), [(1000, 21)], [[1000, 21]])
+    check(ts.get('means', latest=True), (2000, 0.25), [2000, 0.25])
+    latest = ts.revrange('raw', 0, 1999, aggregation_type='max', bucket_size_msec=1000)
+    check(latest, [(1000, 21.5)], [[1000, 21.5]])
+    check(sorted(ts.queryindex(['kind=heat'])), ['other', 'raw'], [b'other', b'raw'])
+    check(
+        ts.mget(['room=attic'], select_labels=['room']),
+        [{'other': [{'room': 'attic'}, 2000, 3]}],
+        {b'other': [{b'room': b'attic'}, [2000, 3]]},
+    )
+    check(
+        ts.mrevrange('-', '+', ['room=attic'], count=1),
+        [{'other': [{}, [(2000, 3)]]}],
+        {b'other': [{}, {b'aggregators': []}, [[2000, 3]]]},
+    )
+    groups = ts.mrange(2000, '+', ['kind=heat'], groupby='kind', reduce='sum')
+    group = groups[0]['kind=heat'] if protocol == 2 else groups[b'kind=heat']
+    check(group[-1], [(2000, 3.25)], [[2000, 3.25]])
+    check(ts.alter('raw', retention_msecs=0), True)
+    check(field(ts.info('raw'), 'total_samples', 'totalSamples'), 3)
+    check(field(ts.info('means'), 'source_key', 'sourceKey'), b'raw')
+    check(ts.deleterule('raw', 'means'), True)
+    check(ts.pipeline().add('raw', 3000, 1).delete('raw', 0, 1999).execute(), [3000, 2])
+
+
+def bloom():
+    bf = client.bf()
+    check(bf.create('bloom', 0.01, 1000), True)
+    check(bf.madd('bloom', 'a', 'b', 'a'), [1, 1, 0])
+    check(bf.mexists('bloom', 'a', 'z'), [1, 0])
+    check(field(bf.info('bloom'), 'insertedNum', 'Number of items inserted'), 2)
+
+
+def cuckoo():
+    cf = client.cf()
+    check(cf.create('cuckoo', 1000), True)
+    check([cf.add('cuckoo', 'a'), cf.addnx('cuckoo', 'a')], [1, 0])
+    check(cf.insert('cuckoo', ['a', 'b']), [1, 1])
+    check(cf.insertnx('cuckoo', ['b', 'c']), [0, 1])
+    check([cf.count('cuckoo', 'a'), cf.delete('cuckoo', 'b'), cf.exists('cuckoo', 'b')], [2, 1, 0])
+    check(field(cf.info('cuckoo'), 'deletedNum', 'Number of items deleted'), 1)
+    at, piece = cf.scandump('cuckoo', 0)
+    while at != 0:
+        cf.loadchunk('cuckoo copy', at, piece)
+        at, piece = cf.scandump('cuckoo', at)
+    check(cf.mexists('cuckoo copy', 'a', 'b', 'c'), [1, 0, 1])
+
+
+def count_min():
+    cms = client.cms()
+    check([cms.initbydim('counts', 2000, 7), cms.initbyprob('sums', 0.001, 0.01)], [True, True])
+    check(cms.incrby('counts', ['a', 'b'], [5, 3]), [5, 3])
+    check(cms.merge('sums', 1, ['counts'], weights=[2]), True)
+    check(cms.query('sums', 'a', 'b', 'z'), [10, 6, 0])
+    check(field(cms.info('sums'), 'count', 'count'), 16)
+
+
+def top_k():
+    topk = client.topk()
+    check(topk.reserve('top', 2, 1000, 5, 0.9), True)
+    check(topk.add('top', 'a', 'b', 'b'), [None, None, None])
+    check(topk.incrby('top', ['c'], [7]), ['a'], [b'a'])
+    check(topk.query('top', 'a', 'c'), [0, 1])
+    check(topk.list('top', withcount=True), ['c', 7, 'b', 2], [b'c', 7, b'b', 2])
+    check(float(field(topk.info('top'), 'decay', 'decay')), 0.9)
+
+
+def t_digest():
+    digest = client.tdigest()
+    check(digest.create('times'), True)
+    digest.add('times', [4, 1.5, 3, 2])
+    digest.merge('all times', 1, 'times', compression=200)
+    check([digest.min('all times'), digest.max('all times')], [1.5, 4])
+    check(digest.quantile('all times', 0, 0.5), [1.5, 3])
+    check(digest.cdf('all times', 2.5), [0.5])
+    check([digest.rank('all times', 0, 3), digest.revrank('all times', 3)], [[-1, 2], [1]])
+    check([digest.byrank('all times', 1), digest.byrevrank('all times', 1)], [[2], [3]])
+    check(digest.trimmed_mean('all times', 0.25, 0.75), 2.5)
+    digest.reset('all times')
+    check(field(digest.info('all times'), 'compression', 'Compression'), 200)
+
+
+for use in series, bloom, cuckoo, count_min, top_k, t_digest:
+    use()
+    print(use.__name__)

@@ -1,0 +1,10 @@
+/** Recorded answers that RingKV does not give, on purpose. */
+export interface KnownDifference {
+  readonly file: string;
+  readonly lines: readonly number[];
+  readonly reason: string;
+  /** A node alone answers as Redis does. */
+  readonly only?: 'clusters';
+}
+
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [];
