@@ -76,7 +76,7 @@ async function importFile({ port }: RingNode, path: string): Promise<void> {
 
 async function missesOf(node: RingNode, client: RespConnection, set: DataSet<Head, Answer>): Promise<Miss[]> {
   const listener = set.events && (await Listener.on(node));
-  const saved = new Map<string, Value>();
+  const saved = new Map<string, Word>();
   const misses: Miss[] = [];
   for (const answer of set.answers) {
     const { command, line, compare, events = [] } = answer;
@@ -86,10 +86,11 @@ async function missesOf(node: RingNode, client: RespConnection, set: DataSet<Hea
     };
     if (answer.wait !== undefined) await pause(answer.wait);
     const words = command.map((word) =>
-      typeof word === 'object' && 'saved' in word ? (saved.get(word.saved) as Word) : word,
+      typeof word === 'object' && 'saved' in word ? saved.get(word.saved)! : word,
     );
-    const reply = valueIn(await client.command(...words.map(bytesOf)));
-    if (answer.save !== undefined) saved.set(answer.save, reply);
+    const bytes = await client.command(...words.map(bytesOf));
+    const reply = valueIn(bytes);
+    if (answer.save !== undefined) saved.set(answer.save, bytes.startsWith('$') ? (reply as Word) ?? '' : '');
     if (listener && answer === set.answers.at(-1)) await pause(SURPLUS_WAIT_MS);
     const heard = (await listener?.take(events.length)) ?? [];
     const want = wanted(answer, compare);
