@@ -90,7 +90,8 @@ async function missesOf(node: RingNode, client: RespConnection, set: DataSet<Hea
     );
     const bytes = await client.command(...words.map(bytesOf));
     const reply = valueIn(bytes);
-    if (answer.save !== undefined) saved.set(answer.save, bytes.startsWith('$') ? (reply as Word) ?? '' : '');
+    if (answer.save !== undefined)
+      saved.set(answer.save, bytes.startsWith('$') ? ((reply as Word) ?? '') : '');
     if (listener && answer === set.answers.at(-1)) await pause(SURPLUS_WAIT_MS);
     const heard = (await listener?.take(events.length)) ?? [];
     const want = wanted(answer, compare);

@@ -22,7 +22,7 @@ export function readDigest(data: ModuleData): string {
   )
     throw new Damage('its t-digest has an invalid compression or number of centroids');
   const empty = blank(compression);
-  const [means, weights] = data.list(() => data.list(() => data.double(), merged), 2);
+  const [means, weights] = [merged, merged].map((count) => data.list(() => data.double(), count));
   // Redis saves a lone value only as the minimum and the maximum.
   const centroids = isLone ? pointsOf(Float64Array.of(min)) : centroidsOf(means, weights, mergedWeight);
   if (centroids.means.length === 0) return payloadOf(empty);

@@ -108,6 +108,10 @@ it('a compression beyond the limit, and a weight beyond 63 bits, are refused', (
 describe('a dump', () => {
   const parts = (): Part[] => partsOf(tDigest, digestOf(100, [2, 1]));
 
+  it('of an empty digest loads', () => {
+    expect(payloadOfParts(tDigest, partsOf(tDigest, digestOf(50, [])))).toBe(digestOf(50, []));
+  });
+
   it('never has more centroids than Redis has places', () => {
     let payload = digestOf(1, []);
     for (let value = 0; value < 40; value++) {
