@@ -7,6 +7,7 @@ export default {
     '**/{main,launch,*worker}.ts',
     'server/{child-node,start-node}.ts',
     'server/bundle/build.ts',
+    'server/types/*/sample.test-support.ts',
     'server/services/scripts/lua/build-binary.ts',
     'storage/engine/copy-binaries.ts',
     'compat-tests/harness/{screenshot,tiny-pages}.ts',

@@ -14,13 +14,17 @@ afterAll(() => cluster?.stop());
 
 it('MODULE LIST, HELLO and INFO name the same modules, and COMMAND their commands', async () => {
   const modules = (await ask('MODULE LIST')) as string[][];
-  expect(modules.map(([, name]) => name)).toEqual(['ReJSON', 'search', 'bf']);
+  expect(modules.map(([, name]) => name)).toEqual(['ReJSON', 'search', 'bf', 'timeseries']);
   expect(((await ask('HELLO')) as unknown[]).at(-1)).toEqual(modules);
   expect((await send('INFO')).match(/^module:name=\w+,ver=\d+/gm)).toEqual(
     modules.map(([, name, , version]) => `module:name=${name},ver=${version}`),
   );
-  expect(await ask('COMMAND LIST FILTERBY MODULE bf')).toEqual(
-    await ask('COMMAND LIST FILTERBY PATTERN bf.*'),
+  expect(await ask('COMMAND LIST FILTERBY MODULE ReJSON')).toEqual(
+    await ask('COMMAND LIST FILTERBY PATTERN json.*'),
+  );
+  const ofBloom = (await ask('COMMAND LIST FILTERBY MODULE bf')) as string[];
+  expect(new Set(ofBloom.map((name) => name.split('.')[0]))).toEqual(
+    new Set(['bf', 'cf', 'cms', 'topk', 'tdigest']),
   );
   expect(String(await ask('COMMAND DOCS json.get'))).toMatch(/,group,module,.*,module,ReJSON/);
 });
@@ -31,6 +35,7 @@ it('a sharded server does not offer search', async () => {
   expect((await sharded.nodes[0].command('INFO', 'modules')).match(/(?<=name=)\w+/g)).toEqual([
     'ReJSON',
     'bf',
+    'timeseries',
   ]);
 });
 
@@ -63,7 +68,8 @@ it.each([
   ['redisearch.so MAXSEARCHRESULTS 10', false],
   ['./redisbloom.so', false],
   ['/lib/libvalkey_bloom.so', false],
-  ['/search/redistimeseries.so PASSWORD secret', true],
+  ['redistimeseries.so', false],
+  ['/search/redisgraph.so PASSWORD secret', true],
 ])('loadmodule %s is accepted; a warning names it: %s', (loadmodule, isNamed) => {
   const notes = Settings.load({ flags: { loadmodule }, env: {} }).notes.join('\n');
   expect(notes.includes(loadmodule.split(' ')[0])).toBe(isNamed);

@@ -162,7 +162,7 @@ describe('the command line', () => {
   it('names the key of a module', async () => {
     const path = join(folder.path, 'module.rdb');
     writeFileSync(path, rdbFile(10, rdbKey(0, 'a', string('1')), moduleKey('doc')));
-    await expect(load(path)).rejects.toThrow(/^"doc" in database 0: .*TSDB-TYPE/);
+    await expect(load(path)).rejects.toThrow(/^"doc" in database 0: .*graphdata/);
     expect(await ours.command('DBSIZE')).toBe(':0\r\n');
   });
 
@@ -177,9 +177,9 @@ describe('the command line', () => {
   });
 
   it('names an unknown command and an unfinished transaction, and replays an AOF only on an empty target', async () => {
-    const aof = aofOf(commands('INCR a\nTS.ADD doc 1 1\nMULTI\nINCR a'));
+    const aof = aofOf(commands('INCR a\nGRAPH.DELETE doc\nMULTI\nINCR a'));
     const { said } = await ran(`ringkv import ${aof} --port ${port}`);
-    expect(said).toMatch(/^cannot load TS.ADD "doc" at offset 21: RingKV does not have this command$/m);
+    expect(said).toMatch(/^cannot load GRAPH.DELETE "doc" at offset 21: RingKV does not have this command$/m);
     expect(said).toMatch(/^cannot load the last write: .* the transaction there has no EXEC$/m);
     await ours.command('SET', 'a', '10');
     expect(await ran(`ringkv import ${aof} --partial --port ${port}`)).toEqual({

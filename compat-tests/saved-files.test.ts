@@ -147,11 +147,11 @@ describe('an RDB file', () => {
     );
     const path = join(folderWith({ 'a.rdb': bytes }), 'a.rdb');
     expect(execFileSync('redis-check-rdb', [path]).toString()).toMatch(
-      /MODULE AUX for: TSDB-TYPE.*RDB looks OK/s,
+      /MODULE AUX for: graphdata.*RDB looks OK/s,
     );
     expect((await itemsOf(path)).slice(1)).toMatchObject([
-      { kind: 'unsupported', key: undefined, type: 'TSDB-TYPE', offset: 9 },
-      { kind: 'unsupported', key: 'json', type: 'TSDB-TYPE' },
+      { kind: 'unsupported', key: undefined, type: 'graphdata', offset: 9 },
+      { kind: 'unsupported', key: 'json', type: 'graphdata' },
       { kind: 'key', key: 'a', expireAt: 0 },
       { kind: 'aux', name: 'lua', value: 'return 1' },
     ]);
@@ -354,7 +354,7 @@ it.each<[Buffer | string, RegExp]>([
   ],
   [
     rdbFile(8, made.moduleKey('a').replace('\x07', '\x06')),
-    /only its module, TSDB-TYPE, can read, in the key "a"/,
+    /only its module, graphdata, can read, in the key "a"/,
   ],
   [gzipSync(GOOD).subarray(0, -3), /is cut off: gzip says "unexpected end of file"/],
   [gzipSync(GOOD).fill(0, 30, 34), /is damaged/],

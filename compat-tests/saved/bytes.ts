@@ -18,8 +18,8 @@ export function rdbFile(version: number, ...parts: readonly string[]): Buffer {
   return version < 5 ? body : Buffer.concat([body, crc64(body)]);
 }
 
-/** The id of RedisTimeSeries's type, `TSDB-TYPE`. */
-const MODULE_ID = `\x81${Buffer.from('4d20c1f9360f1003', 'hex').latin1Slice()}`;
+/** The id of RedisGraph's type, `graphdata`. */
+const MODULE_ID = `\x81${Buffer.from('82b6a985d6ad6803', 'hex').latin1Slice()}`;
 /** One thing of each kind that a module can save, and the end. */
 const MODULE_DATA = `\x01\x05\x02${length(300)}\x03four\x04eight...\x05${string('{"a":1}')}\x00`;
 

@@ -21,6 +21,7 @@ import { hotKeyCommands } from './ringkv/hot-keys.js';
 import { importCommand } from './ringkv/import.js';
 import { indexesCommand } from './ringkv/indexes.js';
 import { nodeCommands } from './ringkv/nodes.js';
+import { patchCommand } from './ringkv/patch.js';
 import { putCommands } from './ringkv/put.js';
 import { repairCommands } from './ringkv/repair.js';
 import { ringCommands } from './ringkv/ring.js';
@@ -75,6 +76,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...hotKeyCommands,
     followCommand,
     stageCommand,
+    patchCommand,
   ];
   return new CommandTable(specs, renamesOnWire(renames));
 }

@@ -17,6 +17,9 @@ import type { StreamFacts } from './stream-state.js';
 
 /** The encoder can pause after so many small changes. */
 const CHANGES_AT_ONCE = 32;
+/** The encoder remembers `hasSameBytes` for keys of this many bytes in all, and then begins again. */
+const MOST_NAME_BYTES = 4 << 20;
+const NAME_OVERHEAD = 64;
 
 export interface RecordChange {
   readonly db: number;
@@ -56,6 +59,8 @@ export class ChangeGroup {
   followsMiss = false;
   /** True if it ends a transaction that may have another leader's writes, whose times are unknown. */
   endsCatchUp = false;
+  /** True for the group without changes at which a snapshot is taken. */
+  isSnapshot = false;
   /** Set for a group without changes. Gets the stream's offset here, or undefined if it is of no use. */
   onOffset: ((offset: number | undefined) => void) | undefined;
 
@@ -88,10 +93,12 @@ export class GroupEncoder implements CommandSink {
   private selected = -1;
   private db = 0;
   private name = '';
+  private readonly withSameBytes = new Set<string>();
+  private nameBytes = 0;
 
   /** `grew` gets the length of each command. */
   constructor(
-    private readonly server: Pick<ServerContext, 'policies' | 'writers'>,
+    private readonly server: Pick<ServerContext, 'policies' | 'settings' | 'writers'>,
     private readonly grew: (bytes: number) => void,
     private readonly isOfShard = false,
   ) {}
@@ -100,6 +107,7 @@ export class GroupEncoder implements CommandSink {
     this.group = group;
     // A new replica may begin here.
     if (group.onOffset !== undefined) this.selected = -1;
+    if (group.isSnapshot) this.forgetSameBytes();
     let count = 0;
     for (const change of group.changes) {
       this.db = change.db;
@@ -125,7 +133,30 @@ export class GroupEncoder implements CommandSink {
     this.group.needs.set(feature, this.name);
   }
 
+  isDeclared(feature: Feature): boolean {
+    return this.server.settings.values.replicaFeatures.split(' ').includes(feature);
+  }
+
+  get hasSameBytes(): boolean {
+    return this.withSameBytes.has(`${this.db} ${this.name}`);
+  }
+
+  set hasSameBytes(has: boolean) {
+    if (has === this.hasSameBytes) return;
+    if (has && this.nameBytes > MOST_NAME_BYTES) this.forgetSameBytes();
+    const name = `${this.db} ${this.name}`;
+    if (has) this.withSameBytes.add(name);
+    else this.withSameBytes.delete(name);
+    this.nameBytes += (has ? 1 : -1) * (NAME_OVERHEAD + name.length);
+  }
+
+  private forgetSameBytes(): void {
+    this.withSameBytes.clear();
+    this.nameBytes = 0;
+  }
+
   private writeCommand({ argv, marks }: PlainCommand): void {
+    if (argv[0] === 'SWAPDB') this.forgetSameBytes();
     const isSearch = argv[0].startsWith('FT.');
     this.name = isSearch ? argv[1] : '';
     if (isSearch) this.needs('search');

@@ -28,7 +28,7 @@ export function featuresOf(
   // Servers name their port, so this is a tool that only saves or prints the bytes. The other features
   // need a newer file format, which the operator must choose.
   if (isSync && !options?.port)
-    words.push(...dataTypes().map(({ feature }) => feature), 'search', 'databases');
+    words.push(...dataTypes().map(({ feature }) => feature), 'patches', 'search', 'databases');
   // Only Redis 8 has this capability.
   if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
   return Object.keys(allFeatures()).filter((one) => capabilities.has('ringkv') || words.includes(one));
@@ -50,8 +50,10 @@ export class MissingFeature extends FeedFailure {
     readonly key: string,
   ) {
     const shown = key === '' ? '' : ` (${JSON.stringify(key.slice(0, SHOWN_NAME_BYTES))})`;
-    super(
-      `ERR the replica may be unable to hold ${allFeatures()[feature]}${shown}: if it can, add ${feature} to RingKV's setting replica-features`,
-    );
+    const advice =
+      feature === 'patches'
+        ? "give RingKV's setting replica-features the same value on all nodes"
+        : `if it can, add ${feature} to RingKV's setting replica-features`;
+    super(`ERR the replica may be unable to hold ${allFeatures()[feature]}${shown}: ${advice}`);
   }
 }

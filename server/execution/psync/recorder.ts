@@ -127,7 +127,7 @@ export class Recorder implements Tap {
         const [{ definitions, databases, marks }, now] = [this, clock.now()];
         open = () => ({ ...definitions, snapshot: snapshots.openOwn(now, marks, databases, this.slots) });
         this.close();
-        this.output.take(Object.assign(new ChangeGroup(now), { onOffset }));
+        this.output.take(Object.assign(new ChangeGroup(now), { onOffset, isSnapshot: true }));
         // Redis skips the indexes in our snapshots.
         for (const argv of indexChanges([], definitions.indexes)) this.addCommand(argv);
       };

@@ -21,10 +21,9 @@ export interface RuleContext {
 export const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
 /**
- * Matches the ACL categories of the modules bundled with Redis 8 and Valkey, and dotted module commands such
- * as `json.get`.
+ * Matches RedisGraph's ACL category, and the dotted commands of any module, such as `graph.query`.
  */
-const OF_MODULES = /^(@(timeseries|cuckoo|cms|topk|tdigest|graph)|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
+const OF_MODULES = /^(@graph|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
 /** The commands that only Valkey has. */
 const OF_VALKEY =
   /^(clusterscan|commandlog(\|\w+)?|client\|(capa|import-source)|script\|show|cluster\|((cancel|get)slotmigrations|flushslot|migrateslots))$/;

@@ -1,11 +1,31 @@
+// The values of data types. A type may give its own commands for a change. Otherwise the value is sent whole.
+//
+// A long value of such a type goes to RingKV as patches of its stored bytes. A copy that has passed through
+// the type's codec may have other bytes, so the first change after a snapshot sends them all.
+
 import type { Kind } from '../../../storage/values/index.js';
-import { type KeyCommands, type Payload, type Steps, typeOfKind } from '../data-types/index.js';
+import {
+  type DataType,
+  isPatchable,
+  type KeyCommands,
+  type Payload,
+  type Steps,
+  typeOfKind,
+} from '../data-types/index.js';
 import { stringDumpParts } from '../rdb/index.js';
+import { bytePatches } from './patches.js';
+
+/** A shorter value is not worth patches, and its RESTORE keeps a continuous backup readable for Redis. */
+const PATCHED_ABOVE_BYTES = 16 * 1024;
+/** The work between two pauses of `bytePatches` counts as copying this many bytes. */
+const COMPARED_BYTES = 16 * 1024;
 
 export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Steps {
-  const { feature, changes } = typeOfKind(kind);
-  out.sink.needs(feature);
-  if (changes?.write !== undefined) return yield* changes.write(out, payload);
+  const type = typeOfKind(kind);
+  out.sink.needs(type.feature);
+  out.sink.hasSameBytes = isPatched(out, type, payload);
+  if (out.sink.hasSameBytes) return yield* patch(out, type, '', payload);
+  if (type.changes?.write !== undefined) return yield* type.changes.write(out, payload);
   let dump = '';
   for (const part of stringDumpParts(payload, kind, { key: out.key, isWholeFile: true })) {
     if (typeof part === 'number') continue;
@@ -17,10 +37,27 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
 
 /** Returns false if the value must be written anew. */
 export function* editKind(out: KeyCommands, kind: Kind, before: Payload, after: Payload): Steps<boolean> {
-  const { feature, changes } = typeOfKind(kind);
-  out.sink.needs(feature);
-  if (areSame(before, after)) return true;
-  return changes !== undefined && (yield* changes.edit(out, before, after));
+  const type = typeOfKind(kind);
+  out.sink.needs(type.feature);
+  if (type.kind.form === 'bytes' && areSame(before, after)) return true;
+  if (type.changes !== undefined) return yield* type.changes.edit(out, before, after);
+  if (!out.sink.hasSameBytes || !isPatched(out, type, after) || after.length < before.length) return false;
+  yield* patch(out, type, before, after);
+  return true;
+}
+
+/** A Redis gets a type only if `replica-features` names it. Otherwise all readers are RingKV's own. */
+function isPatched({ sink }: KeyCommands, type: DataType, { length }: Payload): boolean {
+  const isLong = type.kind.form === 'bytes' && length > PATCHED_ABOVE_BYTES;
+  return isLong && type.changes === undefined && isPatchable(type) && !sink.isDeclared(type.feature);
+}
+
+function* patch(out: KeyCommands, { kind }: DataType, before: Payload, after: Payload): Steps {
+  out.sink.needs('patches');
+  for (const argv of bytePatches(out.key, kind, before, after)) {
+    if (argv !== undefined) out.command(argv);
+    if (out.shouldPause(COMPARED_BYTES)) yield;
+  }
 }
 
 /** Whether two long values have the same chunks, as after a change of the expiry. */

@@ -18,6 +18,7 @@ export {
   commandsOf,
   dataTypes,
   defineDataTypes,
+  isPatchable,
   typeNamedAs,
   typeOfCommand,
   typeOfGroup,

@@ -5,6 +5,10 @@ export interface CommandSink {
   command(argv: readonly string[]): void;
   /** Called before a command that Redis 7.0 cannot take. */
   needs(feature: Feature): void;
+  /** Whether this node's `replica-features` names the feature. */
+  isDeclared(feature: Feature): boolean;
+  /** Whether every reader has the very bytes that are stored for the present key. The sink may forget it. */
+  hasSameBytes: boolean;
 }
 
 /** Work that yields every few milliseconds. */

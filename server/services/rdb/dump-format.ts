@@ -129,7 +129,7 @@ export function otherDump(dump: string): string | undefined {
 /** The decoded value of a dump: a string, perhaps with a kind, or a collection. */
 export type Dumped = DumpedText | DumpedCollection;
 
-interface DumpedText {
+export interface DumpedText {
   readonly payload: string;
   readonly kind?: Kind;
 }

@@ -8,6 +8,7 @@ export {
   canDump,
   collectionDumpParts,
   type Dumped,
+  type DumpedText,
   decodeDump,
   encodeCollectionDump,
   encodeDump,
@@ -31,4 +32,11 @@ export { STREAM_TYPES } from './stream-decoder.js';
 export { VERSION_WITH_STREAMS } from './stream-encoder.js';
 export { packedString } from './string.js';
 export { UnexpiredFields } from './unexpired-fields.js';
-export { dumpOf, fieldExpiryCommands, loadCommands, streamParts, TYPE_COMMANDS } from './value-commands.js';
+export {
+  dumpOf,
+  fieldExpiryCommands,
+  isLongKind,
+  loadCommands,
+  streamParts,
+  TYPE_COMMANDS,
+} from './value-commands.js';

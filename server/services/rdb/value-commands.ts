@@ -9,7 +9,6 @@ import {
   FIRST_ID,
   HASH,
   idIn,
-  type Kind,
   LIST,
   SET,
   SORTED_SET,
@@ -18,6 +17,7 @@ import {
 import { typeOfKind } from '../data-types/index.js';
 import { entryTexts, idText } from '../streams/index.js';
 import type { Elements } from '../table/index.js';
+import type { DumpedText } from './dump-format.js';
 import { framed } from './frame.js';
 import { packed } from './output.js';
 import type { DumpedCollection } from './reader.js';
@@ -50,13 +50,16 @@ export const TYPE_COMMANDS: Readonly<Record<CollectionType, TypeCommands>> = {
 /** A longer value is loaded in pieces, because one RESTORE would need too much memory. */
 const WHOLE_KIND_BYTES = 512 * 1024;
 
+export function isLongKind(value: DumpedText): value is Required<DumpedText> {
+  return value.kind !== undefined && value.payload.length > WHOLE_KIND_BYTES;
+}
+
 /** For a long string with a kind, returns the batches of Redis commands that load it, if its type has any. */
 export function loadCommands(
   key: string,
-  { kind, payload }: { readonly kind?: Kind; readonly payload: string },
+  value: DumpedText,
 ): Iterable<readonly (readonly string[])[]> | undefined {
-  if (kind === undefined || payload.length <= WHOLE_KIND_BYTES) return undefined;
-  return typeOfKind(kind).loadCommands?.(key, payload);
+  return isLongKind(value) ? typeOfKind(value.kind).loadCommands?.(key, value.payload) : undefined;
 }
 
 /** The commands that give fields of a hash their expiries. */

@@ -8,7 +8,7 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
   [
     'module|load module|loadex module|unload',
-    'JSON, search and Bloom filters are built in, and no other module can be loaded',
+    'the modules of Redis 8 are built in, apart from vector sets, and no other can be loaded',
   ],
   [
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',

@@ -6,7 +6,7 @@ import type { GivenSetting } from './settings-file.js';
 import type { SettingValues } from './table.js';
 
 /** Matches the files of the modules, of Redis and of Valkey, whose commands RingKV has. */
-const BUILT_IN_MODULE = /(^|\/)(lib)?(re|redis?|valkey)?[-_]?(json|search|bloom)\b[^/]*$/i;
+const BUILT_IN_MODULE = /(^|\/)(lib)?(re|redis?|valkey)?[-_]?(json|search|bloom|timeseries)\b[^/]*$/i;
 
 /**
  * Stores the values of Redis settings that have no effect in RingKV, because tools expect to read back what
@@ -50,7 +50,7 @@ export class IdleValues {
       const path = name === 'loadmodule' ? value.split(' ')[0] : undefined;
       if (path !== undefined && !BUILT_IN_MODULE.test(path))
         notes.push(
-          `the module ${path} in ${source} is not loaded, so its commands are missing: RingKV has only JSON, search and Bloom filters`,
+          `the module ${path} in ${source} is not loaded, so its commands are missing: RingKV has only those of RedisJSON, RediSearch, RedisBloom and RedisTimeSeries`,
         );
       const setting = IDLE_SETTINGS.get(name);
       const addsUp = name === 'save' && value !== '';

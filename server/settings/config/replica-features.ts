@@ -2,10 +2,11 @@
 export const USUAL_DATABASES = 16;
 
 /**
- * The data that not every replica can hold, by its word in the setting `replica-features`. Each data type adds
- * a word.
+ * The data that not every replica can hold, by its word in the setting `replica-features`. Each data type
+ * adds a word.
  */
 export const REPLICA_FEATURES = {
+  patches: 'a change by KV.PATCH',
   search: 'a search index',
   'field-expiries': 'a hash with field expiries',
   'new-streams': 'a stream that needs Redis 8.8',

@@ -1,11 +1,14 @@
 import { LIST, pageOrder, STREAM } from '../../../storage/values/index.js';
+import { creatingPatches } from '../../services/change-commands/index.js';
+import { type DataType, isPatchable, typeOfKind } from '../../services/data-types/index.js';
 import {
   type Dumped,
   type DumpedCollection,
+  type DumpedText,
   dumpOf,
   encodeDump,
   fieldExpiryCommands,
-  loadCommands,
+  isLongKind,
   streamParts,
   TYPE_COMMANDS,
 } from '../../services/rdb/index.js';
@@ -22,6 +25,8 @@ const PIECE_BYTES = 256 * 1024;
  * Most stream entries in one piece. It is lower than for other types because each entry needs its own XADD.
  */
 const PIECE_ENTRIES = 200;
+/** So many commands of `creatingPatches` have about `PIECE_BYTES`. */
+const PIECE_PATCHES = 4;
 
 /** A key to write to the target, with its value (or one `part` of it) and the expiries to set. */
 export interface WholeKey {
@@ -51,7 +56,7 @@ export interface Part {
 type Elements = DumpedCollection['elements'];
 
 export function isInPieces(value: Dumped, part?: Part): boolean {
-  if ('payload' in value) return loadCommands('', value) !== undefined;
+  if ('payload' in value) return batchesOf('', value) !== undefined;
   const { elements } = value;
   return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
@@ -97,8 +102,25 @@ export interface Installment {
  */
 export function* inPieces(key: string, value: Dumped, expireAt: number, part?: Part): Generator<Installment> {
   if ('elements' in value) yield* collectionPieces(key, value, part);
-  else for (const commands of loadCommands(key, value)!) yield { commands };
+  else for (const commands of batchesOf(key, value)!) yield { commands };
   if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+}
+
+/** Returns the batches that write a long string with a kind, or undefined if one command does. */
+function batchesOf(key: string, value: DumpedText): Iterable<readonly Argv[]> | undefined {
+  if (!isLongKind(value)) return undefined;
+  const type = typeOfKind(value.kind);
+  return isPatchable(type) ? patchBatches(key, type, value.payload) : type.loadCommands?.(key, value.payload);
+}
+
+function* patchBatches(key: string, { kind }: DataType, payload: string): Generator<readonly Argv[]> {
+  let batch: Argv[] = [['DEL', key]];
+  for (const argv of creatingPatches(key, kind, payload)) {
+    if (argv === undefined || batch.push(argv) < PIECE_PATCHES) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
 }
 
 function* collectionPieces(key: string, value: DumpedCollection, part?: Part): Generator<Installment> {

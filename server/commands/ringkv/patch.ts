@@ -1,0 +1,62 @@
+import { NamedElements, type RangeWrite } from '../../../storage/values/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { CommandError, Errors } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { type DataType, isPatchable, typeNamedAs } from '../../services/data-types/index.js';
+import { ONE_KEY, textIn } from '../../services/table/index.js';
+
+/** No type has a longer payload. */
+const MOST_BYTES = 512 << 20;
+
+function patch(call: ServerCall): void {
+  const { argv, reply } = call;
+  const type = typeNamedAs(argv[2]);
+  if (type === undefined || !isPatchable(type)) return reply.error('ERR KV.PATCH does not take this type');
+  if (argv.length % 2 === 0) return reply.error(Errors.syntax);
+  if (type.kind.form === 'bytes') patchBytes(call, type);
+  else patchElements(call, type);
+  reply.ok();
+}
+
+function patchBytes(call: ServerCall, { kind }: DataType): void {
+  const { argv } = call;
+  const [before, length] = [argv[3], argv[4]].map((text) => numberUpTo(MOST_BYTES, text));
+  const patches: RangeWrite[] = [];
+  for (let i = 5; i < argv.length; i += 2)
+    patches.push([numberUpTo(length - argv[i + 1].length, argv[i]), argv[i + 1]]);
+  if (textIn(call.readKind(argv[1], kind.number)).length !== before || length < Math.max(1, before))
+    throw new CommandError('ERR the key does not hold the value that this patch is for');
+  call.patchKind(argv[1], kind.number, patches, length);
+}
+
+function numberUpTo(most: number, text: string): number {
+  const number = parseInteger(text);
+  if (number === undefined || number < 0 || number > most) throw new CommandError(Errors.notInteger);
+  return number;
+}
+
+function patchElements(call: ServerCall, { kind }: DataType): void {
+  const { argv } = call;
+  const elements = call.readElements(argv[1], kind.number) ?? new NamedElements();
+  for (let i = 3; i < argv.length; i += 2) elements.set(argv[i], argv[i + 1]);
+  call.writeElements(argv[1], kind.number, elements);
+}
+
+/** `server/services/change-commands/patches.ts` makes these commands. */
+export const patchCommand: ServerCommandSpec = {
+  name: 'kv.patch',
+  arity: -5,
+  flags: ['write', 'denyoom', 'admin', 'noscript'],
+  keys: ONE_KEY,
+  serial: true,
+  isOfDataType: true,
+  notifies: true,
+  since: '0.34.0',
+  group: 'ringkv',
+  summary: 'Used by imports and restores to write a part of a stored sketch or time series',
+  note: 'It cannot check that the parts make a valid value, so it is not for applications',
+  complexity: 'O(N) for arguments of N bytes',
+  syntax:
+    'KV.PATCH key type <old-length length [offset bytes [offset bytes ...]] | name payload [name payload ...]>',
+  run: patch,
+};
