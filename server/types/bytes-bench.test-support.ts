@@ -40,7 +40,15 @@ export class BytesBench {
   /** Returns the commands that bring a replica from `before` to the key's value, or undefined if none do. */
   editFrom(key: string, before: Payload): (readonly string[])[] | undefined {
     const commands: (readonly string[])[] = [];
-    const out = new KeyCommands({ command: (argv) => commands.push(argv), needs: () => {} }, key);
+    const out = new KeyCommands(
+      {
+        command: (argv) => commands.push(argv),
+        needs: () => {},
+        isDeclared: () => true,
+        hasSameBytes: false,
+      },
+      key,
+    );
     const steps = this.type.changes!.edit(out, before, this.keys.get(key)!);
     for (let step = steps.next(); ; step = steps.next())
       if (step.done) return step.value ? commands : undefined;

@@ -60,7 +60,15 @@ it('a replica ends with the same filter, however many commands one change stands
         else {
           rewrites++;
           replica.keys.clear();
-          const out = new KeyCommands({ command: (argv) => commands.push(argv), needs: () => {} }, 'f');
+          const out = new KeyCommands(
+            {
+              command: (argv) => commands.push(argv),
+              needs: () => {},
+              isDeclared: () => true,
+              hasSameBytes: false,
+            },
+            'f',
+          );
           Array.from(createFilter(out, source.keys.get('f')!));
         }
         for (const argv of commands) expect(replica.run(argv)).toMatch(/^(\+OK|:1)$/);
