@@ -12,7 +12,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
   services: `table/ data-types/ streams/ ../types/json/documents/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ search/aggregate/ search/indexes/ search/catalog/ call/ info/ notifications/ migration/`,
+    sharding/ search/aggregate/ search/indexes/ search/catalog/ queries/ call/ info/ notifications/ migration/`,
   types: '',
   commands: '',
   execution: 'node/ exec/ backup/ psync/',
@@ -32,7 +32,7 @@ export const COMPONENTS: readonly string[] = [
   ),
   ...under(
     'cluster',
-    `environment.ts long-work.ts memory-ledger.ts ring/ rpc/ settings.ts node-part.ts
+    `environment.ts lines.ts long-work.ts memory-ledger.ts ring/ rpc/ settings.ts node-part.ts
      membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ flush/ table-copy/ turn.ts blocking/ node/ transport/`,
   ),

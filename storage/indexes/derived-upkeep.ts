@@ -193,7 +193,8 @@ export class DerivedUpkeep {
   private collect(pass: Pass, done: Done): void {
     const { store } = this;
     this.read({ from: pass.from, to: allDerived().to, keysOnly: true }, done, (rows, next) => {
-      const live = new Set([...store.derived.sets.values()].map(({ prefix }) => prefix));
+      const { sets, lent } = store.derived;
+      const live = new Set([...lent, ...Array.from(sets.values(), ({ prefix }) => prefix)]);
       let prefix = '';
       for (const { key } of rows) {
         prefix = key.latin1Slice(0, DERIVED_PREFIX_BYTES);

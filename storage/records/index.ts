@@ -24,7 +24,10 @@ export {
   UNLISTED,
   UNSURE,
 } from './derived/derived-set.js';
-export { SetView, type ViewedRecords } from './derived/set-view.js';
+export { hasKind, type TermChanges, termRow } from './derived/kind-indexes.js';
+export { OldRecords } from './derived/old-records.js';
+export type { ViewedRecords } from './derived/set-view.js';
+export { Spool, SpoolMemory } from './derived/spool.js';
 export {
   allDerived,
   allElements,
@@ -74,4 +77,4 @@ export type { RecordObserver, StoreTap } from './store-listener.js';
 export { useTinyChunks, useTinyPages } from './tiny-pages.js';
 export { flushedBy } from './uncached.js';
 export { visitRecords } from './visit-records.js';
-export { whenLogged } from './when-logged.js';
+export { whenCommitted, whenLogged } from './when-logged.js';

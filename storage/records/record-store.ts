@@ -298,7 +298,7 @@ export class RecordStore implements CommitHost {
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     countWork();
     this.commits.beforePut(entry);
-    if (this.derived.sets.size > 0) this.derived.beforePut(entry, record);
+    this.derived.beforePut(entry, record);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.names.changed(entry, before, record);
     this.cache.replace(entry, record);

@@ -22,3 +22,10 @@ export function whenLogged(store: RecordStore, entries: readonly RecordEntry[], 
       if (--left === 0) run(failure);
     });
 }
+
+/** Calls `run` once the commit `seq` has ended, possibly synchronously. It starts that commit if need be. */
+export function whenCommitted(store: RecordStore, seq: number, run: () => void): void {
+  if (seq <= store.committedSeq) return run();
+  if (seq === store.currentSeq) store.commit();
+  store.whenOver(seq, () => run());
+}

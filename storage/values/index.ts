@@ -176,7 +176,7 @@ export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
-export { defineKind, hasElements, type Kind, kindOf, SMALL_CHUNKS } from './kinds.js';
+export { defineKind, hasElements, type Kind, type KindIndex, kindOf, SMALL_CHUNKS } from './kinds.js';
 export { type ElementChange, NamedElements } from './named-elements.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';

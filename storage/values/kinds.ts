@@ -15,6 +15,13 @@ export interface ChunkSizes {
 /** For values in which one write changes a few scattered bytes. */
 export const SMALL_CHUNKS: ChunkSizes = { bytes: 256, above: 4096 };
 
+/** Finds the values of a kind of named elements by their *terms*. Stored rows rest on it: frozen. */
+export interface KindIndex {
+  /** The name of the element that the terms are made of. Each write compares it, so it should be short. */
+  readonly element: string;
+  termsOf(payload: string): readonly string[];
+}
+
 /** What the store and the cluster need to know of a kind. */
 export interface KindSpec {
   /** The version type. It is stored on disk: frozen. */
@@ -29,6 +36,8 @@ export interface KindSpec {
   readonly clusterLevel: number;
   /** The lowest format of a data folder that may hold this kind. */
   readonly folderFormat: number;
+  /** The index for the commands of `queryCommand`. A kind must have it from its first release on. */
+  readonly index?: KindIndex;
   /** Merges concurrent versions (`UnitingKind`). Without it the newest one wins whole. */
   readonly unite?: unknown;
 }

@@ -1,6 +1,7 @@
 import type { StorageEngine } from '../../engine/index.js';
 import { expiriesOf, fnv1a, type KeyRecord, type WriterTable } from '../../values/index.js';
 import type { DerivedRows } from '../derived/derived-rows.js';
+import { isIndexed } from '../derived/kind-indexes.js';
 import type { GroupCommit } from '../group-commit.js';
 import { type DataKey, DataKeyScratch, dataKey, expiryKey, INTERNAL_DB } from '../key-layout.js';
 import type { NameCache } from '../names/name-cache.js';
@@ -64,10 +65,11 @@ export class RawRows {
     private readonly observer: RecordObserver,
   ) {}
 
-  /** Returns undefined if the row has to be decoded: it is damaged, flushed, large, or has siblings. */
+  /** Returns undefined if the row needs decoding: it is damaged, flushed, large, indexed, or has siblings. */
   outlineOf({ db, hash, key }: DataKey, value: Buffer): Outline | undefined {
     const outline = fnv1a(key) === hash ? readOutline(hash, this.host.writers, value) : undefined;
-    return outline !== undefined && this.host.admit(db, outline) === outline ? outline : undefined;
+    if (outline === undefined || isIndexed(outline.type)) return undefined;
+    return this.host.admit(db, outline) === outline ? outline : undefined;
   }
 
   /** Whether `add` or `drop` may be used for this key. */
@@ -80,7 +82,7 @@ export class RawRows {
   /** Search indexes, streams of changes and the change feed look into the records. */
   private needsValues(): boolean {
     const { derived, tap, listener } = this.host;
-    return derived.sets.size > 0 || tap !== null || listener.changed !== null;
+    return derived.byPrefix.length > 0 || tap !== null || listener.changed !== null;
   }
 
   /** Stores the row of a key that has none. `value` is read only during the call. */

@@ -1,22 +1,25 @@
 import type { StorageEngine, WriteBatch } from '../../engine/index.js';
 import { type KeyRecord, UNKNOWN } from '../../values/index.js';
 import { jsonRow, parseJsonRow } from '../checked-row.js';
-import { metaKey } from '../key-layout.js';
+import { derivedPrefix, metaKey } from '../key-layout.js';
 import type { RecordEntry } from '../record-cache.js';
 import { DerivedCommit } from './derived-commit.js';
 import { DerivedSet, type Deriver, type SetDefinition, SUMS } from './derived-set.js';
+import { deriverOf, KindIndexes } from './kind-indexes.js';
 
 const CATALOG_ROW = metaKey('derived');
 
 interface Catalog {
   readonly sets: readonly Pick<DerivedSet, 'id' | 'definition' | 'mark'>[];
   readonly hasGarbage: boolean;
+  readonly mayLackSets?: true | undefined;
 }
 
 /** The part of the record store that `DerivedRows` needs. */
 interface DerivedHost {
   readonly engine: StorageEngine;
   readonly currentSeq: number;
+  readonly committedSeq: number;
   flushedUpTo(db: number): number;
   unpin(entry: RecordEntry): void;
   /** Starts the gathering commit, even if it is empty. */
@@ -29,6 +32,13 @@ interface DerivedHost {
  */
 export class DerivedRows {
   readonly sets = new Map<string, DerivedSet>();
+  /** The sets that cover keys by their names, and so may need the value of any record. */
+  byPrefix: readonly DerivedSet[] = [];
+  readonly ofKinds: KindIndexes = new KindIndexes(this);
+  /** True once the catalog may have lost a set. Records of an indexed kind may then exist without one. */
+  mayLackSets = false;
+  /** The prefixes of rows that belong to no set, and are in use. After a restart they are garbage. */
+  readonly lent = new Set<string>();
   /** Rises whenever rows may have lost their set. It is 0 once such rows are deleted. */
   garbage = 0;
   /** Called when there is a set to fill, or garbage to delete. */
@@ -54,14 +64,15 @@ export class DerivedRows {
   /** Reads the sets from disk, before the first put. If the disk `mayLackRows`, they are built anew. */
   restore(mayLackRows: boolean): void {
     const row = this.read(CATALOG_ROW);
-    if (row === undefined) return;
-    const catalog = parseJsonRow(row) as Catalog | undefined;
+    if (row === undefined && !mayLackRows) return;
+    const catalog = row && (parseJsonRow(row) as Catalog | undefined);
+    this.mayLackSets = mayLackRows || catalog?.sets === undefined || catalog.mayLackSets === true;
     // Sets that are not kept up to date must not come back at a later start.
-    if (catalog?.sets === undefined) return this.saveCatalog();
+    if (mayLackRows || catalog?.sets === undefined) this.saveCatalog();
+    if (catalog?.sets === undefined) return;
     this.garbage = Number(catalog.hasGarbage);
     for (const { id, definition, mark } of catalog.sets) {
-      const set = new DerivedSet(id, definition, mark);
-      this.sets.set(definition.name, set);
+      const set = this.add(new DerivedSet(id, definition, mark));
       const isFlushed = mark !== this.host.flushedUpTo(definition.db);
       if (mayLackRows || isFlushed || !set.restore(this.read(set.stateKey))) this.renew(set);
     }
@@ -76,10 +87,10 @@ export class DerivedRows {
     }
   }
 
-  /** Makes these the only sets. */
+  /** Makes these the only sets, beside the indexes of kinds. */
   define(wanted: readonly (readonly [SetDefinition, Deriver])[]): void {
     const names = new Set(wanted.map(([{ name }]) => name));
-    for (const [name, set] of this.sets) if (!names.has(name)) this.drop(set);
+    for (const set of this.byPrefix) if (!names.has(set.definition.name)) this.drop(set);
     for (const [definition, derive] of wanted) {
       let set = this.sets.get(definition.name);
       if (set !== undefined && !isExtensionOf(set.definition, definition)) this.drop(set);
@@ -109,21 +120,45 @@ export class DerivedRows {
     this.create(set.definition).derive = set.derive;
   }
 
-  private create(definition: SetDefinition): DerivedSet {
-    const set = new DerivedSet(this.newId(), definition, this.host.flushedUpTo(definition.db));
-    this.sets.set(definition.name, set);
+  create(definition: SetDefinition): DerivedSet {
+    const set = this.add(new DerivedSet(this.newId(), definition, this.host.flushedUpTo(definition.db)));
     // A lost catalog may have left the rows of an earlier set.
     this.garbage++;
     this.saveCatalog();
     return set;
   }
 
+  private add(set: DerivedSet): DerivedSet {
+    const { name, kind } = set.definition;
+    this.sets.set(name, set);
+    if (kind === undefined) this.byPrefix = [...this.byPrefix, set];
+    else {
+      set.derive = deriverOf(kind);
+      this.ofKinds.added(set);
+    }
+    return set;
+  }
+
   private drop(set: DerivedSet): void {
     set.isDropped = true;
     this.sets.delete(set.definition.name);
+    this.byPrefix = this.byPrefix.filter((other) => other !== set);
     this.garbage++;
     this.saveCatalog();
     for (const watcher of set.watchers) watcher.broke();
+  }
+
+  /** Returns a prefix for temporary rows, which are deleted after `takeBack` or a restart. */
+  lend(): string {
+    const prefix = derivedPrefix(this.newId());
+    this.lent.add(prefix);
+    this.saveCatalog();
+    return prefix;
+  }
+
+  takeBack(prefix: string): void {
+    this.lent.delete(prefix);
+    this.garbage++;
   }
 
   /** Writes the list of sets, and the state of each, with the next batch. */
@@ -145,12 +180,23 @@ export class DerivedRows {
 
   /** Must be called for each put, while the entry still has its old record. */
   beforePut(entry: RecordEntry, record: KeyRecord | null): void {
-    for (const set of this.sets.values()) {
-      if (!set.covers(entry.db, entry.key)) continue;
-      const before = recordOf(entry);
-      this.note(set, entry, before, record);
-      for (const watcher of set.watchers) watcher.replacing?.(entry.key, entry.lost ? null : before, record);
-    }
+    this.ofKinds.beforePut(entry, recordOf(entry), record);
+    for (const set of this.byPrefix) if (set.covers(entry.db, entry.key)) this.replace(set, entry, record);
+  }
+
+  /** Notes a put of one of the set's keys. `keepsRows` says that both records have the same rows. */
+  replace(set: DerivedSet, entry: RecordEntry, record: KeyRecord | null, keepsRows = false): void {
+    const before = recordOf(entry);
+    // The rows of an earlier put may still fail to reach the disk, while this record gets there.
+    const isPending = set.rowsSeq > this.host.committedSeq && this.isChanging(set, entry);
+    if (!keepsRows || isPending) this.note(set, entry, before, record);
+    set.changedSeq = this.host.currentSeq;
+    if (set.watchers.size === 0) return;
+    for (const watcher of set.watchers) watcher.replacing?.(entry.key, entry.lost ? null : before, record);
+  }
+
+  private isChanging(set: DerivedSet, entry: RecordEntry): boolean {
+    return [this.gathering, this.running].some((commit) => commit?.changes.get(set)?.has(entry));
   }
 
   /** Has the gathering commit bring the key's rows up to date. A key that failed to load is deferred. */
@@ -168,7 +214,7 @@ export class DerivedRows {
       entry.pins++;
       changes.set(entry, { entry, before, after });
     }
-    set.changedSeq = this.host.currentSeq;
+    set.changedSeq = set.rowsSeq = this.host.currentSeq;
   }
 
   commitBegins(): void {
@@ -194,9 +240,11 @@ export class DerivedRows {
   private addCatalog(batch: WriteBatch): void {
     this.catalog = 'in batch';
     const all = [...this.sets.values()];
-    if (all.length + this.garbage === 0) return batch.del(CATALOG_ROW);
+    const hasGarbage = this.garbage + this.lent.size > 0;
+    const mayLackSets = this.mayLackSets || undefined;
+    if (all.length === 0 && !hasGarbage && !mayLackSets) return batch.del(CATALOG_ROW);
     const sets = all.map(({ id, definition, mark }) => ({ id, definition, mark }));
-    batch.put(CATALOG_ROW, jsonRow({ sets, hasGarbage: this.garbage > 0 } satisfies Catalog));
+    batch.put(CATALOG_ROW, jsonRow({ sets, hasGarbage, mayLackSets } satisfies Catalog));
     for (const set of all) batch.put(set.stateKey, set.stateRow([...set.counts]));
   }
 

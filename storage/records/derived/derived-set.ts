@@ -38,6 +38,8 @@ export interface SetDefinition {
   readonly prefixes: readonly string[];
   /** Identifies what the deriver does. If parts are only appended, the rows of the old parts stay in use. */
   readonly parts: readonly string[];
+  /** Set if this is the index of a kind (`kind-indexes.ts`), which the store itself creates. */
+  readonly kind?: number;
 }
 
 export interface RowWatcher {
@@ -73,6 +75,8 @@ export class DerivedSet {
   deferred = 0;
   /** The last commit that changes a record of the set. */
   changedSeq = 0;
+  /** The last commit that may change a row of the set. */
+  rowsSeq = 0;
   isDropped = false;
   readonly watchers = new Set<RowWatcher>();
 

@@ -1,6 +1,7 @@
 import type { LeaderReads } from '../../../../cluster/consensus/index.js';
 import type { Clock, Random } from '../../../../cluster/environment.js';
 import type { VotedFact } from '../../../../cluster/facts/index.js';
+import { Lines } from '../../../../cluster/lines.js';
 import { randomId } from '../../../../cluster/membership/index.js';
 import type { MemoryLedger } from '../../../../cluster/memory-ledger.js';
 import { TICK_MS } from '../../../../cluster/node-part.js';
@@ -10,7 +11,6 @@ import type { ClientState } from '../../client/index.js';
 import type { SearchIndex, SearchIndexes } from '../indexes/index.js';
 import { copyArguments } from '../query/index.js';
 import { Catalog, type ListedIndex } from './catalog.js';
-import { Lines } from './lines.js';
 import { ReadPlaces } from './read-turns.js';
 
 /** A vote that too few nodes answer is repeated this often. One node may have died as another came back. */

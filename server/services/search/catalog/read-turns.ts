@@ -1,7 +1,7 @@
 // Bounds the reads that run on this node, and so their memory. A read waits in line for a place that it may
 // keep. Meanwhile it gets one short trial, so that a quick read need not wait for slow ones to end.
 
-import { Lines } from './lines.js';
+import { Lines } from '../../../../cluster/lines.js';
 
 /** This many reads share the memory of one command. Further reads wait. */
 export const READS_AT_ONCE = 16;

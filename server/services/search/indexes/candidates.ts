@@ -1,9 +1,9 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import type { Field } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
 import { placeOf } from './packed-terms.js';
 import { Cursor, KEY_OVERHEAD, READING, type Reading, type Row } from './reading.js';
 import { oversizedName, type Span, spanOf } from './row-names.js';
-import type { Task } from './task.js';
 
 /** Checking a document costs about as much as reading so many rows. */
 export const ROWS_PER_DOCUMENT = 8;

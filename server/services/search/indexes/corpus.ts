@@ -1,9 +1,9 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import type { DerivedSet, RowWatcher } from '../../../../storage/records/index.js';
 import type { Corpus } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
 import { Cursor, KEY_OVERHEAD, READING, type Reading } from './reading.js';
 import { spanOf, termName, WORDS } from './row-names.js';
-import type { Task } from './task.js';
 
 /** The count of a term with more documents than this is kept for later searches. */
 const COMMON_DOCUMENTS = 1000;

@@ -1,3 +1,4 @@
+import type { Steps, Task } from '../../../../cluster/long-work.js';
 import {
   byDistance,
   type Corpus,
@@ -17,7 +18,6 @@ import { KeptHits, type Needed } from './kept-hits.js';
 import { Planner } from './planner.js';
 import { READING, type Reading, type Visit } from './reading.js';
 import type { Found } from './search-index.js';
-import type { Steps, Task } from './task.js';
 import { Walk } from './walk.js';
 
 /** A page of all documents by key is worth waiting for the cache only beyond this share of them. */

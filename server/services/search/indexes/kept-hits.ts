@@ -1,8 +1,8 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import { copyOf } from '../../../../storage/values/index.js';
 import { Best, type Document, documentOf, type Hit, type Rank } from '../query/index.js';
 import { READING, type Reading } from './reading.js';
 import { detach, tooLarge } from './stored-source.js';
-import type { Task } from './task.js';
 
 /** The memory of a hit without its document. */
 const HIT_BYTES = 200;

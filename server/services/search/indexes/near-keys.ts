@@ -1,9 +1,9 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import type { VectorTarget } from '../query/index.js';
 import { Ahead, type Candidates, Listed } from './candidates.js';
 import { Cursor, READING, type Reading } from './reading.js';
 import { spanOf } from './row-names.js';
 import { parseSketches, Ruler } from './sketch.js';
-import type { Task } from './task.js';
 import type { VectorTable } from './vector-cache.js';
 
 /** One slice measures about so many elements of cached vectors, which takes a few milliseconds. */

@@ -1,11 +1,12 @@
 import type { Clock } from '../../../../cluster/environment.js';
-import type { LongWork } from '../../../../cluster/long-work.js';
+import { type LongWork, type Task, wait } from '../../../../cluster/long-work.js';
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { isClosed, isCorruption, type RowsRead } from '../../../../storage/engine/index.js';
 import {
   behindAll,
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
+  OldRecords,
   type RecordEntry,
   type RecordStore,
   type RowWatcher,
@@ -13,6 +14,7 @@ import {
   UNSURE,
   type ViewedRecords,
   visitRecords,
+  whenCommitted,
 } from '../../../../storage/records/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
 import { CommandError, Refusal } from '../../../protocol/resp/index.js';
@@ -28,10 +30,8 @@ import {
   Unsifted,
 } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
-import { OldRecords } from './old-records.js';
 import type { Span } from './row-names.js';
 import { storedDocument } from './stored-source.js';
-import { type Task, wait } from './task.js';
 
 /** Tests lower these limits. */
 export const READING = {
@@ -131,14 +131,14 @@ export class Reading implements RowWatcher {
   /** Waits until the rows of all earlier puts can be read. */
   *begin(): Task<void> {
     const { set } = this;
-    yield* whenCommitted(this.context.store, set.changedSeq);
+    yield* wait((resume) => whenCommitted(this.context.store, set.changedSeq, resume));
     const doubtful = set.sum(COUNTS.expiring) + set.sum(COUNTS.unread) + set.sum(SUMS.unsure);
     if (set.isComplete && doubtful === 0) this.total = set.sum(COUNTS.documents);
   }
 
   /** Waits until the records that the request has seen are in the log. */
   *end(): Task<void> {
-    yield* whenCommitted(this.context.store, this.seenSeq);
+    yield* wait((resume) => whenCommitted(this.context.store, this.seenSeq, resume));
     this.expectIntact();
   }
 
@@ -326,10 +326,4 @@ export class Cursor {
 
 export function readFailed({ message }: Error): CommandError {
   return new CommandError(`ERR read failed: ${message}`);
-}
-
-export function* whenCommitted(store: RecordStore, seq: number): Task<void> {
-  if (seq <= store.committedSeq) return;
-  if (seq === store.currentSeq) store.commit();
-  yield* wait<unknown>((resume) => store.whenOver(seq, resume));
 }

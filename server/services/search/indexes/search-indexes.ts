@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Log } from '../../../../cluster/environment.js';
-import { type DerivedSet, parseDataKey, SUMS } from '../../../../storage/records/index.js';
+import { runTask, type Task, wait } from '../../../../cluster/long-work.js';
+import { type DerivedSet, parseDataKey, SUMS, whenCommitted } from '../../../../storage/records/index.js';
 import { SLOTS, UnreadablePage } from '../../../../storage/values/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
 import {
@@ -16,11 +17,10 @@ import {
 import { IndexCache } from './cache/index-cache.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
 import { Hits } from './hits.js';
-import { ABANDONED, type ReadContext, Reading, readFailed, whenCommitted } from './reading.js';
+import { ABANDONED, type ReadContext, Reading, readFailed } from './reading.js';
 import { ROW_LAYOUT } from './row-names.js';
 import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { tagValues } from './tag-values.js';
-import { runTask, type Task, wait } from './task.js';
 
 /** A request that waits for a fill looks at it at doubling intervals, up to this one. */
 const LONGEST_LOOK_MS = 100;
@@ -48,7 +48,7 @@ export class SearchIndexes {
     this.cache = new IndexCache(context, memoryBytes, log);
     store.derived.onDamage = (id) =>
       log.warn(
-        { index: this.get(id)?.definition.name },
+        { index: this.get(id)?.definition.name ?? id },
         'a search index is damaged on this disk, and is being built anew from its documents: check the disk if this repeats',
       );
   }
@@ -142,7 +142,7 @@ class OpenIndex implements SearchIndex {
     const { store, clock } = this.all.context;
     const end = clock.elapsed() + STATISTICS_WAIT_MS;
     yield* this.until(({ isComplete }) => isComplete || clock.elapsed() >= end);
-    yield* whenCommitted(store, this.set?.changedSeq ?? 0);
+    yield* wait((resume) => whenCommitted(store, this.set?.changedSeq ?? 0, resume));
     const { set } = this;
     const sum = (place: number): number => set?.sum(place) ?? 0;
     const from = set?.fillFrom ?? null;

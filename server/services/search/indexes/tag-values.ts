@@ -1,10 +1,10 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import { copyOf } from '../../../../storage/values/index.js';
 import type { TagField } from '../query/index.js';
 import { type Candidates, WithOversized, WithPacked } from './candidates.js';
 import { Cursor, KEY_OVERHEAD, type Reading, type Row, type Visit } from './reading.js';
 import { startOf, termIn, termSpan } from './row-names.js';
 import { tooLarge } from './stored-source.js';
-import type { Task } from './task.js';
 import { Walk } from './walk.js';
 
 /** Gives one key for each tag, and further ones until a document has confirmed the tag. */

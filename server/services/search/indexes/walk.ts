@@ -1,9 +1,9 @@
+import type { Task } from '../../../../cluster/long-work.js';
 import { MANIFEST, SUMS, UNLISTED, UNSURE } from '../../../../storage/records/index.js';
 import { type Candidates, Listed, Scan } from './candidates.js';
 import { PACKED } from './packed-terms.js';
 import { KEY_OVERHEAD, READING, type Reading, type Visit } from './reading.js';
 import { OVERSIZED, type Span, spanOf } from './row-names.js';
-import type { Task } from './task.js';
 
 /** With more spans than this, every written row counts as one of theirs. */
 const COMPARED_SPANS = 32;

@@ -1,3 +1,4 @@
+import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
 import {
   Best,
   type ColumnReader,
@@ -11,7 +12,6 @@ import {
   sortColumn,
 } from '../../query/index.js';
 import { READING, type Reading } from '../reading.js';
-import { inSteps, type Steps } from '../task.js';
 import { Bitmap } from './bitmap.js';
 import type { Column } from './column.js';
 import type { DocumentTable } from './document-table.js';

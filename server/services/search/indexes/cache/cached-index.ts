@@ -1,3 +1,4 @@
+import { runTask, type Task, wait } from '../../../../../cluster/long-work.js';
 import { type DerivedSet, MANIFEST, type RowWatcher, UNSURE } from '../../../../../storage/records/index.js';
 import {
   BEFORE_ALL_EXPIRIES,
@@ -10,7 +11,6 @@ import { type Document, type IndexDefinition, IndexingFailure } from '../../quer
 import { Cursor, LOADS_AT_ONCE, loadedRecord, READING, type ReadContext, Reading } from '../reading.js';
 import { spanOf } from '../row-names.js';
 import { storedDocument, typeOf } from '../stored-source.js';
-import { runTask, type Task, wait } from '../task.js';
 import { DocumentTable, type Validity } from './document-table.js';
 import type { ProjectionSpec } from './projection.js';
 

@@ -1,8 +1,8 @@
+import type { Task } from '../../../../../cluster/long-work.js';
 import { type ColumnReader, isOfTermsAlone, nodesOf, type Selection } from '../../query/index.js';
 import { Ahead, type Candidates, Listed, ROWS_PER_DOCUMENT, Union } from '../candidates.js';
 import { COUNTS } from '../document-rows.js';
 import { READING, type Reading } from '../reading.js';
-import type { Task } from '../task.js';
 import { CachedHits } from './cached-hits.js';
 import type { CachedIndex } from './cached-index.js';
 import type { IndexCache } from './index-cache.js';

@@ -1,5 +1,5 @@
+import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
 import { type Cell, type ColumnReader, type Document, unlessRefused } from '../../query/index.js';
-import { inSteps, type Steps } from '../task.js';
 import { type Bitmap, grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';

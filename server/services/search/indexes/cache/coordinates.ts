@@ -1,5 +1,5 @@
+import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
 import type { Document } from '../../query/index.js';
-import { inSteps, type Steps } from '../task.js';
 import { Bitmap, grownSparingly } from './bitmap.js';
 import { Projection } from './projection.js';
 

@@ -1,3 +1,4 @@
+import type { Steps } from '../../../../../cluster/long-work.js';
 import { distance } from '../../../../protocol/formats/index.js';
 import {
   type GeoNode,
@@ -11,7 +12,6 @@ import {
   type TermNode,
 } from '../../query/index.js';
 import { latitudesOf } from '../planner.js';
-import type { Steps } from '../task.js';
 import { Bitmap } from './bitmap.js';
 import type { Entries, Postings } from './postings.js';
 import type { Projection, ProjectionSpec } from './projection.js';

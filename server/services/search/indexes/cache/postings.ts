@@ -1,5 +1,5 @@
+import type { Steps } from '../../../../../cluster/long-work.js';
 import type { Document } from '../../query/index.js';
-import type { Steps } from '../task.js';
 import { grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';

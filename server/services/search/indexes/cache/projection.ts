@@ -1,5 +1,5 @@
+import type { Steps } from '../../../../../cluster/long-work.js';
 import type { Document } from '../../query/index.js';
-import type { Steps } from '../task.js';
 import { Bitmap } from './bitmap.js';
 
 /** One aspect of all cached documents, such as the tags of a field. Entries are only ever appended. */

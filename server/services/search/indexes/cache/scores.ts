@@ -1,3 +1,4 @@
+import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
 import {
   nodesOf,
   type PatternNode,
@@ -7,7 +8,6 @@ import {
   type TermNode,
   weightOf,
 } from '../../query/index.js';
-import { inSteps, type Steps } from '../task.js';
 import { Bitmap } from './bitmap.js';
 import type { Column } from './column.js';
 import type { Matches } from './matches.js';

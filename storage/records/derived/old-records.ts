@@ -1,12 +1,9 @@
-import {
-  type DataKey,
-  type DerivedSet,
-  largeSiblings,
-  type RecordStore,
-  SetView,
-  type ViewedRecords,
-} from '../../../../storage/records/index.js';
-import { fnv1a, type KeyRecord, memoryOf, UNKNOWN } from '../../../../storage/values/index.js';
+import { fnv1a, type KeyRecord, memoryOf, UNKNOWN } from '../../values/index.js';
+import type { DataKey } from '../key-layout.js';
+import { largeSiblings } from '../large-records.js';
+import type { RecordStore } from '../record-store.js';
+import type { DerivedSet } from './derived-set.js';
+import { SetView, type ViewedRecords } from './set-view.js';
 
 /** The memory of a kept record, beyond its key and values. */
 const RECORD_OVERHEAD = 250;
@@ -14,8 +11,8 @@ const RECORD_OVERHEAD = 250;
 const MARKS = 1 << 16;
 
 /**
- * The records that writes have replaced since a search began. The search judges by these, and so sees no half
- * of a script or transaction.
+ * The records that writes have replaced since a read of a set began. The reader judges by these, and so
+ * sees no half of a script or transaction.
  *
  * They are kept in memory until one does not fit. Then a snapshot of the disk is taken. A key that is not
  * kept has not changed until then, so the snapshot has its old record.

@@ -1,0 +1,149 @@
+import {
+  chunksOf,
+  fnv1a,
+  type KeyRecord,
+  kindOf,
+  NamedElements,
+  SingleRecord,
+  UNKNOWN,
+  UnreadablePage,
+  type Version,
+} from '../../values/index.js';
+import type { RecordEntry } from '../record-cache.js';
+import type { DerivedSet, Deriver, SetDefinition } from './derived-set.js';
+
+/** A row holds this much of a longer term, and its hash. */
+const TERM_BYTES = 100;
+
+/** One key whose terms have changed. A reader that keeps a change finds all later ones through `next`. */
+interface Change {
+  readonly db: number;
+  readonly key: string;
+  next: Change | undefined;
+}
+
+/** Yields the keys of a database whose terms have changed since it was made. A key may come several times. */
+export type TermChanges = (db: number) => Iterable<string>;
+
+/** The part of `DerivedRows` that the indexes of kinds need. */
+interface Sets {
+  readonly mayLackSets: boolean;
+  create(definition: SetDefinition): DerivedSet;
+  replace(set: DerivedSet, entry: RecordEntry, record: KeyRecord | null, keepsRows: boolean): void;
+}
+
+/**
+ * The indexes of the kinds that have one (`KindSpec.index`). Each is a set of derived rows, with one row for
+ * each term of each value. A database gets its set with its first value of the kind, so that set needs no
+ * fill, and other databases cost nothing. A put that leaves the indexed element alone writes no row.
+ */
+export class KindIndexes {
+  /** The sets by database and kind. */
+  private readonly byDb: (Map<number, DerivedSet> | undefined)[] = [];
+  /** Earlier changes stay in memory only while a reader keeps one. */
+  private last: Change = { db: -1, key: '', next: undefined };
+
+  constructor(private readonly sets: Sets) {}
+
+  added(set: DerivedSet): void {
+    const { db, kind } = set.definition;
+    this.byDb[db] ??= new Map();
+    this.byDb[db].set(kind!, set);
+  }
+
+  /** Returns undefined if the database has no value of the kind. */
+  setOf(kind: number, db: number): DerivedSet | undefined {
+    return this.byDb[db]?.get(kind) ?? (this.sets.mayLackSets ? this.create(kind, db) : undefined);
+  }
+
+  changesFromNow(): TermChanges {
+    const { last } = this;
+    return function* (db) {
+      for (let change = last.next; change !== undefined; change = change.next)
+        if (change.db === db) yield change.key;
+    };
+  }
+
+  beforePut(entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null): void {
+    const { db, key } = entry;
+    if (after instanceof SingleRecord) this.expect(after.type, db);
+    else if (after !== null) for (const { type } of after.siblings) this.expect(type, db);
+    const sets = this.byDb[db];
+    if (sets === undefined) return;
+    for (const set of sets.values()) {
+      const kind = set.definition.kind!;
+      if (before !== UNKNOWN && !hasKind(before, kind) && !hasKind(after, kind)) continue;
+      const keepsRows = haveSameTerms(before, after, kind);
+      this.sets.replace(set, entry, after, keepsRows);
+      if (keepsRows) continue;
+      this.last.next = { db, key, next: undefined };
+      this.last = this.last.next;
+    }
+  }
+
+  private expect(type: number, db: number): void {
+    if (isIndexed(type) && this.byDb[db]?.has(type) !== true) this.create(type, db);
+  }
+
+  private create(kind: number, db: number): DerivedSet {
+    const set = this.sets.create({
+      name: `${kindOf(kind)!.name} ${db}`,
+      db,
+      prefixes: [''],
+      parts: [],
+      kind,
+    });
+    if (!this.sets.mayLackSets) set.fillFrom = null;
+    return set;
+  }
+}
+
+export function isIndexed(type: number): boolean {
+  return kindOf(type)?.index !== undefined;
+}
+
+export function hasKind(record: KeyRecord | null, kind: number): boolean {
+  if (record === null) return false;
+  return record instanceof SingleRecord
+    ? record.type === kind
+    : record.siblings.some((one) => one.type === kind);
+}
+
+/** Returns the name of a term's rows. Long terms may share one. */
+export function termRow(term: string): string {
+  const text = term.length <= TERM_BYTES ? term : term.slice(0, TERM_BYTES) + fnv1a(term).toString(36);
+  return `t${String.fromCharCode(text.length)}${text}`;
+}
+
+/** All siblings have rows, because an expiry can uncover any of them. */
+export function deriverOf(kind: number): Deriver {
+  return (record) => {
+    const rows = new Map<string, string>();
+    for (const version of record.siblings) {
+      const text = version.type === kind ? indexedText(version) : undefined;
+      if (text !== undefined)
+        for (const term of kindOf(kind)!.index!.termsOf(text)) rows.set(termRow(term), '');
+    }
+    return rows.size === 0 ? undefined : { rows, counts: [] };
+  };
+}
+
+function indexedText(version: Version): string | undefined {
+  return NamedElements.in(chunksOf(version) ?? version.payload).get(kindOf(version.type)!.index!.element);
+}
+
+function haveSameTerms(before: KeyRecord | null, after: KeyRecord | null, kind: number): boolean {
+  const [old, young] = [onlyVersion(before), onlyVersion(after)];
+  if (old?.type !== kind || young?.type !== kind) return false;
+  try {
+    return indexedText(old) === indexedText(young);
+  } catch (error) {
+    if (error instanceof UnreadablePage) return false;
+    throw error;
+  }
+}
+
+function onlyVersion(record: KeyRecord | null): Version | undefined {
+  if (record instanceof SingleRecord) return record;
+  return record?.siblings.length === 1 ? record.siblings[0] : undefined;
+}
