@@ -278,6 +278,8 @@ export class Operation implements LoadWaiter, ReadOwner {
    * of the keyspace would miss those writes.
    */
   isAhead = false;
+  /** In a register, the writes of the steps before this one in its batch, which the store lacks as yet. */
+  earlierWrites: Overlay<{ db: number; key: string; record: KeyRecord }> | undefined = undefined;
   /**
    * The shipment that takes the operation's writes to the replicas (the first one, if there are several). It
    * is null until the operation writes, and while its writes go only through a register.

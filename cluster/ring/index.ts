@@ -76,6 +76,7 @@ export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from '.
 export { vitalRacks } from './vital-racks.js';
 export {
   leaderOf,
+  liveVoters,
   servesLevel,
   shardLeaders,
   shardsLed,

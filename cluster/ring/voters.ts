@@ -4,7 +4,7 @@ import { ONLY_GROUP } from './groups.js';
 import { type Level, QUORUM } from './levels.js';
 import { NOBODY, type Topology } from './topology.js';
 
-function liveVoters(topology: Topology, slot: number): number {
+export function liveVoters(topology: Topology, slot: number): number {
   let voters = 0;
   for (const member of topology.replicas(slot))
     if (topology.alive[member] === 1 && !topology.voteless.has(member)) voters++;

@@ -3,6 +3,7 @@ import { NOBODY, ONLY_GROUP, QUORUM, servesLevel } from '../../ring/index.js';
 import { lacksWriters, MAX_WAIT_MS, type PeerId } from '../../rpc/index.js';
 import { otherReplicas } from '../leader/round-time.js';
 import { Asked, LEADER_READ_QUERY, type ReadJobs, type ReadsWorld, Told } from './read-jobs.js';
+import type { SlotRanges } from './slot-ranges.js';
 
 const NO_MAJORITY =
   'NOQUORUM the command needs a majority of the replicas: check for nodes that are down, are still refilling a new disk, or have a full disk; nothing was read';
@@ -11,8 +12,20 @@ const NOT_SERVED = 'TRYAGAIN this node has left the cluster, or the cluster was 
 const REPLY_LOST = 'NOQUORUM the reply of the leader was lost, and the command cannot be repeated';
 const TOO_LONG = 'ERR the request or its reply is longer than a message between nodes may be';
 
+/** The slots that a read is confined to, and the receiver of the pieces that it sends ahead of its result. */
+interface Share {
+  readonly slots: SlotRanges;
+  take(piece: string, goOn: () => void): void;
+  /** Drops the pieces so far, because the read starts again. */
+  restart(): void;
+  /** Ends the read in place of `done`, if its slots have come to have several leaders. */
+  fallApart(): void;
+}
+
 interface LeaderRead {
   readonly request: string;
+  /** Without it the read is of all slots, and needs an unsharded cluster. */
+  readonly share?: Share;
   /** False if a second run would give another result. */
   readonly isRepeatable: boolean;
   /** True if a script or transaction waits for the read. Neither it nor those behind it may time out. */
@@ -31,6 +44,8 @@ interface Asking {
   readonly read: LeaderRead;
   /** The read's name, a space and the request. */
   readonly question: string;
+  /** The pieces of the present run, and the question for its next one. */
+  fetching?: { readonly pieces: string[]; question: string } | undefined;
   readonly sinceMs: number;
   /** When this node last had a majority during the read. */
   majorityMs: number;
@@ -50,7 +65,7 @@ interface Miss {
 }
 
 /**
- * Runs reads that name no keys, such as searches, on the caught-up leader of an unsharded cluster.
+ * Runs reads that name no keys, such as searches, on the caught-up leader of their slots.
  *
  * Promise: a read sees every write that a majority had acknowledged before it began. It may take any time,
  * and goes to the next leader if its leader fails.
@@ -65,7 +80,7 @@ export class LeaderReads implements NodePart {
   ) {}
 
   start(read: LeaderRead): void {
-    const question = `${this.jobs.newName()} ${read.request}`;
+    const question = `${this.jobs.newName(read.share?.slots)} ${read.request}`;
     const sinceMs = this.world.clock.elapsed();
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }
@@ -75,13 +90,22 @@ export class LeaderReads implements NodePart {
     if (this.paused.length === 0) return;
     for (const asking of this.paused.splice(0)) {
       const failure = this.failureOf(asking, elapsedMs);
-      if (failure === null) this.ask(asking);
+      if (failure === null) this.askAnew(asking);
       else asking.read.done(failure, '');
     }
   }
 
+  private askAnew(asking: Asking): void {
+    const { share } = asking.read;
+    asking.fetching = undefined;
+    share?.restart();
+    if (share !== undefined && share.slots.byLeader(this.world.node.topology).length > 1) share.fallApart();
+    else this.ask(asking);
+  }
+
   private ask(asking: Asking, member = this.memberFor(asking)): void {
-    this.send(asking, member, asking.question, (answer) => this.take(asking, member, answer));
+    const { question } = asking.fetching ?? asking;
+    this.send(asking, member, question, (answer) => this.take(asking, member, answer));
   }
 
   private send({ read, miss }: Asking, member: PeerId, text: string, take: (answer: string) => void): void {
@@ -99,28 +123,33 @@ export class LeaderReads implements NodePart {
   private take(asking: Asking, member: PeerId, answer: string): void {
     const { read, miss } = asking;
     if (answer[0] === Told.Done) return this.takeResult(asking, answer.slice(1));
-    if (answer[0] === Told.Piece) return this.takePiece(asking, member, answer, []);
-    if (read.isEnclosed && this.hasMajority) this.world.progress.made();
+    if (answer[0] === Told.Piece) return this.takePiece(asking, member, answer);
+    const isLost = answer === Told.Lost || asking.fetching !== undefined;
+    if (read.isEnclosed && this.hasMajority(read)) this.world.progress.made();
     if (answer === Told.Running) this.keepWaiting(asking, member);
     else if (miss !== undefined) {
-      miss.isInDoubt ||= answer === Told.Lost;
+      miss.isInDoubt ||= isLost;
+      asking.fetching = undefined;
       this.askNextReplica(asking, miss);
-    } else if (answer === Told.Lost && !read.isRepeatable) read.done(REPLY_LOST, '');
+    } else if (isLost && !read.isRepeatable) read.done(REPLY_LOST, '');
     else this.paused.push(asking);
   }
 
-  private takePiece(asking: Asking, member: PeerId, answer: string, pieces: string[]): void {
-    if (answer[0] !== Told.Piece) return this.take(asking, member, Told.Lost);
+  private takePiece(asking: Asking, member: PeerId, answer: string): void {
     const { clock, progress } = this.world;
+    const { read } = asking;
     const end = answer.indexOf(' ');
-    const next = answer.slice(1, end);
-    pieces.push(answer.slice(end + 1));
-    if (next === '') return asking.read.done(null, pieces);
+    const [next, piece] = [answer.slice(1, end), answer.slice(end + 1)];
+    const pieces = asking.fetching?.pieces ?? [];
+    if (next === '') return read.done(null, [...pieces, piece]);
+    asking.fetching = { pieces, question: `${next} ` };
     progress.made();
     // This node's own answers come at once, and would leave no time for other work.
-    clock.defer(() =>
-      this.send(asking, member, `${next} `, (more) => this.takePiece(asking, member, more, pieces)),
-    );
+    const goOn = (): void =>
+      clock.defer(() => (read.isWanted() ? this.ask(asking, member) : this.paused.push(asking)));
+    if (read.share !== undefined) return read.share.take(piece, goOn);
+    pieces.push(piece);
+    goOn();
   }
 
   private takeResult(asking: Asking, result: string): void {
@@ -137,7 +166,8 @@ export class LeaderReads implements NodePart {
    */
   private keepWaiting(asking: Asking, member: PeerId): void {
     const { slow, unable, firstLive } = this.world.node.topology;
-    const isAvoided = slow[member] === 1 && firstLive[ONLY_GROUP] !== member && asking.miss === undefined;
+    const slot = asking.read.share?.slots.first ?? ONLY_GROUP;
+    const isAvoided = slow[member] === 1 && firstLive[slot] !== member && asking.miss === undefined;
     if (isAvoided) asking.slowMember ??= member;
     const isStuck = isAvoided && (member === asking.slowMember || unable.includes(member));
     if (asking.read.isWanted() && !isStuck) this.ask(asking, member);
@@ -154,23 +184,23 @@ export class LeaderReads implements NodePart {
   /** Every second try goes through a peer, which may reach a leader that this node takes for dead. */
   private memberFor(asking: Asking): PeerId {
     const { node } = this.world;
-    const { leader, hasLongScript } = this.jobs.barrier;
-    if (asking.tries++ % 2 === 0 || hasLongScript) return leader;
+    const leader = this.jobs.leaderOf(asking.read.share?.slots);
+    if (asking.tries++ % 2 === 0 || this.jobs.barrier.hasLongScript) return leader;
     const others = node.topology.peers.filter((peer) => peer !== leader && node.isUp(peer));
     return others[(asking.tries / 2) % others.length] ?? leader;
   }
 
-  private get hasMajority(): boolean {
+  private hasMajority({ share }: LeaderRead): boolean {
     const { topology } = this.world.node;
+    if (share !== undefined) return share.slots.haveMajority(topology);
     return servesLevel(topology, QUORUM) && !lacksWriters(topology, ONLY_GROUP);
   }
 
   private failureOf(asking: Asking, elapsedMs: number): string | null {
     const { node, progress, requestTimeout } = this.world;
-    const { topology } = node;
-    if (!node.ready || !topology.unsharded) return NOT_SERVED;
+    if (!node.ready || !(node.topology.unsharded || asking.read.share)) return NOT_SERVED;
     if (elapsedMs - asking.sinceMs > MAX_WAIT_MS || !asking.read.isWanted()) return NO_LEADER;
-    if (this.hasMajority) asking.majorityMs = elapsedMs;
+    if (this.hasMajority(asking.read)) asking.majorityMs = elapsedMs;
     return asking.majorityMs + requestTimeout() <= progress.cutoff() ? NO_MAJORITY : null;
   }
 }

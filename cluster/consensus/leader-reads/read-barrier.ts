@@ -1,13 +1,16 @@
-import { ONLY_GROUP } from '../../ring/index.js';
+import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
 import type { PeerId, Peers } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
+import type { SlotRanges } from './slot-ranges.js';
 
 /** The query that asks a voter whether its promise is still the sender's. The number must never change. */
 export const FOLLOWS_QUERY = 32;
 const YES = '1';
 
 type Checked = (isTrue: boolean) => void;
+
+const NO_FACT = { refresh: (done: Checked): void => done(true) };
 
 /**
  * Finds out whether this node may read all keys of a shard from its own records, like Raft's read index.
@@ -41,6 +44,32 @@ export class ReadBarrier {
   get leader(): PeerId {
     const { firstLive, self } = this.node.topology;
     return this.hasLongScript ? self : firstLive[this.group];
+  }
+
+  /** The `leader` of all these slots, or `NOBODY` if they have several. */
+  leaderOf(slots: SlotRanges): PeerId {
+    const { topology } = this.node;
+    const leaderAt = (slot: number): PeerId =>
+      topology.hasSteps ? this.of(slot).leader : topology.firstLive[slot];
+    const leader = leaderAt(slots.first);
+    return slots.samples(topology).every((slot) => leaderAt(slot) === leader) ? leader : NOBODY;
+  }
+
+  /**
+   * Checks the shards of these slots, without the fact. Where each slot has a register of its own no leader
+   * catches up, so the check promises only that this node is a replica.
+   */
+  checkSlots(slots: SlotRanges, done: Checked): void {
+    const { node, registers, proposer } = this;
+    const { topology } = node;
+    if (!topology.alone && !topology.hasSteps) return done(slots.areHeld(topology));
+    const groups = new Set(slots.samples(topology).map((slot) => topology.groupOf(slot)));
+    const results: boolean[] = [];
+    for (const group of groups)
+      new ReadBarrier(node, registers, proposer, NO_FACT, group).check((isTrue) => {
+        if (results.push(isTrue) < groups.size) return;
+        done(results.every(Boolean) && node.topology.shards === topology.shards);
+      });
   }
 
   get hasLongScript(): boolean {

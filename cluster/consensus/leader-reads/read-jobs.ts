@@ -1,9 +1,10 @@
 import { lengthOfParts, type TextParts } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
-import type { Peers } from '../../rpc/index.js';
+import type { PeerId, Peers } from '../../rpc/index.js';
 import type { ReadBarrier } from './read-barrier.js';
 import { cutPiece, PIECE_BYTES, TAKES_PIECES } from './result-pieces.js';
+import { SlotRanges } from './slot-ranges.js';
 
 /** The query that starts a read on the leader, or asks for its result. The number must never change. */
 export const LEADER_READ_QUERY = 33;
@@ -11,7 +12,7 @@ export const LEADER_READ_QUERY = 33;
 /**
  * The first character of a question. The read's name, a space and the request follow. `AsFormerLeader` runs
  * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`. The question for
- * a further piece has an empty request.
+ * a further piece has an empty request. The name of a read of some slots begins with them and an `@`.
  */
 export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as const;
 /**
@@ -30,13 +31,21 @@ export interface ReadsWorld extends Pick<NodeContext, 'clock' | 'progress' | 're
   readonly requestTimeout: () => number;
 }
 
-/** A read that may use all of this node's records. */
+/** A read that may use this node's records of some slots, or all of them. */
 export interface ReadJob {
   readonly request: string;
+  readonly slots: SlotRanges | undefined;
   /** True once no node waits for the result. */
   readonly isAbandoned: boolean;
   /** Calls `freed` once this node holds no more than a piece of the result. */
   done(result: TextParts, freed?: () => void): void;
+  /**
+   * Sends a piece ahead of the result, in a read of some slots. Calls `goOn` once the sender has fetched it,
+   * or the read is abandoned.
+   */
+  send(piece: string, goOn: () => void): void;
+  /** Ends the read without a result, so that its sender asks again. */
+  giveUp(): void;
 }
 
 interface Job extends ReadJob {
@@ -54,15 +63,15 @@ interface Job extends ReadJob {
 
 /**
  * The leader's side of `LeaderReads`. It runs each read after a barrier that began after the read arrived.
- * Reads that arrive during one barrier share the next.
+ * Reads of the same slots that arrive during one barrier share the next.
  */
 export class ReadJobs {
   /** The server sets this callback. */
   run: (job: ReadJob) => void = (job) => job.done('');
   private readonly jobs = new Map<string, Job>();
   private readonly waiting = new Set<Job>();
-  /** The time at which the barrier in progress is presumed to have lost a message. */
-  private checkingUntilMs = 0;
+  /** By the text of its slots, when a barrier in progress is presumed to have lost a message. */
+  private readonly checkingUntilMs = new Map<string, number>();
 
   constructor(
     private readonly world: ReadsWorld,
@@ -71,8 +80,9 @@ export class ReadJobs {
     private readonly process: string,
   ) {}
 
-  newName(): string {
-    return `${this.process}.${this.world.requests.next()}${TAKES_PIECES}`;
+  newName(slots?: SlotRanges): string {
+    const name = `${this.process}.${this.world.requests.next()}${TAKES_PIECES}`;
+    return slots === undefined ? name : `${slots.text}@${name}`;
   }
 
   answer(question: string, reply: (answer: string) => void): void {
@@ -81,10 +91,12 @@ export class ReadJobs {
     const { self } = this.world.node.topology;
     const hasBegun = known !== undefined && !this.waiting.has(known);
     const needsLead = question[0] !== Asked.AsFormerLeader;
-    if (!hasBegun && needsLead && this.barrier.leader !== self) return this.passOn(question, reply);
+    const slots = known?.slots ?? slotsIn(name);
+    const leader = hasBegun || !needsLead ? self : this.leaderOf(slots);
+    if (leader !== self) return this.passOn(leader, question, reply);
     const request = question.slice(name.length + 2);
     if (known === undefined && request === '') return reply(Told.Lost);
-    const job = known ?? this.add(name, request);
+    const job = known ?? this.add(name, request, slots);
     job.reply?.(Told.NotBegun);
     job.reply = reply;
     job.askedMs = this.world.clock.elapsed();
@@ -105,26 +117,32 @@ export class ReadJobs {
     this.check();
   }
 
+  leaderOf(slots: SlotRanges | undefined): PeerId {
+    return slots === undefined ? this.barrier.leader : this.barrier.leaderOf(slots);
+  }
+
   /** Sends the question on to the leader, which its sender may be unable to reach. */
-  private passOn(question: string, reply: (answer: string) => void): void {
+  private passOn(leader: PeerId, question: string, reply: (answer: string) => void): void {
     const { node } = this.world;
-    const { leader } = this.barrier;
     if (question[0] !== Asked.Directly || leader === NOBODY) return reply(Told.NotBegun);
     node.query(leader, LEADER_READ_QUERY, Asked.ThroughPeer + question.slice(1), (answer) =>
       reply(answer ?? Told.Lost),
     );
   }
 
-  private add(name: string, request: string): Job {
+  private add(name: string, request: string, slots: SlotRanges | undefined): Job {
     const job: Job = {
       name,
       request,
+      slots,
       isAbandoned: false,
       state: Told.NotBegun,
       rest: [],
       askedMs: 0,
       reply: undefined,
       done: (result, freed) => this.finish(job, result, freed),
+      send: (piece, goOn) => this.send(job, piece, goOn),
+      giveUp: () => this.offer(job, Told.Lost),
     };
     this.jobs.set(name, job);
     this.waiting.add(job);
@@ -133,18 +151,29 @@ export class ReadJobs {
 
   private check(): void {
     if (this.waiting.size === 0) return;
+    const bySlots = new Map<string, Job[]>();
+    for (const job of this.waiting) {
+      const text = job.slots?.text ?? '';
+      if (bySlots.get(text)?.push(job) === undefined) bySlots.set(text, [job]);
+    }
+    for (const [text, covered] of bySlots) this.checkFor(text, covered);
+  }
+
+  private checkFor(text: string, covered: readonly Job[]): void {
     const elapsedMs = this.world.clock.elapsed();
-    if (elapsedMs < this.checkingUntilMs) return;
-    const covered = [...this.waiting];
+    if (elapsedMs < (this.checkingUntilMs.get(text) ?? 0)) return;
     // The senders of all these reads may have found another leader.
-    if (covered.every(({ reply }) => reply === undefined)) return;
-    this.checkingUntilMs = elapsedMs + HOLD_MS;
-    this.barrier.check((isPassed) => {
-      this.checkingUntilMs = 0;
+    if (covered.every((job) => job.reply === undefined || !this.waiting.has(job))) return;
+    this.checkingUntilMs.set(text, elapsedMs + HOLD_MS);
+    const checked = (isPassed: boolean): void => {
+      this.checkingUntilMs.delete(text);
       if (!isPassed) return;
       for (const job of covered) this.begin(job);
       this.check();
-    });
+    };
+    const [{ slots }] = covered;
+    if (slots === undefined) this.barrier.check(checked);
+    else this.barrier.checkSlots(slots, checked);
   }
 
   private begin(job: Job): void {
@@ -156,32 +185,57 @@ export class ReadJobs {
   private finish(job: Job, result: TextParts, freed?: () => void): void {
     if (job.isAbandoned) return freed?.();
     // A node that has stopped being a replica may have dropped rows during the read.
-    const isWhole = this.world.node.topology.isReplica[ONLY_GROUP] === 1;
-    if (isWhole && lengthOfParts(result) > PIECE_BYTES && job.name.endsWith(TAKES_PIECES)) {
-      job.state = Told.Piece;
+    const { topology } = this.world.node;
+    const isWhole = job.slots?.areHeld(topology) ?? topology.isReplica[ONLY_GROUP] === 1;
+    const mayCut = job.slots === undefined && job.name.endsWith(TAKES_PIECES);
+    if (isWhole && mayCut && lengthOfParts(result) > PIECE_BYTES) {
       job.rest = [result].flat();
       job.freed = freed;
-    } else job.state = isWhole ? [Told.Done, result].flat().join('') : Told.Lost;
+      return this.offer(job, Told.Piece);
+    }
+    this.offer(job, isWhole ? [Told.Done, result].flat().join('') : Told.Lost);
+    freed?.();
+  }
+
+  private send(job: Job, piece: string, goOn: () => void): void {
+    if (job.isAbandoned) return goOn();
+    job.rest = [piece];
+    job.freed = goOn;
+    this.offer(job, Told.Piece);
+  }
+
+  private offer(job: Job, state: string): void {
+    job.state = state;
     if (job.reply !== undefined) this.deliver(job);
-    if (job.state !== Told.Piece) freed?.();
   }
 
   private deliver(job: Job): void {
-    if (job.state === Told.Piece) return this.deliverPiece(job);
+    if (job.state === Told.Piece) return job.slots ? this.deliverSent(job) : this.deliverPiece(job);
     this.forget(job);
     this.tell(job);
   }
 
   private deliverPiece(job: Job): void {
     const piece = cutPiece(job.rest);
-    const next = job.rest.length === 0 ? '' : this.newName();
-    if (next === '') this.forget(job);
-    else {
-      this.jobs.delete(job.name);
-      this.jobs.set(next, job);
-      job.name = next;
-    }
+    if (job.rest.length === 0) this.forget(job);
+    const next = job.isAbandoned ? '' : this.rename(job);
     this.tell(job, `${Told.Piece}${next} ${piece}`);
+  }
+
+  /** The read goes on while its piece travels. */
+  private deliverSent(job: Job): void {
+    const goOn = job.freed!;
+    job.freed = undefined;
+    job.state = Told.Running;
+    this.tell(job, `${Told.Piece}${this.rename(job)} ${job.rest.pop()}`);
+    goOn();
+  }
+
+  private rename(job: Job): string {
+    this.jobs.delete(job.name);
+    job.name = this.newName(job.slots);
+    this.jobs.set(job.name, job);
+    return job.name;
   }
 
   private tell(job: Job, answer = job.state): void {
@@ -196,4 +250,9 @@ export class ReadJobs {
     this.waiting.delete(job);
     job.freed?.();
   }
+}
+
+function slotsIn(name: string): SlotRanges | undefined {
+  const end = name.indexOf('@');
+  return end < 0 ? undefined : SlotRanges.parse(name.slice(0, end));
 }

@@ -300,6 +300,7 @@ export abstract class Batch {
     operation.wrote = false;
     const isOfSlot = operation.request.step?.id.isOfSlot === true && isInOrder(task);
     operation.isAhead = isOfSlot && this.written.size > 0;
+    operation.earlierWrites = this.written;
     task.decided = false;
     this.running = { task, wrote: false };
     this.world.runs(this, operation);
