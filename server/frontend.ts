@@ -26,6 +26,7 @@ import { DenialLog, usersOf } from './services/acl/index.js';
 import {
   FollowedImport,
   Origin,
+  parserOf,
   Roles,
   type ServerContext,
   SharedEvents,
@@ -39,6 +40,7 @@ import { KeyEvents } from './services/notifications/index.js';
 import { askReports, Stats } from './services/observe/index.js';
 import type { ConflictPolicies } from './services/policies/index.js';
 import { Subscribers } from './services/pubsub/index.js';
+import { Queries } from './services/queries/index.js';
 import { LIBRARIES, LibraryStore, Scripts, YES } from './services/scripts/index.js';
 import { Aggregator } from './services/search/aggregate/index.js';
 import { ClusterSearch } from './services/search/catalog/index.js';
@@ -283,7 +285,8 @@ export class Frontend {
     const { store, searchIndexes, leaderReads } = cluster;
     const { ledger } = cluster.node.coordinator;
     const memoryBytes = (): number => searchBytes(settings.values);
-    leaderReads.jobs.run = (job) => runIndexRead(this.server, job);
+    leaderReads.jobs.run = (job) =>
+      job.slots ? this.server.queries.run(job) : runIndexRead(this.server, job);
     cluster.snapshots.facts.push(searchIndexes);
     return new ClusterSearch({
       fact: searchIndexes,
@@ -296,6 +299,22 @@ export class Frontend {
       database: () => this.keyspace.physical[0],
       requestTimeout: () => settings.values.requestTimeout,
     });
+  }
+
+  private makeQueries(): Queries {
+    const { cluster, settings, clock } = this.host;
+    const { node, store, registers, leaderReads } = cluster;
+    return new Queries(
+      {
+        ...{ node, store, registers, leaderReads, clock },
+        coordinator: node.coordinator,
+        work: new LongWork(clock),
+        commandBytes: () => commandBytes(settings.values),
+        requestTimeout: () => settings.values.requestTimeout,
+      },
+      (argv, resp) => parserOf(this.server.table.named(argv[0]))?.(argv, resp),
+      (command, error) => this.server.failed(command, error),
+    );
   }
 
   private makeFollowed(): FollowedImport {
@@ -356,6 +375,7 @@ export class Frontend {
       scripts: this.makeScripts(),
       random: host.random,
       search: this.makeSearch(),
+      queries: this.makeQueries(),
       aggregator: new Aggregator(clock, host.random, () => commandBytes(settings.values)),
       origin: this.makeOrigin(),
       followed: this.makeFollowed(),

@@ -35,7 +35,7 @@ export function variablesFor(elements: number, bytes: number): Variables {
 export function expand(line: string, elements: number, variables: Variables = {}): Command[] {
   const commands: string[][] = [[]];
   for (const [index, part] of line.split(/<(.*?)>/).entries()) {
-    const words = part.replace(/[@!=~]/g, TAG).match(/;|[^\s;]+/g) ?? [];
+    const words = part.replace(/\B[@!=~]/g, TAG).match(/;|[^\s;]+/g) ?? [];
     const times = index % 2 === 1 ? elements : 1;
     for (let i = 1; i <= times; i++)
       for (const word of words)
@@ -52,5 +52,5 @@ export function commandsOf(line: string): string[] {
 
 /** The names of the line's keys that have one of the marks. */
 export function marked(line: string, marks: string): string[] {
-  return [...new Set(line.match(new RegExp(`(?<=[${marks}])\\w+`, 'g')))];
+  return [...new Set(line.match(new RegExp(`(?<=\\B[${marks}])\\w+`, 'g')))];
 }

@@ -5,7 +5,7 @@
  *   pipeline.
  * - `$NAME` is a size, a large value or a script.
  * - `@key` needs the fixture of that name. `!key` needs it and uses it up. `=key` makes it.
- * - `~key` is deleted before the command.
+ * - `~key` is deleted before the command. A mark counts only at the start of a word.
  *
  * Commands that make a fixture alternate with commands that use it up, so that few fills are needed.
  */
@@ -70,6 +70,7 @@ export const WALK: readonly string[] = `
 
   TS.CREATE =series; TS.MADD <=series # #> | TS.RANGE @series - + | TS.REVRANGE @series - + AGGREGATION twa 2 EMPTY
   TS.INFO @series DEBUG | TS.DEL !series - + | TS.CREATE ~out LABELS <l# v>; TS.ALTER ~out LABELS <m# v>
+  <TS.CREATE meter# LABELS a 1; TS.MADD meter# 1 1;> TS.QUERYINDEX a=1; TS.MGET FILTER a=1; TS.MRANGE - + FILTER a=1; TS.MREVRANGE - + FILTER a=1 GROUPBY a REDUCE sum; DEL <meter#>
 
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
   <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * LOAD 1 t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD

@@ -31,6 +31,10 @@ const REFERENCES = 'KEEPREF,DELREF,ACKED';
 const SERIES_OPTIONS = 'RETENTION 0 CHUNK_SIZE 128 DUPLICATE_POLICY LAST IGNORE 0 0';
 const GEO_REPLY = 'WITHCOORD WITHDIST WITHHASH ASC,COUNT 1 ANY DESC';
 const GEO_AREA = 'FROMMEMBER home BYRADIUS 1 km,FROMLONLAT 20 40 BYBOX 1 1 km,BYPOLYGON 3 19 39 21 39 20 41';
+const RANGES = [
+  '- + LATEST FILTER_BY_TS 7 $HALF WITHLABELS COUNT 5',
+  '10 20 FILTER_BY_VALUE 0 15 SELECTED_LABELS kind ALIGN 1 AGGREGATION twa 4 BUCKETTIMESTAMP + EMPTY',
+];
 
 /** Redis's cost stays the same, or grows with the logarithm of the size. */
 export const FLAT: readonly string[] = lines(`
@@ -146,6 +150,8 @@ export const FLAT: readonly string[] = lines(`
   TS.CREATE ~out; TS.CREATERULE @series ~out AGGREGATION max 9; TS.DELETERULE @series ~out
   {TS.RANGE,TS.REVRANGE} @series {- + COUNT 5,- + LATEST FILTER_BY_TS 7 $HALF,10 20 FILTER_BY_VALUE 0 15}
   {TS.RANGE,TS.REVRANGE} @series 10 20 ALIGN 1 AGGREGATION twa 4 BUCKETTIMESTAMP + EMPTY
+  TYPE @labelled1; {TS.QUERYINDEX,TS.MGET LATEST WITHLABELS FILTER,TS.MGET SELECTED_LABELS kind FILTER} number=1 kind=1
+  TS.ALTER @series LABELS kind 2; {TS.MRANGE,TS.MREVRANGE} {${RANGES}} FILTER kind=2 GROUPBY kind REDUCE max
 
   ${each('{EXISTS,TOUCH,TYPE,TTL,OBJECT ENCODING,MEMORY USAGE} @KEY')}
   ${each('EXPIRE @KEY 90000 | EXPIRE @KEY 90000; PERSIST @KEY', [...MOVABLE, 'tasks'])}
@@ -196,6 +202,7 @@ export const LINEAR: readonly string[] = lines(`
   XPENDING @consumers team | XCLAIM @tasks team ann 0 <#-0> | XAUTOCLAIM @tasks team ann 0 0 COUNT $N
   XACK !tasks team <#-0> | XDEL !log <#-0> | XTRIM !tasks MAXLEN 0 {${REFERENCES}}
   TS.CREATE ~out; TS.MADD <~out # #> | {TS.RANGE,TS.REVRANGE} @series - + {,AGGREGATION avg 9} | TS.INFO @series DEBUG
+  TYPE @labelled1; {TS.QUERYINDEX,TS.MGET FILTER,TS.MRANGE - + FILTER} kind=1
   XGROUP DESTROY !tasks team | JSON.GET @doc | JSON.ARRINDEX @doc $.all -1
   ${each('DUMP @KEY | COPY @KEY ~out REPLACE | DEL !KEY', ['hash', 'list', 'ranks', 'tasks'])} | COPY @set ~out DB 0
   DUMP @set; {RESTORE,RESTORE-ASKING} ~out 0 $FIRST {REPLACE ABSTTL IDLETIME 5,FREQ 5}

@@ -55,6 +55,10 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
       TS.CREATERULE =series =averages AGGREGATION avg 4; TS.MADD <=series # #>`,
     touch: 'TS.ALTER =series RETENTION 0',
   },
+  labelled: {
+    fill: '<TS.ADD =labelled# 1 1 LABELS kind 1 number #;>',
+    touch: 'TS.INCRBY =labelled1 1',
+  },
   cuckoo: { fill: 'CF.INSERT =cuckoo CAPACITY $CAPACITY ITEMS <e#>' },
   counts: { fill: 'CMS.INITBYDIM =counts $CAPACITY 2; CMS.INCRBY =counts <e# 1>' },
   top: { fill: 'TOPK.RESERVE =top $N $N 3 0.9; TOPK.ADD =top <e#>' },

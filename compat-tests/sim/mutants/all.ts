@@ -5,6 +5,7 @@ import { rangeMutants } from '../expiry/range-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
+import { queryMutants } from '../queries/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { flushMutants } from '../rounds/flush-mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
@@ -82,6 +83,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     flushMutants,
     evictionMutants,
     userMutants,
+    queryMutants,
     searchMutants,
     snapshotMutants,
   ]

@@ -6,6 +6,7 @@ import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
+import { queryMutants } from '../queries/mutants.js';
 import { leaseMutants } from '../read-lease/mutants.js';
 import { roundMutants } from '../rounds/mutants.js';
 import { searchMutants } from '../search/mutants.js';
@@ -118,6 +119,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
       ...roundMutants,
       ...longScriptMutants,
       ...replicasMutants,
+      ...queryMutants,
       ...searchMutants,
       ...userMutants,
       ...valueMutants,

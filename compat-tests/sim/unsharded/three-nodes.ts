@@ -84,7 +84,7 @@ export class ThreeNodes {
   }
 }
 
-function textOf(reply: Reply): string {
+export function textOf(reply: Reply): string {
   if (Array.isArray(reply)) return `[${reply.map(textOf).join(' ')}]`;
   return reply instanceof Error ? reply.message : String(reply ?? 'nil');
 }

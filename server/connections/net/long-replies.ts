@@ -44,10 +44,23 @@ export class LongReplies {
   }
 
   /** Notes a finished command. If its reply is long, the pages of its value stay on disk until it is sent. */
-  finished(command: CommandRun): void {
-    const releases = command.restOfReply?.records.map((record) => this.executor.coordinator.hold(record));
-    if (releases !== undefined) this.releases.set(command, releases);
-    else if (this.releases.size > 0) this.heldBytes += command.reply.length;
+  finished(command: CommandRun, isClosed: boolean): void {
+    const rest = command.restOfReply;
+    if (rest === null) {
+      if (this.releases.size > 0) this.heldBytes += command.reply.length;
+    } else if (isClosed) {
+      command.restOfReply = null;
+      rest.release?.();
+    } else this.releases.set(command, this.keep(rest));
+  }
+
+  private keep({ records, release, bytes }: NonNullable<CommandRun['restOfReply']>): (() => void)[] {
+    const releases = records.map((record) => this.executor.coordinator.hold(record));
+    if (release === undefined) return releases;
+    // Such a reply takes room of its own, so those that wait behind another are bounded like whole ones.
+    const held = this.releases.size > 0 ? bytes : 0;
+    this.heldBytes += held;
+    return [...releases, release, () => this.emitted(held)];
   }
 
   /** Notes that a whole reply of this length no longer waits. */

@@ -300,8 +300,7 @@ export class Session implements Pipeline, Applicant, Reader {
     const error = command.reply.errorLine;
     if (error !== undefined) stats.failed(error);
     if (call.inStats) stats.finished(call, error !== undefined);
-    if (this.closed) command.restOfReply = null;
-    this.long.finished(command);
+    this.long.finished(command, this.closed);
     this.emitDone();
   }
 

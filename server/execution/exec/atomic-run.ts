@@ -4,6 +4,7 @@ import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/ind
 import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
+import type { Query } from '../../services/queries/index.js';
 import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
@@ -88,7 +89,7 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Whether the command belongs to `withKeys`. */
   readonly takes = (command: QueuedCommand): boolean =>
-    command.row.hasKeys || (this.input.flushesInside === true && erases(command));
+    command.row.usesRecords || (this.input.flushesInside === true && erases(command));
 
   get hasFlushed(): boolean {
     return this.dropsIndexes || this.input.flushesInside === true;
@@ -115,7 +116,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     if (command.row.isFlush) return this.flush(command);
     const refs = command.row.keysOf(command.argv, command.db);
-    if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).command.reply.take();
+    if (!command.row.spec.isQuery && !haveDatabases(refs, this.physical))
+      return this.startCall(command, resp).command.reply.take();
     const places = this.placesOf(refs);
     if (places === null) throw new CommandError(OTHER_SLOT);
     const now = this.keyTimes === undefined ? this.now : this.timeOf(places, this.keyTimes);
@@ -277,6 +279,10 @@ export abstract class AtomicRun extends Routable implements Whole {
       writes.push({ key, type: isThere(now) ? String(this.runCommand(command, 2)).slice(1, -2) : null });
     }
     return writes;
+  }
+
+  candidatesOf(query: Query, db: number): string[] {
+    return this.executor.server.queries.candidatesInStep(this.needs, query, db, this.operation!);
   }
 
   /** Whether this run has flushed the database, which the stored keyspace does not show yet. */

@@ -142,8 +142,8 @@ export class CommandRun extends KeyAccess implements ServerCall {
     else writeTexts(this.reply, shown, texts);
   }
 
-  replyLater(bytes: number, slices: Iterator<void>): boolean {
-    return replyLater(this, bytes, slices);
+  replyLater(bytes: number, slices: Iterator<void>, release?: () => void): boolean {
+    return replyLater(this, bytes, slices, release);
   }
 
   get rights(): ServerCall['rights'] {

@@ -26,6 +26,8 @@ export interface RestOfReply {
   readonly slices: Iterator<void>;
   readonly records: readonly (KeyRecord | null)[];
   readonly bytes: number;
+  /** Frees what the slices read besides the records. It is called once the reply is sent or dropped. */
+  readonly release?: (() => void) | undefined;
 }
 
 interface Replying extends KeyAccess {
@@ -90,9 +92,14 @@ function replyWhole(
   }
 }
 
-export function replyLater(command: Replying, bytes: number, slices: Iterator<void>): boolean {
+export function replyLater(
+  command: Replying,
+  bytes: number,
+  slices: Iterator<void>,
+  release?: () => void,
+): boolean {
   if (!command.call?.maySlice) return false;
   const all = Array.from({ length: command.keys.count }, (_, i) => command.record(i));
-  command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes };
+  command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes, release };
   return true;
 }

@@ -62,7 +62,7 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   const hasEarlyFlush =
     queued.some(erases) &&
     queued.some(({ row }) => row.reaches) &&
-    queued.some((command) => !command.row.hasKeys && !erases(command));
+    queued.some((command) => !command.row.usesRecords && !erases(command));
   // The commands behind a SWAPDB have other stored databases.
   return queued.length > LONG_EXEC || hasEarlyFlush || queued.some(isSwap) ? 'in pieces' : 'whole';
 }

@@ -1,6 +1,7 @@
 import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../../services/call/index.js';
 import { reportOf } from '../../services/info/index.js';
 import { REPORT } from '../../services/observe/index.js';
+import { CANDIDATES_QUERY } from '../../services/queries/index.js';
 
 /**
  * The numbers of the queries between nodes that the server answers. They are part of the wire format, and
@@ -17,6 +18,7 @@ export const Question = {
   /** This query is answered in `server/connections/sentinel`. */
   Sentinel: 87,
   Feed: 91,
+  Candidates: CANDIDATES_QUERY,
 } as const;
 
 /** Answers a peer's query through `reply`. Returns false if the query is not one of those handled here. */
@@ -34,6 +36,7 @@ export function answered(
   else if (question === Question.Import) server.followed.answer(payload, reply);
   else if (question === Question.Events) server.sharedEvents.answer(payload, reply);
   else if (question === Question.Feed) server.replicas.answer(payload, reply);
+  else if (question === Question.Candidates) server.queries.answer(payload, reply);
   else return false;
   return true;
 }

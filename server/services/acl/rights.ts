@@ -84,6 +84,11 @@ export class Rights {
     return this.grants.some((grant) => allowsChannel(grant, name, isPattern));
   }
 
+  /** Whether any selector lets the user read the key, whichever commands it allows. */
+  mayRead(key: string): boolean {
+    return this.isAll || this.grants.some(({ keys }) => keys[READ](key));
+  }
+
   /** Whether a selector that allows the command also grants this access to all keys with these prefixes. */
   allowsPrefixes(row: CommandRow, prefixes: readonly string[], access: number): boolean {
     if (this.isAll) return true;

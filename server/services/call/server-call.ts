@@ -23,6 +23,7 @@ import type { HotKeys, HotReads } from '../hot-keys/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
+import type { Queries, Query } from '../queries/index.js';
 import type { Scripts } from '../scripts/index.js';
 import type { Aggregator } from '../search/aggregate/index.js';
 import type { ClusterSearch } from '../search/catalog/index.js';
@@ -64,6 +65,8 @@ export interface WholeRequest {
   readonly mayRestartLarge?: boolean;
   /** Waits for the memory of a large request, and keeps it until the reply. */
   makeRoom?(done: () => void): void;
+  /** Returns the keys of a stored database that may match. Throws `NotAtHand` until they are looked up. */
+  candidatesOf?(query: Query, db: number): string[];
 }
 
 /** A `Call` with access to the client and the server, for connection, server and keyspace commands. */
@@ -166,6 +169,7 @@ export interface ServerContext {
   readonly scripts: Scripts;
   readonly random: Random;
   readonly search: ClusterSearch;
+  readonly queries: Queries;
   readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;

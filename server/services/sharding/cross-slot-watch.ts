@@ -81,6 +81,12 @@ export class CrossSlotWatch {
     if (keys !== null) this.note(name, keys);
   }
 
+  /** A sharded cluster refuses a query by an index in a transaction or script. It reads every slot. */
+  query(name: string, isOfScript: boolean): void {
+    const command = `${name.toUpperCase()} in a ${isOfScript ? 'script' : 'transaction'}`;
+    if (this.uses.areKept) this.uses.note({ command, keys: '*', prefix: '' });
+  }
+
   /** A sharded cluster refuses a flush in a script, or in a transaction with keys. It touches every slot. */
   private judgeFlush({ queued }: Transaction, keys: RequestKeys): void {
     const script = queued.find(({ row }) => row.isScript);

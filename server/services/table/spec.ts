@@ -186,9 +186,9 @@ export interface Call {
   show(shown: Shown, texts: Texts): void;
   /**
    * Has `slices` write the rest of the reply, about `bytes` bytes, as the client reads it. If this is missing
-   * or returns false, the handler must write the reply itself.
+   * or returns false, the handler must write the reply itself. Otherwise `release` is called at the end.
    */
-  replyLater?(bytes: number, slices: Iterator<void>): boolean;
+  replyLater?(bytes: number, slices: Iterator<void>, release?: () => void): boolean;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**
@@ -340,6 +340,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly followsLinks?: true | ((argv: readonly string[]) => boolean);
   /** Set if the handler publishes its keyspace events itself, by `ServerCall.notify`. */
   readonly notifies?: true;
+  /** Set by `queryCommand`: the command names no keys, and finds them in the index of a kind. */
+  readonly isQuery?: true;
   /** For FLUSHDB and FLUSHALL: returns what the command empties, or undefined if its arguments are wrong. */
   readonly erases?: (argv: readonly string[]) => 'database' | 'all' | undefined;
   /**

@@ -47,6 +47,8 @@ export class CommandRow {
   /** True if the command may touch keys that its arguments do not declare. */
   readonly reaches: boolean;
   readonly hasKeys: boolean;
+  /** True if the command runs on the records of its transaction or script: it names keys, or finds them. */
+  readonly usesRecords: boolean;
   /** True if the command only reads keys. CLIENT TRACKING remembers those keys. */
   readonly isRead: boolean;
   /** True if the command counts as an access to its keys for eviction. */
@@ -108,6 +110,7 @@ export class CommandRow {
     // A shard channel has a slot, as a key does, but no record to fetch.
     const isChannel = spec.group === 'pubsub';
     this.hasKeys = !isChannel && (first > 0 || keysOf !== undefined || counted !== undefined);
+    this.usesRecords = this.hasKeys || spec.isQuery === true;
     this.isRead = this.hasKeys && spec.flags.includes('readonly');
     this.usesKeys = this.hasKeys && !this.isScript && !WITHOUT_USE.test(spec.name);
     const isFirst = first === 1 && last === 1 && step === 1;

@@ -2,6 +2,7 @@
 
 import { Damage, type DataType } from '../../services/data-types/index.js';
 import { seriesCommands } from './commands/all.js';
+import { labelCommands, labelIndex } from './labels/index.js';
 import { TIME_SERIES } from './layout.js';
 import { links } from './links.js';
 
@@ -13,10 +14,17 @@ function noCodec(): never {
 const PROBED = '100';
 
 export const timeSeries: DataType = {
-  kind: { number: TIME_SERIES, name: 'TSDB-TYPE', form: 'elements', clusterLevel: 25, folderFormat: 8 },
+  kind: {
+    number: TIME_SERIES,
+    name: 'TSDB-TYPE',
+    form: 'elements',
+    clusterLevel: 25,
+    folderFormat: 8,
+    index: labelIndex,
+  },
   noun: 'a time series',
   heading: 'Time series',
-  commands: [...seriesCommands],
+  commands: [...seriesCommands, ...labelCommands],
   group: 'timeseries',
   category: '@timeseries',
   module: { name: 'timeseries', version: 80800 },

@@ -58,7 +58,7 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
  * needs none, because the client's node checks its rights.
  */
 export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller | undefined {
-  if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
+  if (caller === undefined || !queued.some(({ row }) => row.isScript || row.spec.isQuery)) return undefined;
   const isLimited =
     !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
   return isLimited || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;

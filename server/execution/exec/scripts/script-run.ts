@@ -243,7 +243,7 @@ export class ScriptRun implements ScriptCalls {
     if (row.spec.publishes) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
-      if (row.hasKeys || erases(command)) return joined(this.atomic.runCommand(command, this.resp));
+      if (row.usesRecords || erases(command)) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runOrRepeat(argv, row);

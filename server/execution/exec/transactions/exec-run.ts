@@ -484,7 +484,7 @@ export class ExecRun extends AtomicRun {
     for (const [i, command] of this.input.queued.entries()) {
       if (this.takes(command)) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
       // The handler of a flush runs too, and drops the search indexes.
-      if (command.row.hasKeys) continue;
+      if (command.row.usesRecords) continue;
       this.unfinished++;
       this.startCall(command, this.input.settings.resp, (reply) => {
         this.replies[i] = reply;

@@ -2,6 +2,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { logDenial, searchRefusalAtExec, searchRefusalInMulti } from '../../../commands/index.js';
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
+import { queryRefusalInStep } from '../../../services/call/index.js';
 import type {
   ClientState,
   ClientTransaction,
@@ -98,7 +99,7 @@ export class Transaction implements ClientTransaction {
   queue(argv: readonly string[], row: CommandRow): string | null {
     if (!this.active || this.refusal !== null) return null;
     const { server } = this.executor;
-    const refusal = searchRefusalInMulti(server, row, argv);
+    const refusal = searchRefusalInMulti(server, row, argv) ?? queryRefusalInStep(server, row);
     if (refusal !== null) return this.refuse(refusal);
     const meter = new ArgumentMeter(server, this.client);
     this.memory = meter.sizeOf(row, argv);

@@ -1,0 +1,62 @@
+import type { Clauses } from '../../../services/queries/index.js';
+import { decodeLabels, type Label } from '../layout.js';
+import { fail } from '../words.js';
+
+/** One word of a filter. Without `values` any value of the label counts. */
+interface Condition {
+  readonly name: string;
+  readonly values: ReadonlySet<string> | undefined;
+  /** Whether a series must have such a label, or must not. */
+  readonly isWanted: boolean;
+}
+
+function termOf(name: string, value: string): string {
+  return `${name}=${value}`;
+}
+
+/** The terms under which the index lists a series, from its stored labels. */
+export function termsOf(payload: string): string[] {
+  return decodeLabels(payload).map(([name, value]) => termOf(name, value));
+}
+
+/** The conditions that follow FILTER. A series matches if it meets them all. */
+export class Filter {
+  readonly clauses: Clauses;
+  private readonly conditions: readonly Condition[];
+
+  constructor(words: readonly string[]) {
+    this.conditions = words.map((word) => parseCondition(word) ?? fail('failed parsing labels'));
+    this.clauses = this.conditions
+      .filter(({ isWanted, values }) => isWanted && values !== undefined)
+      .map(({ name, values }) => Array.from(values!, (value) => termOf(name, value)));
+    if (this.clauses.length === 0) fail('please provide at least one matcher');
+  }
+
+  /** A series may have several labels of one name. */
+  matches(labels: readonly Label[]): boolean {
+    return this.conditions.every(
+      ({ name, values, isWanted }) =>
+        labels.some((label) => label[0] === name && values?.has(label[1]) !== false) === isWanted,
+    );
+  }
+}
+
+/**
+ * Reads `name=value`, `name=(a,b)` or `name=`, or the same with `!=`. Quotes and spaces have no meaning. Like
+ * Redis, it takes a run of `=` for one, and reads `=name` as `name=`. A value may hold further ones.
+ */
+function parseCondition(word: string): Condition | undefined {
+  const [, before, not, after] = /^([^=]*?)(!?)=+(.*)$/s.exec(word) ?? [];
+  if (!before && !after) return undefined;
+  const [name, text] = before === '' ? [after, ''] : [before, after];
+  const isNegated = not === '!';
+  if (text === '') return { name, values: undefined, isWanted: isNegated };
+  const values = text[0] === '(' ? parseList(text) : [text];
+  return values && { name, values: new Set(values), isWanted: !isNegated };
+}
+
+function parseList(text: string): string[] | undefined {
+  if (text === '()') return [];
+  const values = text.slice(1, -1).split(',');
+  return text.endsWith(')') && !values.includes('') ? values : undefined;
+}

@@ -1,0 +1,51 @@
+// The commands that find series by their labels, and the index that they use.
+
+import type { KindIndex } from '../../../../storage/values/index.js';
+import { queryCommand, type ServerCommandSpec } from '../../../services/call/index.js';
+import { READ } from '../commands/row.js';
+import { LABELS } from '../layout.js';
+import { termsOf } from './filter.js';
+import { parseMget, parseMrange, parseQueryIndex } from './queries.js';
+
+export const labelIndex: KindIndex = { element: LABELS, termsOf };
+
+// Redis declares no arity for these commands, so they count their arguments themselves.
+const ROW = {
+  ...READ,
+  arity: -1,
+  note: 'It covers all shards, and needs a majority at every level',
+} as const;
+const SHOWN = '[WITHLABELS | SELECTED_LABELS label [label ...]]';
+const FILTER = 'FILTER filter [filter ...]';
+
+function rangeRow(name: string, isReversed: boolean, summary: string): ServerCommandSpec {
+  return queryCommand({
+    ...ROW,
+    name,
+    summary,
+    complexity: 'O(N + M) for N series that may match, and M samples in their ranges',
+    syntax: `${name.toUpperCase()} from to [LATEST] [FILTER_BY_TS timestamp [timestamp ...]] [FILTER_BY_VALUE min max] ${SHOWN} [COUNT count] [[ALIGN align] AGGREGATION aggregators duration [BUCKETTIMESTAMP edge] [EMPTY]] ${FILTER} [GROUPBY label REDUCE reducer]`,
+    parse: (argv, resp) => parseMrange(argv, resp, isReversed),
+  });
+}
+
+export const labelCommands: readonly ServerCommandSpec[] = [
+  queryCommand({
+    ...ROW,
+    name: 'ts.queryindex',
+    summary: 'Lists the time series whose labels match a filter',
+    complexity: 'O(N) for N series that may match',
+    syntax: 'TS.QUERYINDEX filter [filter ...]',
+    parse: parseQueryIndex,
+  }),
+  queryCommand({
+    ...ROW,
+    name: 'ts.mget',
+    summary: 'Returns the newest sample of each time series whose labels match a filter',
+    complexity: 'O(N) for N series that may match',
+    syntax: `TS.MGET [LATEST] ${SHOWN} ${FILTER}`,
+    parse: parseMget,
+  }),
+  rangeRow('ts.mrange', false, 'Like TS.RANGE, for each time series whose labels match a filter'),
+  rangeRow('ts.mrevrange', true, 'Like TS.MRANGE, with the newest first'),
+];
