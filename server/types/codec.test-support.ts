@@ -1,10 +1,10 @@
 // Takes a payload through its type's codec, without the bytes of an RDB file in between.
 
-import { type DataType, ModuleData, type Part } from '../services/data-types/index.js';
+import { type DataType, ModuleData, type Part, type Payload } from '../services/data-types/index.js';
 
 const CONTEXT = { key: 'key', isWholeFile: false, meter: undefined, mostBytes: 2 ** 29 };
 
-export function partsOf({ codec }: DataType, payload: string): Part[] {
+export function partsOf({ codec }: DataType, payload: Payload, isWholeFile = false): Part[] {
   const parts: Part[] = [];
   const steps = codec.write(
     {
@@ -13,15 +13,19 @@ export function partsOf({ codec }: DataType, payload: string): Part[] {
       string: (text) => parts.push(text.slice(0, text.length)),
     },
     payload,
-    CONTEXT,
+    { ...CONTEXT, isWholeFile },
   );
   Array.from(steps ?? []);
   return parts;
 }
 
-export function payloadOfParts({ codec }: DataType, parts: readonly Part[]): string {
+export function payloadOfParts(
+  { codec }: DataType,
+  parts: readonly Part[],
+  encoding = codec.written,
+): string {
   const data = new ModuleData(parts);
-  const payload = codec.read(data, codec.written, CONTEXT);
+  const payload = codec.read(data, encoding, CONTEXT);
   data.expectEnd();
   return payload;
 }

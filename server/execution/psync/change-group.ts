@@ -1,6 +1,8 @@
 import {
   BEFORE_ALL_EXPIRIES,
+  chunksOf,
   type KeyRecord,
+  type Kind,
   STRING,
   UNKNOWN,
   type Version,
@@ -9,10 +11,11 @@ import {
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { writeChange } from '../../services/change-commands/index.js';
-import type { CommandSink } from '../../services/data-types/index.js';
+import type { CommandSink, Payload } from '../../services/data-types/index.js';
 import { hasRivals } from '../../services/policies/index.js';
 import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { resolveSiblings } from '../backup/index.js';
+import { Neighbours } from './neighbours.js';
 import type { StreamFacts } from './stream-state.js';
 
 /** The encoder can pause after so many small changes. */
@@ -90,6 +93,9 @@ export function joinGroups(groups: readonly ChangeGroup[]): void {
 /** Turns the changes of groups into commands, in the order of the stream. */
 export class GroupEncoder implements CommandSink {
   private group!: ChangeGroup;
+  /** The place of the present change in the group. */
+  private place = 0;
+  private neighbours: Neighbours | undefined;
   private selected = -1;
   private db = 0;
   private name = '';
@@ -108,12 +114,13 @@ export class GroupEncoder implements CommandSink {
     // A new replica may begin here.
     if (group.onOffset !== undefined) this.selected = -1;
     if (group.isSnapshot) this.forgetSameBytes();
-    let count = 0;
+    this.place = 0;
+    this.neighbours = undefined;
     for (const change of group.changes) {
       this.db = change.db;
       if ('argv' in change) this.writeCommand(change);
       else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
-      if (++count % CHANGES_AT_ONCE === 0) yield;
+      if (++this.place % CHANGES_AT_ONCE === 0) yield;
     }
   }
 
@@ -153,6 +160,15 @@ export class GroupEncoder implements CommandSink {
   private forgetSameBytes(): void {
     this.withSameBytes.clear();
     this.nameBytes = 0;
+  }
+
+  neighbour(key: string, kind: Kind): readonly (Payload | undefined)[] | undefined {
+    this.neighbours ??= new Neighbours(this.group.changes);
+    return this.neighbours.around(this.place, this.db, key)?.map((record) => {
+      const shown =
+        record === UNKNOWN ? undefined : visible(record, BEFORE_ALL_EXPIRIES, this.server.writers);
+      return shown?.type === kind ? (chunksOf(shown) ?? shown.payload) : undefined;
+    });
   }
 
   private writeCommand({ argv, marks }: PlainCommand): void {

@@ -1,6 +1,14 @@
+import type { ChunkedString, Kind } from '../../../storage/values/index.js';
 import type { Feature } from '../../settings/config/index.js';
 
+type Held = string | ChunkedString | undefined;
+
 export interface CommandSink {
+  /**
+   * For values that link to others: if the same transaction changes another key too, returns the payload that
+   * the replica has there now, and after that key's next change. Each is undefined unless it has this kind.
+   */
+  neighbour?(key: string, kind: Kind): readonly Held[] | undefined;
   /** The arguments are latin1 strings. */
   command(argv: readonly string[]): void;
   /** Called before a command that Redis 7.0 cannot take. */

@@ -11,6 +11,7 @@ export class SeriesBench {
   written: string[] = [];
   /** The slices in which the last range was written. */
   slices = 0;
+  now = 1_700_000_000_000;
 
   /** Returns the reply's bytes. */
   run(words: readonly (string | number | bigint)[], resp: RespVersion = 2): string {
@@ -41,7 +42,7 @@ export class SeriesBench {
     return {
       argv,
       reply,
-      now: 1_700_000_000_000,
+      now: this.now,
       server: { settings: { values } } as unknown as ServerCall['server'],
       typeOf: (key) => (keys.has(key) ? TIME_SERIES : TOMBSTONE),
       exists: (key) => keys.has(key),

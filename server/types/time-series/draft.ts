@@ -82,8 +82,8 @@ export class SeriesDraft extends Series {
     this.put(LINKS, encodeLinks(links));
   }
 
-  setSource(source: string | undefined): void {
-    this.setLinks({ ...this.links, source }, this.openBuckets);
+  setSource(source: string | undefined, linkedAt = 0): void {
+    this.setLinks({ ...this.links, source, linkedAt }, this.openBuckets);
   }
 
   addRule(rule: Rule): void {

@@ -1,14 +1,12 @@
 // Time series with the commands of RedisTimeSeries. README.md describes how they are stored.
 
-import { Damage, type DataType } from '../../services/data-types/index.js';
+import type { DataType } from '../../services/data-types/index.js';
 import { seriesCommands } from './commands/all.js';
 import { labelCommands, labelIndex } from './labels/index.js';
 import { TIME_SERIES } from './layout.js';
 import { links } from './links.js';
-
-function noCodec(): never {
-  throw new Damage('a time series cannot be converted');
-}
+import { editSeries } from './transfer/changes.js';
+import { codec } from './transfer/codec.js';
 
 /** Two servers are compared by this many samples from each end of a series. */
 const PROBED = '100';
@@ -30,7 +28,8 @@ export const timeSeries: DataType = {
   module: { name: 'timeseries', version: 80800 },
   feature: 'timeseries',
   needsMajority: true,
-  codec: { encodings: [9], written: 9, read: noCodec, write: noCodec },
+  codec,
+  changes: { edit: editSeries },
   links,
   replay: { lists: { 'ts.madd': [1, 3] } },
   probe: async (_, key) => (ask) =>

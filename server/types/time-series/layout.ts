@@ -47,6 +47,8 @@ export interface Rule extends Grid {
 /** The keys that a series names. A rule counts only while both of its ends name each other. */
 export interface Links {
   readonly source: string | undefined;
+  /** When TS.CREATERULE set the source. So replicas get a change also if a dead source had the same name. */
+  readonly linkedAt?: Time;
   readonly rules: readonly Rule[];
 }
 
@@ -84,7 +86,7 @@ export function decodeLabels(payload = ''): Label[] {
   return labels;
 }
 
-export function encodeLinks({ source, rules }: Links): string {
+export function encodeLinks({ source, linkedAt = 0, rules }: Links): string {
   if (source === undefined && rules.length === 0) return '';
   const encoded = rules.map(
     ({ destination, aggregator, duration, alignment }) =>
@@ -93,13 +95,16 @@ export function encodeLinks({ source, rules }: Links): string {
       timeField(duration) +
       timeField(alignment),
   );
-  return (source === undefined ? countField(0) : countField(1) + textField(source)) + encoded.join('');
+  return (
+    (source === undefined ? countField(0) : countField(1) + textField(source) + timeField(linkedAt)) +
+    encoded.join('')
+  );
 }
 
 export function decodeLinks(payload: string | undefined): Links {
   if (payload === undefined) return NO_LINKS;
   const fields = new Fields(payload);
-  const source = fields.count() === 0 ? undefined : fields.text();
+  const [source, linkedAt] = fields.count() === 0 ? [undefined, 0] : [fields.text(), fields.time()];
   const rules: Rule[] = [];
   while (!fields.isAtEnd)
     rules.push({
@@ -108,5 +113,5 @@ export function decodeLinks(payload: string | undefined): Links {
       duration: fields.time(),
       alignment: fields.time(),
     });
-  return { source, rules };
+  return { source, linkedAt, rules };
 }

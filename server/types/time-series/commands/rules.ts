@@ -36,7 +36,7 @@ export const createRuleCommand: ServerCommandSpec = {
     drafts.prune(destination, destinationKey);
     if (destination.links.rules.length > 0) fail('the destination key already has a dst rule');
     if (destination.links.source !== undefined) fail('the destination key already has a src rule');
-    destination.setSource(sourceKey);
+    destination.setSource(sourceKey, call.now);
     source.addRule({ destination: destinationKey, aggregator: aggregators[0], duration, alignment });
     drafts.store();
     call.notify('d', 'ts.createrule:src', sourceKey);

@@ -1,0 +1,97 @@
+// The commands that tell a series' change to a replica. README.md has the rules.
+
+import { NamedElements } from '../../../../storage/values/index.js';
+import type { KeyCommands, Payload, Steps } from '../../../services/data-types/index.js';
+import type { Samples } from '../samples.js';
+import { Series } from '../series.js';
+import { earlier, plus } from '../time.js';
+import { alterWords, isKeyword, numberText } from './option-words.js';
+import { rehearse } from './rehearsal.js';
+import { ruleChanges } from './rule-changes.js';
+import { LOOKUP_WORK, sampleChanges, valueAt } from './sample-changes.js';
+
+/**
+ * A series is sent whole if more than this share of its samples have changed, since a sample is several times
+ * longer in a command than in a dump. `most` bounds the memory of the changes.
+ */
+const CHANGES = { always: 64, share: 1 / 4, most: 1_000_000 };
+/** A TS.MADD has at most this many samples. */
+const SAMPLES_AT_ONCE = 500;
+/** Redis's parser of values may refuse a number that is closer to zero. */
+const LEAST_NORMAL = 2 ** -1022;
+
+/** Returns false if the series should be sent whole. */
+export function* editSeries(out: KeyCommands, oldPayload: Payload, newPayload: Payload): Steps<boolean> {
+  const versions = [
+    new Series(NamedElements.in(oldPayload)),
+    new Series(NamedElements.in(newPayload)),
+  ] as const;
+  const [before, after] = versions;
+  const rules = ruleChanges(out, before, after);
+  // Samples beyond the retention come back into view, and the replica has dropped other ones than we have.
+  if (rules === undefined || after.oldestKept < before.oldestKept || isKeyword(out.key)) return false;
+  const isSource = after.links.rules.length > 0;
+  const appendsFrom = plus(before.last?.time ?? -1, 1);
+  // Rules also need the new samples that the retention has passed already.
+  const since = isSource ? earlier(after.oldestKept, appendsFrom) : after.oldestKept;
+  const most = Math.min(CHANGES.most, CHANGES.always + after.storedCount * CHANGES.share);
+  const changes = yield* sampleChanges(out, versions, since, most);
+  if (changes === undefined || !(yield* canBeSent(out, before, changes.come))) return false;
+  const { gone, come } = changes;
+  // The replica's own rule may have written a destination's new samples already.
+  const firstAppended =
+    before.links.source === undefined ? come.times.findIndex((time) => time >= appendsFrom) : -1;
+  const overwrites = firstAppended === -1 ? come.times.length : firstAppended;
+  const meetsIgnore = overwrites > 0 || (come.times.length > 0 && after.options.duplicatePolicy === 'last');
+  const options = meetsIgnore ? { ...after.options, ignoreTime: 0, ignoreValue: 0 } : after.options;
+  const [first, last] = [alterWords(before.options, options, versions), alterWords(options, after.options)];
+  const corrections = isSource ? yield* rehearse(out, versions, rules, changes) : [];
+  if (first === undefined || last === undefined) return false;
+  if (!corrections?.every(([key, { value }]) => !isKeyword(key) && isSendable(value))) return false;
+
+  if (first.length > 0) out.command(['TS.ALTER', out.key, ...first]);
+  for (const { destination } of rules.deleted) out.send('TS.DELETERULE', destination);
+  for (const { destination, aggregator, duration, alignment } of rules.created)
+    out.send('TS.CREATERULE', destination, 'AGGREGATION', aggregator, `${duration}`, `${alignment}`);
+  for (const [from, to] of gone) {
+    out.send('TS.DEL', `${from}`, `${to}`);
+    if (out.shouldPause()) yield;
+  }
+  yield* sendSamples(out, come, overwrites);
+  for (const [key, { time, value }, policy] of corrections)
+    out.command(['TS.ADD', key, `${time}`, numberText(value), 'ON_DUPLICATE', policy]);
+  if (last.length > 0) out.send('TS.ALTER', ...last);
+  return true;
+}
+
+function isSendable(value: number): boolean {
+  const size = Math.abs(value);
+  return Number.isNaN(value) || size === 0 || (size >= LEAST_NORMAL && Number.isFinite(size));
+}
+
+/** Whether TS.ADD can give the series these samples. It never replaces a number by NaN, or 0 by -0. */
+function* canBeSent(out: KeyCommands, before: Series, { times, values }: Samples): Steps<boolean> {
+  for (const [i, value] of values.entries()) {
+    if (!isSendable(value)) return false;
+    if ((value !== 0 && !Number.isNaN(value)) || times[i] > (before.last?.time ?? -1)) continue;
+    const old = valueAt(before, times[i]);
+    if (old !== undefined && (old === 0 || Number.isNaN(value))) return false;
+    if (out.shouldPause(LOOKUP_WORK)) yield;
+  }
+  return true;
+}
+
+/** The first `overwrites` samples may replace others. The rest are newer than all that the replica has. */
+function* sendSamples(out: KeyCommands, { times, values }: Samples, overwrites: number): Steps {
+  for (let i = 0; i < overwrites; i++) {
+    out.send('TS.ADD', `${times[i]}`, numberText(values[i]), 'ON_DUPLICATE', 'LAST');
+    if (out.shouldPause()) yield;
+  }
+  for (let start = overwrites; start < times.length; start += SAMPLES_AT_ONCE) {
+    const argv = ['TS.MADD'];
+    for (let i = start; i < Math.min(times.length, start + SAMPLES_AT_ONCE); i++)
+      argv.push(out.key, `${times[i]}`, numberText(values[i]));
+    out.command(argv);
+    if (out.shouldPause(argv.length * 32)) yield;
+  }
+}

@@ -1,0 +1,123 @@
+// The module type `TSDB-TYPE` in a dump or an RDB file:
+//
+//     key | retention | chunk size | options | last time | last value | samples | duplicate policy | source
+//     | IGNORE's time and value | labels | rules | chunks
+
+import { NamedElements } from '../../../../storage/values/index.js';
+import { Refusal } from '../../../protocol/resp/index.js';
+import type {
+  Codec,
+  ModuleData,
+  ModuleOutput,
+  Payload,
+  ReadContext,
+  Steps,
+  WriteContext,
+} from '../../../services/data-types/index.js';
+import { DUPLICATE_POLICIES } from '../choices.js';
+import { SeriesDraft } from '../draft.js';
+import { type Label, NO_LINKS, type Options } from '../layout.js';
+import { Series } from '../series.js';
+import { MAX_TIME } from '../time.js';
+import { damaged, timeIn } from './checks.js';
+import { readCompressedChunk, readPlainChunk, SAMPLE_BYTES, type TakeSample, writeChunks } from './chunks.js';
+import { readRule, writeRule } from './rules.js';
+import { NEWEST, SINCE } from './versions.js';
+
+/** The bits of the options. */
+const UNCOMPRESSED = 1;
+const COMPRESSED = 2;
+/** A node refuses a RESTORE of more samples, which would keep it busy for seconds. An import has no limit. */
+const MAX_RESTORED_SAMPLES = 30_000_000;
+/** The memory of a series that is being read is checked each time it has gained this many samples. */
+const SAMPLES_BETWEEN_CHECKS = 1 << 18;
+/** The series is in memory as elements, and then as one text too. */
+const COPIES = 2;
+
+export const codec: Codec = {
+  encodings: Array.from({ length: NEWEST + 1 }, (_, version) => version),
+  written: NEWEST,
+  read: readSeries,
+  write: writeSeries,
+};
+
+function readSeries(data: ModuleData, version: number, context: ReadContext): string {
+  const [options, source] = readHead(data, version);
+  const labels = data.list((): Label => [data.string(), data.string()]);
+  const draft = SeriesDraft.create(options, labels);
+  // Redis turns the rules round when it loads them.
+  const rules = data.list(() => readRule(data, version)).reverse();
+  if (new Set(rules.map(([{ destination }]) => destination)).size < rules.length)
+    damaged('two rules with one destination');
+  if (context.isWholeFile || version >= SINCE.dumpWithoutLinks)
+    draft.setLinks(
+      { source, rules: rules.map(([rule]) => rule) },
+      rules.map(([, bucket]) => bucket),
+    );
+  const take = appendingTo(draft, context);
+  const readChunk = options.isCompressed ? readCompressedChunk : readPlainChunk;
+  data.list(() => (version < SINCE.chunks ? take(timeIn(data), data.double()) : readChunk(data, take)));
+  expectRoom(draft, context);
+  return draft.finished().toPayload();
+}
+
+function readHead(data: ModuleData, version: number): readonly [Options, source: string | undefined] {
+  const hasChunks = version >= SINCE.chunks;
+  data.string();
+  const retention = timeIn(data);
+  const chunkSize = data.unsigned() * (hasChunks ? 1 : SAMPLE_BYTES);
+  if (chunkSize >= 2 ** 31) damaged('an invalid chunk size');
+  const isCompressed = version >= SINCE.options && (data.bits() & BigInt(UNCOMPRESSED)) === 0n;
+  // The last sample and the count follow from the chunks.
+  if (hasChunks) {
+    data.bits();
+    data.double();
+    data.bits();
+  }
+  // A series without a policy followed its server's setting, whose default is the first policy.
+  const policy = (version >= SINCE.duplicatePolicy && data.unsigned()) || 1;
+  const duplicatePolicy = DUPLICATE_POLICIES[policy - 1] ?? damaged('an unknown duplicate policy');
+  const source = hasChunks && data.unsigned() !== 0 ? data.string() : undefined;
+  const [ignoreTime, ignoreValue] = version >= SINCE.ignore ? [timeIn(data), data.double()] : [0, 0];
+  return [{ retention, chunkSize, isCompressed, duplicatePolicy, ignoreTime, ignoreValue }, source];
+}
+
+function appendingTo(draft: SeriesDraft, context: ReadContext): TakeSample {
+  let count = 0;
+  return (time, value) => {
+    if (time <= (draft.last?.time ?? -1) || (typeof time === 'bigint' && time > MAX_TIME))
+      damaged('samples whose times are out of order or range');
+    draft.append(time, value);
+    if (++count % SAMPLES_BETWEEN_CHECKS === 0) expectRoom(draft, context);
+    if (count > MAX_RESTORED_SAMPLES && context.meter !== undefined)
+      throw new Refusal(
+        `ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`,
+      );
+  };
+}
+
+function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBytes }: ReadContext): void {
+  meter?.expect(editedMemory * COPIES);
+  if (editedMemory > mostBytes)
+    throw new Refusal(`ERR this time series would have more than ${mostBytes} bytes, which is the limit`);
+}
+
+function* writeSeries(out: ModuleOutput, payload: Payload, { key, isWholeFile }: WriteContext): Steps {
+  const series = new Series(NamedElements.in(payload));
+  const { options, last, labels } = series;
+  const { source, rules } = isWholeFile ? series.links : NO_LINKS;
+  out.string(key);
+  out.unsigned(options.retention, options.chunkSize, options.isCompressed ? COMPRESSED : UNCOMPRESSED);
+  out.unsigned(last?.time ?? 0);
+  out.double(last?.value ?? 0);
+  out.unsigned(series.storedCount, DUPLICATE_POLICIES.indexOf(options.duplicatePolicy) + 1);
+  out.unsigned(Number(source !== undefined));
+  if (source !== undefined) out.string(source);
+  out.unsigned(options.ignoreTime);
+  out.double(options.ignoreValue);
+  out.unsigned(labels.length);
+  for (const text of labels.flat()) out.string(text);
+  out.unsigned(rules.length);
+  for (let i = rules.length - 1; i >= 0; i--) writeRule(out, [rules[i], series.openBuckets[i]]);
+  yield* writeChunks(out, series);
+}

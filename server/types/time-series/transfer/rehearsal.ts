@@ -1,0 +1,154 @@
+// A replica runs a source's rules for each command. But a difference of two versions may stand for several
+// commands, in another order. So its commands are first rehearsed on copies of the source and its destinations.
+
+import { CommandError } from '../../../protocol/resp/index.js';
+import type { KeyCommands, Steps } from '../../../services/data-types/index.js';
+import type { Destinations } from '../compaction.js';
+import { SeriesDraft } from '../draft.js';
+import type { Rule } from '../layout.js';
+import { resultOf } from '../open-bucket.js';
+import type { Sample } from '../samples.js';
+import { Series } from '../series.js';
+import type { Time } from '../time.js';
+import { addSample, deleteSamples } from '../writes.js';
+import { neighbour, type RuleChanges } from './rule-changes.js';
+import { LOOKUP_WORK, type SampleChanges, sampleChanges, sampleFrom, valueAt } from './sample-changes.js';
+
+/** Sums depend on the order of their terms. Results count as equal within this share. */
+const ROUNDING = 1e-9;
+/** The work of one rule for an appended sample and for any other change, in bytes copied. */
+const APPEND_WORK = 256;
+const BUCKET_WORK = 64 * 1024;
+
+/** A sample that TS.ADD must give a key behind the source's own changes, under this duplicate policy. */
+export type Correction = readonly [key: string, Sample, policy: 'FIRST' | 'LAST'];
+
+/** Returns the corrections, or undefined if the source must be sent whole, which runs no rule. */
+export function* rehearse(
+  out: KeyCommands,
+  [before, after]: readonly [Series, Series],
+  { kept, created }: RuleChanges,
+  { gone, come }: SampleChanges,
+): Steps<Correction[] | undefined> {
+  const source = new SeriesDraft(before.elements.snapshot());
+  const destinations = new Understudies(out);
+  source.setOptions({ ...after.options, ignoreTime: 0, ignoreValue: 0 });
+  source.keepRules(({ destination }) => kept.some((rule) => rule.destination === destination));
+  for (const rule of created) source.addRule(rule);
+  const { length } = source.links.rules;
+  const starts = source.openBuckets.map((bucket) => bucket?.start);
+  try {
+    for (const [from, to] of gone) {
+      deleteSamples(source, from, to, destinations);
+      if (out.shouldPause(length * BUCKET_WORK)) yield;
+    }
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+  // A deletion has opened an earlier bucket again, which Redis does not do.
+  if (gone.length > 0 && starts.some((start, i) => start !== source.openBuckets[i]?.start)) return undefined;
+  for (const [i, time] of come.times.entries()) {
+    const isLate = time <= (source.last?.time ?? -1);
+    addSample(source, time, come.values[i], 'last', destinations);
+    if (out.shouldPause(length * (isLate ? BUCKET_WORK : APPEND_WORK))) yield;
+  }
+  const { last } = source;
+  const corrections: Correction[] = [];
+  // Adding the newest sample again has each rule read its open bucket anew.
+  if (last !== undefined && !haveSameBuckets(source, after)) {
+    addSample(source, last.time, last.value, 'first', destinations);
+    corrections.push([out.key, last, 'FIRST']);
+  }
+  return haveSameBuckets(source, after) && (yield* destinations.correct(corrections))
+    ? corrections
+    : undefined;
+}
+
+function haveSameBuckets(source: Series, after: Series): boolean {
+  return after.links.rules.every((rule, i) => {
+    const [a, b] = [source.openBuckets[i], after.openBuckets[i]];
+    if (a === undefined || b === undefined) return a === b;
+    return a.start === b.start && areClose(resultOf(rule, a)?.value, resultOf(rule, b)?.value);
+  });
+}
+
+function areClose(a: number | undefined, b: number | undefined): boolean {
+  if (a === undefined || b === undefined || Object.is(a, b)) return Object.is(a, b);
+  return Math.abs(a - b) <= ROUNDING * Math.min(Math.abs(a), Math.abs(b));
+}
+
+/** A copy of a destination, which notes the times that a rule writes. */
+class Understudy extends SeriesDraft {
+  readonly written = new Set<Time>();
+
+  /** The replica has `held` before the source's commands, and must have `wanted` in the end. */
+  constructor(
+    readonly held: Series,
+    readonly wanted: Series | undefined,
+  ) {
+    super(held.elements.snapshot());
+  }
+
+  override append(time: Time, value: number): void {
+    this.written.add(time);
+    super.append(time, value);
+  }
+
+  override upsert(...args: Parameters<SeriesDraft['upsert']>): boolean {
+    this.written.add(args[0]);
+    return super.upsert(...args);
+  }
+}
+
+/** Copies of the destinations. If a step has not changed one, the replica's rule will not either. */
+class Understudies implements Destinations {
+  private readonly opened = new Map<string, Understudy | undefined>();
+
+  constructor(private readonly out: KeyCommands) {}
+
+  of({ destination }: Rule): Understudy | undefined {
+    if (!this.opened.has(destination)) {
+      const [held, wanted] = neighbour(this.out, destination) ?? [];
+      this.opened.set(destination, held && new Understudy(held, wanted));
+    }
+    return this.opened.get(destination);
+  }
+
+  add(rule: Rule, { time, value }: Sample): void {
+    const draft = this.of(rule);
+    if (draft === undefined) return;
+    // A repetition of the newest sample is ignored here, but the replica's result may differ.
+    if (time === draft.last?.time) draft.written.add(time);
+    addSample(draft, time, value, 'last', NO_DESTINATIONS);
+  }
+
+  /**
+   * Has each sample that a rule has written replaced by ours, since a replica may round differently. The
+   * destination's own change does that, unless it came first. Returns false if adding samples is not enough.
+   */
+  *correct(corrections: Correction[]): Steps<boolean> {
+    const { out } = this;
+    for (const [key, draft] of this.opened) {
+      if (draft?.wanted === undefined) continue;
+      const { held, wanted } = draft;
+      const versions = [held, new Series(draft.finished().snapshot())] as const;
+      for (const [from, to] of (yield* sampleChanges(out, versions, wanted.oldestKept, Infinity))!.gone) {
+        if ((sampleFrom(wanted, from)?.time ?? Infinity) <= to) return false;
+        if (out.shouldPause(LOOKUP_WORK)) yield;
+      }
+      for (const time of [...draft.written].filter((one) => one >= wanted.oldestKept)) {
+        if (out.shouldPause(LOOKUP_WORK)) yield;
+        const value = valueAt(wanted, time);
+        if (value === undefined) return false;
+        if (!Object.is(value, valueAt(held, time))) continue;
+        addSample(draft, time, value, 'last', NO_DESTINATIONS);
+        if (!Object.is(value, valueAt(draft, time))) return false;
+        corrections.push([key, { time, value }, 'LAST']);
+      }
+    }
+    return true;
+  }
+}
+
+const NO_DESTINATIONS: Destinations = { of: () => undefined, add: () => {} };

@@ -1,0 +1,55 @@
+// A rule counts while both of its ends name each other. A replica's TS.CREATERULE and TS.DELETERULE change
+// both ends, and fail unless the other end is as they expect. So they depend on the *neighbours*: the other
+// keys of the same step, which the replica gets before or after this one.
+
+import { NamedElements } from '../../../../storage/values/index.js';
+import type { KeyCommands } from '../../../services/data-types/index.js';
+import { type Links, type Rule, TIME_SERIES } from '../layout.js';
+import { Series } from '../series.js';
+
+export interface RuleChanges {
+  /** The rules that both versions have. */
+  readonly kept: readonly Rule[];
+
+  readonly deleted: readonly Rule[];
+  readonly created: readonly Rule[];
+}
+
+/** Returns the series that the replica holds now, and after its next change, or undefined if it has none. */
+export function neighbour(out: KeyCommands, key: string): readonly (Series | undefined)[] | undefined {
+  return out.sink
+    .neighbour?.(key, TIME_SERIES)
+    ?.map((payload) => (payload === undefined ? undefined : new Series(NamedElements.in(payload))));
+}
+
+/** Returns undefined if the series must be sent whole. */
+export function ruleChanges(out: KeyCommands, before: Series, after: Series): RuleChanges | undefined {
+  const [old, young] = [before.links, after.links];
+  const hasSameSource =
+    old.source === young.source && (old.source === undefined || old.linkedAt === young.linkedAt);
+  if (!hasSameSource && !(young.source === undefined && isDropped(out, old.source!))) return undefined;
+  const texts = new Set(young.rules.map(textOf));
+  const kept = old.rules.filter((rule) => texts.has(textOf(rule)));
+  if (kept.some((rule, i) => textOf(rule) !== textOf(young.rules[i]))) return undefined;
+  const deleted = old.rules.filter((rule) => !kept.includes(rule));
+  const created = young.rules.slice(kept.length);
+  const linksOf = ({ destination }: Rule): Links | undefined => neighbour(out, destination)?.[0]?.links;
+  const canBeDeleted = (rule: Rule): boolean => linksOf(rule)?.source === out.key;
+  const canBeCreated = (rule: Rule): boolean => {
+    const links = linksOf(rule);
+    return young.source === undefined && links?.rules.length === 0 && (links.source ?? out.key) === out.key;
+  };
+  return deleted.every(canBeDeleted) && created.every(canBeCreated) ? { kept, deleted, created } : undefined;
+}
+
+/** Whether the replica's source has lost its rule for this key already. */
+function isDropped(out: KeyCommands, source: string): boolean {
+  const versions = neighbour(out, source);
+  return (
+    versions !== undefined && !versions[0]?.links.rules.some(({ destination }) => destination === out.key)
+  );
+}
+
+function textOf({ destination, aggregator, duration, alignment }: Rule): string {
+  return `${aggregator} ${duration} ${alignment} ${destination}`;
+}

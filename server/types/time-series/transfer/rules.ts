@@ -1,0 +1,145 @@
+// A compaction rule in a dump, with its open bucket:
+//
+//     destination | duration | alignment | aggregator | the bucket's start | whether it has input | state
+
+import type { ModuleData, ModuleOutput } from '../../../services/data-types/index.js';
+import { aggregate, areaOf, hasInput, SCALE, Totals } from '../aggregators.js';
+import { AGGREGATORS, type Aggregator } from '../choices.js';
+import type { Rule } from '../layout.js';
+import { bucketEnd, type OpenBucket } from '../open-bucket.js';
+import type { Sample } from '../samples.js';
+import { checkedTime, damaged, timeIn } from './checks.js';
+import { SINCE } from './versions.js';
+
+/** Stands for the start of a bucket until the rule has seen a sample. */
+const NO_BUCKET = 2n ** 64n - 1n;
+
+export type OpenRule = readonly [Rule, OpenBucket | undefined];
+
+export function readRule(data: ModuleData, version: number): OpenRule {
+  const [destination, duration] = [data.string(), timeIn(data)];
+  const alignment = version >= SINCE.alignment ? timeIn(data) : 0;
+  const aggregator = AGGREGATORS[data.unsigned() - 1] ?? damaged('a rule with an unknown aggregator');
+  if (duration === 0) damaged('a rule with buckets of no length');
+  const start = data.bits();
+  const totals = new Totals();
+  // Most states have no count, and then only its being positive matters.
+  totals.count = version < SINCE.nans || data.unsigned() !== 0 ? 1 : 0;
+  const before = aggregator === 'twa' ? readWeighted(data, totals) : undefined;
+  if (aggregator !== 'twa') readState(data, version, aggregator, totals);
+  if (![totals.count, totals.nans].every((count) => Number.isSafeInteger(count) && count >= 0))
+    damaged('a rule with an invalid count');
+  const rule = { destination, aggregator, duration, alignment };
+  if (start === NO_BUCKET) return [rule, undefined];
+  return [
+    rule,
+    { start: checkedTime(start), totals: hasInput(aggregator, totals) ? totals : new Totals(), before },
+  ];
+}
+
+function readState(data: ModuleData, version: number, aggregator: Aggregator, totals: Totals): void {
+  const first = data.double();
+  switch (aggregator) {
+    case 'min':
+    case 'max':
+    case 'range':
+      totals.greatest = first;
+      totals.least = data.double();
+      if (version < SINCE.alignment && data.string() !== '\0') totals.count = 0;
+      // `min` and `max` may keep only their own extreme.
+      if (totals.least === Number.MAX_VALUE && first === -Number.MAX_VALUE && version < SINCE.nans)
+        totals.count = 0;
+      return;
+    case 'avg': {
+      totals.count = data.double();
+      const isMean = version >= SINCE.overflowFlag && data.unsigned() !== 0;
+      totals.sum = isMean ? Number.POSITIVE_INFINITY : first;
+      totals.scaledSum = first * SCALE * (isMean ? totals.count : 1);
+      return;
+    }
+    case 'std.p':
+    case 'std.s':
+    case 'var.p':
+    case 'var.s':
+      totals.deviations = first;
+      totals.squares = data.double();
+      totals.count = data.unsigned();
+      return;
+    case 'count':
+    case 'countall':
+      totals.count = first;
+      break;
+    case 'countnan':
+      totals.nans = first;
+      break;
+    default:
+      totals.sum = totals.first = totals.last = first;
+  }
+  const hasFlag = version >= SINCE.duplicatePolicy && (version < SINCE.fewerFlags || aggregator === 'first');
+  if (hasFlag && data.unsigned() !== 0) totals.count = 0;
+}
+
+/**
+ * Redis's area includes the part before the bucket's first sample, and its first time is then the bucket's
+ * start. So the earlier sample is needed, and returned, only until the bucket has one.
+ */
+function readWeighted(data: ModuleData, totals: Totals): Sample | undefined {
+  totals.area = data.double();
+  const previous = { time: timeIn(data), value: data.double() };
+  data.list(() => data.bits(), 2);
+  totals.firstTime = timeIn(data);
+  totals.lastTime = timeIn(data);
+  const hasEarlier = data.unsigned() === 0;
+  totals.count = data.unsigned();
+  totals.first = totals.last = previous.value;
+  data.bits();
+  return hasEarlier && totals.count === 0 ? previous : undefined;
+}
+
+export function writeRule(out: ModuleOutput, [rule, bucket]: OpenRule): void {
+  const { aggregator } = rule;
+  const totals = bucket?.totals ?? new Totals();
+  const isFilled = hasInput(aggregator, totals);
+  out.string(rule.destination);
+  out.unsigned(rule.duration, rule.alignment, AGGREGATORS.indexOf(aggregator) + 1);
+  out.unsigned(bucket?.start ?? NO_BUCKET, Number(isFilled));
+  if (aggregator === 'twa') writeWeighted(out, rule, bucket);
+  else writeState(out, aggregator, totals, isFilled);
+}
+
+function writeState(out: ModuleOutput, aggregator: Aggregator, totals: Totals, isFilled: boolean): void {
+  const { count, sum, origin, deviations, squares } = totals;
+  switch (aggregator) {
+    case 'min':
+    case 'max':
+    case 'range':
+      out.double(isFilled ? totals.greatest : -Number.MAX_VALUE);
+      return out.double(isFilled ? totals.least : Number.MAX_VALUE);
+    case 'avg':
+      out.double(Number.isFinite(sum) ? sum : aggregate(aggregator, totals));
+      out.double(count);
+      return out.unsigned(Number(!Number.isFinite(sum)));
+    case 'std.p':
+    case 'std.s':
+    case 'var.p':
+    case 'var.s':
+      out.double(deviations + count * origin);
+      out.double(squares + origin * (2 * deviations + count * origin));
+      return out.unsigned(count);
+    default:
+      out.double(isFilled ? aggregate(aggregator, totals) : 0);
+      if (aggregator === 'first') out.unsigned(Number(!isFilled));
+  }
+}
+
+function writeWeighted(out: ModuleOutput, rule: Rule, bucket: OpenBucket | undefined): void {
+  const { start, totals, before } = bucket ?? { start: 0, totals: new Totals(), before: undefined };
+  const end = bucket === undefined ? 0 : bucketEnd(rule, start);
+  const isFilled = totals.count > 0;
+  const previous = isFilled ? { time: totals.lastTime, value: totals.last } : before;
+  out.double(isFilled ? areaOf(totals, start, end, before, undefined) : 0);
+  out.unsigned(previous?.time ?? 0);
+  out.double(previous?.value ?? 0);
+  out.unsigned(start, end, isFilled && before !== undefined ? start : totals.firstTime, totals.lastTime);
+  out.unsigned(Number(before === undefined), totals.count, 0);
+}

@@ -1,0 +1,18 @@
+/** The versions of the module type `TSDB-TYPE`, by what each has added or dropped. */
+export const SINCE = {
+  options: 1,
+  chunks: 2,
+  /** Also a flag in the states of `sum`, `count`, `first` and `last`. */
+  duplicatePolicy: 3,
+  overflowFlag: 4,
+  /** Earlier versions wrote source and rules into a DUMP too, and RESTORE dropped them. */
+  dumpWithoutLinks: 5,
+  /** The states of `min`, `max` and `range` lost their flag. */
+  alignment: 6,
+  /** Only `first` keeps the flag of version 3. */
+  fewerFlags: 7,
+  ignore: 8,
+  nans: 9,
+} as const;
+
+export const NEWEST = SINCE.nans;
