@@ -1,9 +1,7 @@
 // @module-tag redis
 // What the recorded replies leave out: links that must stay dead, the settings, and the manual's example.
-import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { runExample } from './harness/manual-example.js';
 import { RingCluster } from './harness/servers.js';
 
 let ring: RingCluster;
@@ -98,10 +96,6 @@ it('the settings refuse what Redis refuses, and a default rule leaves a taken ke
 });
 
 it("the example of the manual's page prints what its comments say", async () => {
-  const example = readFileSync('docs/time-series.md', 'utf8')
-    .match(/(?<=```sh\n).*?(?=```)/gs)!
-    .join('');
-  const script = example.replaceAll('redis-cli', `redis-cli -p ${ring.nodes[0].port}`);
-  const { stdout } = await promisify(execFile)('sh', ['-ec', script]);
-  expect(stdout.trim().split(/\s+/).join(' ')).toBe(example.match(/(?<= # ).*/g)!.join(' '));
+  const [printed, promised] = await runExample('docs/time-series.md', ring.nodes[0].port);
+  expect(printed).toBe(promised);
 });
