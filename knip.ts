@@ -10,7 +10,7 @@ export default {
     'server/types/*/sample.test-support.ts',
     'server/services/scripts/lua/build-binary.ts',
     'storage/engine/copy-binaries.ts',
-    'compat-tests/harness/{screenshot,tiny-pages}.ts',
+    'compat-tests/harness/{manual/screenshot,tiny-pages}.ts',
     'compat-tests/harness/power/writer.ts',
     'compat-tests/programs/run.ts',
     'compat-tests/suites/{bundle,durations,fixed-seed,idle,redis,run,server-node,skips,unbundled}.ts',

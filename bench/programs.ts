@@ -46,6 +46,9 @@ export const BENCHMARKS: Programs = {
     'the latency of reads and writes at a steady rate, beside three synced Redis',
   ],
   survey: ['bench/survey/run.ts', 'the processor time of everyday commands, beside three synced Redis'],
-  types: ['bench/types.ts', 'time series beside HSET, their queries and size, and sketches beside BF.ADD'],
+  types: [
+    'bench/types/run.ts',
+    'time series beside HSET, their queries and size, and sketches beside BF.ADD',
+  ],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

@@ -5,8 +5,8 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
+import { keysIn } from './harness/files/rdb-keys.js';
 import { freePorts } from './harness/ports.js';
-import { keysIn } from './harness/rdb-keys.js';
 import { parseReply } from './harness/replies.js';
 import { RedisServer, RingCluster, RingNode, temporaryFolder } from './harness/servers.js';
 import { becomes, until } from './harness/waiting.js';

@@ -1,6 +1,6 @@
 // @module-tag redis
 import { expect, it, onTestFinished } from 'vitest';
-import { runExample } from './harness/manual-example.js';
+import { runExample } from './harness/manual/example.js';
 import { RingCluster } from './harness/servers.js';
 
 it('the example of the page on JSON and search prints what its comments say', async () => {

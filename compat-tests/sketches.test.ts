@@ -2,7 +2,7 @@
 // What the recordings cannot show of Top-K sketches and t-digests: chance, limits and rights, on three nodes.
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
-import { runExample } from './harness/manual-example.js';
+import { runExample } from './harness/manual/example.js';
 import { parseReply, type Reply } from './harness/replies.js';
 import { RingCluster, type RingNode } from './harness/servers.js';
 

@@ -1,7 +1,7 @@
 // @module-tag redis
 // What the recorded replies leave out: links that must stay dead, the settings, and the manual's example.
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { runExample } from './harness/manual-example.js';
+import { runExample } from './harness/manual/example.js';
 import { RingCluster } from './harness/servers.js';
 
 let ring: RingCluster;

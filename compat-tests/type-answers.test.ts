@@ -1,7 +1,7 @@
 // Time series and sketches answer as Redis 8.8 did in the recordings. type-answers/README.md describes them.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
-import { recordingsIn } from './harness/recordings.js';
+import { recordingsIn } from './harness/files/recordings.js';
 import { RingCluster, type RingNode } from './harness/servers.js';
 import { KNOWN_DIFFERENCES } from './type-answers/known-differences.js';
 import { replay } from './type-answers/replay.js';

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { SLOTS } from '../../storage/values/index.js';
 import { type CertificateFiles, certificates } from '../harness/certificates.js';
-import { keysIn } from '../harness/rdb-keys.js';
+import { keysIn } from '../harness/files/rdb-keys.js';
 import { settles, until } from '../harness/waiting.js';
 import { type Block, guide, sections, topics } from '../operating/guide.js';
 import { Machines, numbered, type Said } from '../operating/machines.js';

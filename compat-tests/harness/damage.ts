@@ -62,6 +62,17 @@ export async function emptyLog(dir: string): Promise<void> {
   }
 }
 
+/** Compacts a stopped node's database, and returns the size of its tables. */
+export async function compactedBytes(dir: string): Promise<number> {
+  const engine = new DiskEngine(databaseOf(dir));
+  await engine.open();
+  const failure = await engine.compact([]);
+  const bytes = engine.tableBytes;
+  await engine.close();
+  if (failure !== null) throw failure;
+  return bytes;
+}
+
 /** Changes the files of a stopped node's database whose names match. Returns how many there were. */
 export function damageFiles(dir: string, names: RegExp, change: (bytes: Buffer) => void): number {
   const found = readdirSync(databaseOf(dir)).filter((name) => names.test(name));

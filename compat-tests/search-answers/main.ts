@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { RespConnection } from '../harness/connection.js';
-import { dataSetsIn, recordingsIn } from '../harness/recordings.js';
+import { dataSetsIn, recordingsIn } from '../harness/files/recordings.js';
 import { parseReply } from '../harness/replies.js';
 import { RingCluster } from '../harness/servers.js';
 import { type Answer, missOf } from './compare.js';

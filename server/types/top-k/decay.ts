@@ -1,4 +1,6 @@
-import type { Random } from '../../../cluster/environment.js';
+import type { ServerCall } from '../../services/call/index.js';
+
+export type Random = ServerCall['server']['random'];
 
 /**
  * Lets `units` of an item attack a cell of another item. Each unit takes one from the cell's `count` with

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { agrees, type Leeway } from './compare.js';
-import { type Value, valueIn } from './values.js';
+import { agrees, type Leeway } from './type-answers/compare.js';
+import { type Value, valueIn } from './type-answers/values.js';
 
 it.each<[Leeway, want: Value, allowed: Value, refused: Value]>([
   [{}, { set: [1, 2] }, { set: [2, 1] }, [1, 2]],

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { BrowserPage, findBrowser } from './browser.js';
-import { RingCluster, type RingNode } from './servers.js';
+import { BrowserPage, findBrowser } from '../browser.js';
+import { RingCluster, type RingNode } from '../servers.js';
 
 /** `npm run screenshot`: the page as README.md shows it. */
 const FILE = 'docs/page.webp';

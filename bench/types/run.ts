@@ -1,13 +1,12 @@
 // `npm run bench -- types`: time series and sketches, by the processor time of all nodes. Each part has new
 // nodes, and its clients sit at the leader.
-import { join } from 'node:path';
 import { Command } from 'commander';
-import { leaderFirst } from '../compat-tests/harness/cluster-sight.js';
-import { RespConnection } from '../compat-tests/harness/connection.js';
-import { DiskEngine } from '../storage/engine/engine-disk.js';
-import { CLIENTS, cpuSeconds, inTurn, median, repeatFor, residentMB, untilIdle } from './measure.js';
-import { Report, whole } from './report.js';
-import { type RingSystem, ringkv } from './systems.js';
+import { leaderFirst } from '../../compat-tests/harness/cluster-sight.js';
+import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { compactedBytes } from '../../compat-tests/harness/damage.js';
+import { CLIENTS, cpuSeconds, inTurn, median, repeatFor, residentMB, untilIdle } from '../measure.js';
+import { Report, whole } from '../report.js';
+import { type RingSystem, ringkv } from '../systems.js';
 
 const START_MS = Date.UTC(2024, 0);
 const STEP_MS = 10_000;
@@ -193,13 +192,7 @@ async function bytesOnDisk(value: (sample: number) => string | number): Promise<
     const [{ process, dir }] = bench.system.nodes;
     await untilIdle(bench.system);
     await process.stop('SIGTERM');
-    const engine = new DiskEngine(join(dir, 'db'));
-    await engine.open();
-    const failure = await engine.compact([]);
-    const bytes = engine.tableBytes;
-    await engine.close();
-    if (failure !== null) throw failure;
-    return (bytes / (series * each)).toFixed(1);
+    return ((await compactedBytes(dir)) / (series * each)).toFixed(1);
   });
 }
 
