@@ -7,4 +7,10 @@ export interface KnownDifference {
   readonly only?: 'clusters';
 }
 
-export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [];
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
+  {
+    file: 'import-series.jsonl.gz',
+    lines: [102],
+    reason: 'After a late sample, a `count` rule of Redis also counts the NaNs of that bucket.',
+  },
+];
