@@ -59,6 +59,13 @@ export function lastInTail(payload: string): Sample {
   return { time: fields.time(), value: fields.double() };
 }
 
+/** Splits the tail into the samples before this time, and the others. */
+export function splitTail(payload: string, time: Time): [before: string, rest: string] {
+  let at = payload.length;
+  while (at > 0 && new Fields(payload, at - SAMPLE_BYTES).time() >= time) at -= SAMPLE_BYTES;
+  return [payload.slice(0, at), payload.slice(at)];
+}
+
 export function blockOf(name: string, payload: string): Block {
   return name === TAIL ? tailOf(payload) : chunkOf(name, payload);
 }

@@ -6,6 +6,7 @@ import {
   encodeChunk,
   encodeTail,
   lastInTail,
+  splitTail,
   TAIL_SAMPLES,
   tailOf,
 } from './block.js';
@@ -130,8 +131,12 @@ export class SeriesDraft extends Series {
       return true;
     }
     this.settle();
-    const tail = tailOf(this.elements.get(TAIL)!);
-    const block = time >= tail.first ? tail : (this.chunkAt(time) ?? this.blocks(0, MAX_TIME).next().value!);
+    const payload = this.elements.get(TAIL)!;
+    // Most such samples repeat the newest time, or just miss it. So the start of the tail is not decoded.
+    const [kept, rest] = countInTail(payload) < TAIL_SAMPLES ? splitTail(payload, time) : ['', payload];
+    const tail = tailOf(rest);
+    const isInTail = kept !== '' || time >= tail.first;
+    const block = isInTail ? tail : (this.chunkAt(time) ?? this.blocks(0, MAX_TIME).next().value!);
     const samples = block.samples();
     const at = countBefore(samples.times, time);
     if (samples.times[at] === time) {
@@ -143,7 +148,8 @@ export class SeriesDraft extends Series {
       samples.times.splice(at, 0, time);
       samples.values.splice(at, 0, value);
     }
-    this.replace(block, samples);
+    if (kept === '') this.replace(block, samples);
+    else this.setTail(kept + encodeTail(samples));
     return true;
   }
 
@@ -183,7 +189,7 @@ export class SeriesDraft extends Series {
 
   /** Makes the newest sample the tail. The others fill up the last chunk, and then begin new ones. */
   private seal(newest: Samples): void {
-    this.put(TAIL, encodeTail(sliced(newest, -1)));
+    this.setTail(encodeTail(sliced(newest, -1)));
     const chunk = this.chunkAt(MAX_TIME);
     const isFilled = chunk !== undefined && chunk.count < CHUNK_SAMPLES;
     const sealed = sliced(newest, 0, -1);
@@ -228,11 +234,14 @@ export class SeriesDraft extends Series {
       // The newest sample is always in the tail, so that an add finds it without reading a chunk.
       const sealed = chunk.samples();
       this.replace(chunk, sliced(sealed, 0, -1));
-      this.put(TAIL, encodeTail(sliced(sealed, -1)));
+      this.setTail(encodeTail(sliced(sealed, -1)));
     } else if (samples.times.length > TAIL_SAMPLES) this.seal(samples);
-    else this.put(TAIL, encodeTail(samples));
-    const tail = this.elements.get(TAIL);
-    this.last = tail === undefined ? undefined : lastInTail(tail);
+    else this.setTail(encodeTail(samples));
+  }
+
+  private setTail(payload: string): void {
+    this.put(TAIL, payload);
+    this.last = payload === '' ? undefined : lastInTail(payload);
   }
 
   private putChunk(samples: Samples): void {
