@@ -78,6 +78,12 @@ it('a key may have the name of an option, and options may follow the labels', ()
     TS.MADD count 1 1 count 2 2 => *2 :1 :1
     TS.RANGE count - + => *1 *2 :1 +1`));
 
+it('a label may have the name of an option', () =>
+  talk(`TS.ADD s 1 1 LABELS retention 30 on_duplicate x count 7
+    TS.INCRBY s 1 LABELS timestamp x
+    TS.ADD s 1 2 LABELS retention 30 on_duplicate x ON_DUPLICATE max => :1
+    TS.MRANGE 0 9 FILTER retention=30 GROUPBY count REDUCE sum => *1 *3 $7 count=7 *0 *1 *2 :1 +2`));
+
 it('the settings refuse what Redis refuses, and a default rule leaves a taken key alone', () => {
   const failed = (name: string): string =>
     `-ERR CONFIG SET failed (possibly related to argument '${name}') -`;

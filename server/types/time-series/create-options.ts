@@ -2,7 +2,7 @@ import { parseInt64, parseScore } from '../../protocol/formats/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import { CHUNK_SIZES, DUPLICATE_POLICIES, type DuplicatePolicy } from './choices.js';
 import type { Label, Options } from './layout.js';
-import { fail, indexOfWord, wrongArity } from './words.js';
+import { fail, indexOfOption, indexOfWord, wrongArity } from './words.js';
 
 /** What the options of TS.CREATE and its like say. `labels` is undefined without the word `LABELS`. */
 export interface Given {
@@ -28,7 +28,7 @@ export function parsePolicy(
   word: string,
   from: number,
 ): DuplicatePolicy | undefined {
-  const at = indexOfWord(words, word, from);
+  const at = indexOfOption(words, word, from);
   if (at < 0) return undefined;
   const name = (words[at + 1] ?? fail("Couldn't parse DUPLICATE_POLICY")).toLowerCase();
   return DUPLICATE_POLICIES.find((one) => one === name) ?? fail('Unknown DUPLICATE_POLICY');
@@ -48,7 +48,7 @@ function parseLabels(words: readonly string[]): Label[] | undefined {
 }
 
 function parseRetention(words: readonly string[]): Partial<Options> {
-  const at = indexOfWord(words, 'retention', 0);
+  const at = indexOfOption(words, 'retention', 0);
   if (at < 0) return {};
   const retention = parseInt64(words[at + 1] ?? '') ?? fail("Couldn't parse RETENTION");
   if (retention < 0) throw new CommandError("TSDB: Couldn't parse RETENTION");
@@ -56,7 +56,7 @@ function parseRetention(words: readonly string[]): Partial<Options> {
 }
 
 function parseChunkSize(words: readonly string[]): Partial<Options> {
-  const at = indexOfWord(words, 'chunk_size', 0);
+  const at = indexOfOption(words, 'chunk_size', 0);
   if (at < 0) return {};
   const chunkSize = Number(parseInt64(words[at + 1] ?? '') ?? fail("Couldn't parse CHUNK_SIZE"));
   const { least, most } = CHUNK_SIZES;
@@ -66,10 +66,10 @@ function parseChunkSize(words: readonly string[]): Partial<Options> {
 }
 
 function parseEncoding(words: readonly string[], command: string): Partial<Options> {
-  const at = indexOfWord(words, 'encoding', 0);
+  const at = indexOfOption(words, 'encoding', 0);
   // The name of the encoding alone is the older syntax.
-  if (at < 0 && indexOfWord(words, 'uncompressed', 0) >= 0) return { isCompressed: false };
-  if (at < 0) return indexOfWord(words, 'compressed', 0) >= 0 ? { isCompressed: true } : {};
+  if (at < 0 && indexOfOption(words, 'uncompressed', 0) >= 0) return { isCompressed: false };
+  if (at < 0) return indexOfOption(words, 'compressed', 0) >= 0 ? { isCompressed: true } : {};
   if (at === words.length - 1) wrongArity(command);
   const name = words[at + 1].toLowerCase();
   if (name !== 'compressed' && name !== 'uncompressed') fail('unknown ENCODING parameter');
@@ -77,7 +77,7 @@ function parseEncoding(words: readonly string[], command: string): Partial<Optio
 }
 
 function parseIgnore(words: readonly string[]): Partial<Options> {
-  const at = indexOfWord(words, 'ignore', 0);
+  const at = indexOfOption(words, 'ignore', 0);
   if (at < 0) return {};
   const ignoreTime = parseInt64(words[at + 1] ?? '') ?? fail("Couldn't parse IGNORE");
   const ignoreValue = parseScore(words[at + 2] ?? '') ?? fail("Couldn't parse IGNORE");

@@ -9,12 +9,19 @@ export function wrongArity(command: string): never {
   throw new CommandError(Errors.arity(command.toLowerCase()));
 }
 
-/**
- * The index of an option's name, which is given in lower case, or -1. Like Redis, it takes the first such
- * word wherever it stands, even among labels. Clients rely on that: some send options behind the labels.
- */
+/** The first index of an option's name, which is given in lower case, or -1. The order of options is free. */
 export function indexOfWord(argv: readonly string[], word: string, from: number): number {
   for (let at = from; at < argv.length; at++)
     if (argv[at].length === word.length && argv[at].toLowerCase() === word) return at;
   return -1;
+}
+
+/**
+ * Like `indexOfWord`, for a command that takes `LABELS`. Some clients send options behind the labels, in
+ * capitals. Any other word there is only a label, so that `LABELS retention 30` drops no samples.
+ */
+export function indexOfOption(argv: readonly string[], word: string, from: number): number {
+  const at = indexOfWord(argv, word, from);
+  const labelsAt = at < 0 ? -1 : indexOfWord(argv, 'labels', from);
+  return labelsAt < 0 || at < labelsAt ? at : argv.indexOf(word.toUpperCase(), at);
 }

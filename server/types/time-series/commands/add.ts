@@ -8,7 +8,7 @@ import { Drafts } from '../drafts.js';
 import type { Label } from '../layout.js';
 import type { Sample } from '../samples.js';
 import { parseTime, type Time } from '../time.js';
-import { fail, indexOfWord, wrongArity } from '../words.js';
+import { fail, indexOfOption, wrongArity } from '../words.js';
 import { addSample } from '../writes.js';
 import { CREATE_OPTIONS, LABELS_OPTION, WRITE } from './row.js';
 
@@ -120,7 +120,7 @@ function increment(call: ServerCall, name: string, sign: 1 | -1): void {
   const old = drafts.find(key);
   if (old === undefined && call.exists(key)) wrongType();
   const amount = parseScore(argv[2]) ?? fail('invalid increase/decrease value');
-  const at = indexOfWord(argv, 'timestamp', 3);
+  const at = indexOfOption(argv, 'timestamp', 3);
   const time =
     at < 0 || argv[at + 1] === '*' ? call.now : (parseTime(argv[at + 1]) ?? fail('invalid timestamp'));
   const series = old ?? createdBySample(drafts, key, 3);

@@ -1,7 +1,7 @@
 // TS.QUERYINDEX, TS.MGET, TS.MRANGE and TS.MREVRANGE. They check their arguments in Redis's order.
 
 import type { NamedElements } from '../../../../storage/values/index.js';
-import { CommandError, Errors, type ReplyWriter, type RespVersion } from '../../../protocol/resp/index.js';
+import type { ReplyWriter, RespVersion } from '../../../protocol/resp/index.js';
 import type { Query } from '../../../services/queries/index.js';
 import { parseAggregator } from '../choices.js';
 import { decodeLabels, LABELS, TIME_SERIES } from '../layout.js';
@@ -10,7 +10,7 @@ import { parseRange, type RangeOptions, widthOf } from '../range-options.js';
 import { writeLabels, writeRows, writeSample } from '../replies.js';
 import type { Sample, Samples } from '../samples.js';
 import { latestOf, Series } from '../series.js';
-import { fail, indexOfWord } from '../words.js';
+import { fail, indexOfWord, wrongArity } from '../words.js';
 import { Filter } from './filter.js';
 import { type Grouping, writeGroups } from './groups.js';
 import { copy, layoutOf, partTexts, replyText, writeEntries, writeList, writeName } from './parts.js';
@@ -42,13 +42,9 @@ function latestIn(source: NamedElements | undefined, key: string): Sample | unde
   return source && latestOf(new Series(source), key);
 }
 
-function wrongArity(argv: readonly string[]): never {
-  throw new CommandError(Errors.arity(argv[0].toLowerCase()));
-}
-
 /** As in Redis, it names also the keys that the user may not read. */
 export function parseQueryIndex(argv: readonly string[]): Query {
-  if (argv.length < 2) wrongArity(argv);
+  if (argv.length < 2) wrongArity(argv[0]);
   return {
     ...keysBy(argv.slice(1)),
     partOf: () => [],
@@ -64,7 +60,7 @@ export function parseQueryIndex(argv: readonly string[]): Query {
 
 export function parseMget(argv: readonly string[], resp: RespVersion): Query {
   const filterAt = indexOfWord(argv, 'filter', 1);
-  if (argv.length < 3 || filterAt < 0) wrongArity(argv);
+  if (argv.length < 3 || filterAt < 0) wrongArity(argv[0]);
   const shown = parseShown(argv, false);
   return {
     ...seriesBy(argv.slice(filterAt + 1), indexOfWord(argv, 'latest', 1) > 0),
@@ -87,8 +83,11 @@ function writeShown(reply: ReplyWriter, shown: Shown, series: Series): void {
   writeLabels(reply, shown.length === 0 ? [] : shownOf(shown, series.labels));
 }
 
-export function parseMrange(argv: readonly string[], resp: RespVersion, isReversed: boolean): Query {
-  if (argv.length < 4) wrongArity(argv);
+export function parseMrange(given: readonly string[], resp: RespVersion, isReversed: boolean): Query {
+  if (given.length < 4) wrongArity(given[0]);
+  // The label behind GROUPBY may have the name of an option, such as `count`.
+  const isGrouped = given.at(-4)!.toLowerCase() === 'groupby';
+  const argv = isGrouped ? given.with(-3, '') : given;
   const options = parseRange(argv, 1);
   const filterAt = indexOfWord(argv, 'filter', 1);
   if (filterAt < 0) fail('missing FILTER argument');
@@ -101,11 +100,11 @@ export function parseMrange(argv: readonly string[], resp: RespVersion, isRevers
   const rowsOf: RowsOf = (key, series, source) => query(series, options, isReversed, latestIn(source, key));
   if (groupAt < 0) return { ...finding, ...eachSeries(rowsOf, options, shown, resp) };
   const reduceAt = indexOfWord(argv, 'reduce', 1);
-  if (reduceAt < 0 || argv.length !== groupAt + 4) wrongArity(argv);
+  if (reduceAt < 0 || argv.length !== groupAt + 4) wrongArity(argv[0]);
   const reducer = parseAggregator(argv[reduceAt + 1] ?? '');
   if (reducer === undefined || /^(first|last|twa)$/.test(reducer)) fail('Invalid reducer type');
   if (widthOf(options) > 1) fail('GROUPBY is not allowed when multiple aggregators are specified');
-  const grouping = { label: argv[groupAt + 1], reducer, shown, isReversed, mostRows: options.count };
+  const grouping = { label: given[groupAt + 1], reducer, shown, isReversed, mostRows: options.count };
   return { ...finding, ...inGroups(rowsOf, grouping) };
 }
 
