@@ -144,7 +144,8 @@ export class Backup {
     const { file, contents, given } = this;
     const snapshot = given?.snapshot ?? (await this.open());
     const { libraries, indexes } = given ?? definitionsOf(this.host.server());
-    const { origin, users, policies, writers } = this.host.server();
+    const server = this.host.server();
+    const { origin, users } = server;
     // The default user comes last, because a restore that runs as that user may lose its rights by restoring
     // it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
@@ -159,7 +160,7 @@ export class Backup {
       for (const { definition, aliases } of indexes)
         file.ownField({ kind: 'index', create: copyArguments(definition), aliases });
     if (contents === 'all' || contents === 'keys') {
-      this.writer = new KeyWriter(file, policies, writers, given ? BEFORE_ALL_EXPIRIES : snapshot.now);
+      this.writer = new KeyWriter(file, server, given ? BEFORE_ALL_EXPIRIES : snapshot.now);
       yield* this.writeKeys(snapshot, this.writer);
     }
     if (contents === 'all')

@@ -24,7 +24,11 @@ function backupOf(fields: typeof FIELDS, format: RdbFormat) {
   );
   const shown = collectionVersion(dot, HASH, 5000, { context: [0, 1], elements }, writers);
   const file = new RdbWriter(format);
-  const writer = new KeyWriter(file, {} as ConflictPolicies, writers, NOW);
+  const writer = new KeyWriter(
+    file,
+    { policies: {} as ConflictPolicies, topology: () => null, writers },
+    NOW,
+  );
   const pauses = Array.from(
     writer.write({ db: 0, key: 'hash', record: makeRecord([0, 1], [shown]), shown })!,
   );

@@ -12,6 +12,7 @@ import {
   type WriterTable,
   written,
 } from '../../../storage/values/index.js';
+import { inSlotOf, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicies, hasRivals, isLive } from '../../services/policies/index.js';
 import { type RdbWriter, type Sibling, UnexpiredFields } from '../../services/rdb/index.js';
 import { CollectionView } from '../../services/table/index.js';
@@ -26,8 +27,7 @@ export class KeyWriter {
 
   constructor(
     private readonly file: RdbWriter,
-    private readonly policies: ConflictPolicies,
-    private readonly writers: WriterTable,
+    private readonly server: Pick<ServerContext, 'policies' | 'topology' | 'writers'>,
     /** Time of the snapshot, in Unix ms. Expiries are judged against it. */
     private readonly now: number,
   ) {}
@@ -45,10 +45,13 @@ export class KeyWriter {
     this.keys++;
     const { type, expireAt } = shown;
     const chunks = chunksOf(shown);
-    if (isKind(type)) return this.file.moduleValue(db, key, expireAt, type, chunks ?? shown.payload);
+    if (isKind(type)) {
+      const canReach = this.server.topology()?.allowsCrossSlot === false ? inSlotOf(key) : undefined;
+      return this.file.moduleValue(db, key, expireAt, type, chunks ?? shown.payload, canReach);
+    }
     if (chunks !== undefined) return this.file.longString(db, key, expireAt, chunks);
     if (!isCollection(type)) return void this.file.string(db, key, expireAt, shown.payload);
-    const { elements } = collectionOf(shown, this.writers);
+    const { elements } = collectionOf(shown, this.server.writers);
     return this.file.collection(db, key, expireAt, type, new CollectionView(elements));
   }
 
@@ -60,9 +63,9 @@ export class KeyWriter {
   }
 
   private writeSiblings(found: SnapshotKey): void {
-    const { file, policies, now, writers } = this;
+    const { file, server, now } = this;
     const { db, key } = found;
-    const resolved = resolveSiblings(found, { policies, writers }, now);
+    const resolved = resolveSiblings(found, server, now);
     if (resolved === undefined) return;
     const { value, versions } = resolved;
     if (value !== undefined) {

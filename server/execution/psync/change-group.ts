@@ -9,7 +9,7 @@ import {
   visible,
 } from '../../../storage/values/index.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
-import type { ServerContext } from '../../services/call/index.js';
+import { inSlotOf, type ServerContext } from '../../services/call/index.js';
 import { writeChange } from '../../services/change-commands/index.js';
 import type { CommandSink, Payload } from '../../services/data-types/index.js';
 import { hasRivals } from '../../services/policies/index.js';
@@ -142,6 +142,10 @@ export class GroupEncoder implements CommandSink {
 
   isDeclared(feature: Feature): boolean {
     return this.server.settings.values.replicaFeatures.split(' ').includes(feature);
+  }
+
+  get canReach(): CommandSink['canReach'] {
+    return this.isOfShard ? inSlotOf(this.name) : undefined;
   }
 
   get hasSameBytes(): boolean {

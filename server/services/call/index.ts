@@ -21,7 +21,7 @@ export {
 } from './followed-import.js';
 export type { Keyspace, ScanItem, Walks } from './keyspace.js';
 export { expectKind } from './kind-level.js';
-export { admitLinks, linksOf, withoutLinks } from './links.js';
+export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';

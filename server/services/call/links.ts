@@ -12,6 +12,11 @@ export function linksOf(type: VersionType): DataType['links'] {
   return isKind(type) ? typeOfKind(type).links : undefined;
 }
 
+/** Returns the test for the keys that a link from `key` can reach in a sharded cluster. */
+export function inSlotOf(key: string): (other: string) => boolean {
+  return (other) => slotOf(other) === slotOf(key);
+}
+
 /** Returns the value for a copy under another name, to which no other key links back. */
 export function withoutLinks(value: Value): Value {
   const { type, expireAt } = value;

@@ -27,7 +27,8 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
   if (out.sink.hasSameBytes) return yield* patch(out, type, '', payload);
   if (type.changes?.write !== undefined) return yield* type.changes.write(out, payload);
   let dump = '';
-  for (const part of stringDumpParts(payload, kind, { key: out.key, isWholeFile: true })) {
+  const context = { key: out.key, isWholeFile: true, canReach: out.sink.canReach };
+  for (const part of stringDumpParts(payload, kind, context)) {
     if (typeof part === 'number') continue;
     dump += part;
     if (out.shouldPause(part.length)) yield;

@@ -81,6 +81,8 @@ export interface WriteContext {
   readonly key: string;
   /** True if the value travels with all other keys, as in an RDB file. Only then do links to them hold. */
   readonly isWholeFile: boolean;
+  /** Set if links to some keys are dead. Those are left out, or the same cluster would refuse the value. */
+  readonly canReach?: ((other: string) => boolean) | undefined;
 }
 
 export interface ReadContext extends WriteContext {

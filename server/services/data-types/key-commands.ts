@@ -9,6 +9,8 @@ export interface CommandSink {
    * the replica has there now, and after that key's next change. Each is undefined unless it has this kind.
    */
   neighbour?(key: string, kind: Kind): readonly Held[] | undefined;
+  /** See `WriteContext.canReach`, for the present key. */
+  readonly canReach?: ((other: string) => boolean) | undefined;
   /** The arguments are latin1 strings. */
   command(argv: readonly string[]): void;
   /** Called before a command that Redis 7.0 cannot take. */

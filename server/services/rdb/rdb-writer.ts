@@ -1,5 +1,5 @@
 import { type CollectionType, HASH, type Kind, STREAM } from '../../../storage/values/index.js';
-import type { Payload } from '../data-types/index.js';
+import type { Payload, WriteContext } from '../data-types/index.js';
 import { idText, Producers, Stream } from '../streams/index.js';
 import { type Elements, slicesOf, type Text } from '../table/index.js';
 import { crc64 } from './crc64.js';
@@ -80,11 +80,18 @@ export class RdbWriter {
   }
 
   /** Writes a string with a kind as its module does, and yields whenever the output is full. */
-  *moduleValue(db: number, key: string, expireAt: number, kind: Kind, payload: Payload): Generator<void> {
+  *moduleValue(
+    db: number,
+    key: string,
+    expireAt: number,
+    kind: Kind,
+    payload: Payload,
+    canReach?: WriteContext['canReach'],
+  ): Generator<void> {
     const { out } = this;
     this.beforeKey(db, expireAt);
     out.head(RDB_MODULE, key);
-    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true }))
+    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true, canReach }))
       for (const [slice] of slicesOf(text, 0, text.length)) {
         out.raw(slice);
         if (out.isFull) yield;

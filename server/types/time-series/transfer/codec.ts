@@ -102,7 +102,8 @@ function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBy
     throw new Refusal(`ERR this time series would have more than ${mostBytes} bytes, which is the limit`);
 }
 
-function* writeSeries(out: ModuleOutput, payload: Payload, { key, isWholeFile }: WriteContext): Steps {
+function* writeSeries(out: ModuleOutput, payload: Payload, context: WriteContext): Steps {
+  const { key, isWholeFile, canReach = () => true } = context;
   const series = new Series(NamedElements.in(payload));
   const { options, last, labels } = series;
   const { source, rules } = isWholeFile ? series.links : NO_LINKS;
@@ -111,13 +112,15 @@ function* writeSeries(out: ModuleOutput, payload: Payload, { key, isWholeFile }:
   out.unsigned(last?.time ?? 0);
   out.double(last?.value ?? 0);
   out.unsigned(series.storedCount, DUPLICATE_POLICIES.indexOf(options.duplicatePolicy) + 1);
-  out.unsigned(Number(source !== undefined));
-  if (source !== undefined) out.string(source);
+  const hasSource = source !== undefined && canReach(source);
+  out.unsigned(Number(hasSource));
+  if (hasSource) out.string(source);
   out.unsigned(options.ignoreTime);
   out.double(options.ignoreValue);
   out.unsigned(labels.length);
   for (const text of labels.flat()) out.string(text);
-  out.unsigned(rules.length);
-  for (let i = rules.length - 1; i >= 0; i--) writeRule(out, [rules[i], series.openBuckets[i]]);
+  const written = [...rules.entries()].filter(([, rule]) => canReach(rule.destination));
+  out.unsigned(written.length);
+  for (const [i, rule] of written.reverse()) writeRule(out, [rule, series.openBuckets[i]]);
   yield* writeChunks(out, series);
 }
