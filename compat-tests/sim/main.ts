@@ -64,6 +64,7 @@ interface Options {
   readonly shards?: true;
   readonly power?: true;
   readonly refills?: true;
+  readonly series?: true;
   readonly racks?: true;
   readonly plain?: true;
   readonly unsharded?: true;
@@ -121,6 +122,7 @@ const options = new Command('simulate')
   )
   .option('--power', 'only steps without pauses, while three nodes lose power: cheap seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
+  .option('--series', 'the same for time series with rules, which are also backed up and restored')
   .option('--racks', 'no seeds: counts the messages of --nodes nodes in three racks, loses one, adds a node')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')

@@ -4,6 +4,7 @@ import { grownPlan } from './growth/grown-plan.js';
 import { Growth } from './growth/growth.js';
 import { Takeovers } from './read-lease/takeovers.js';
 import { powerPlan } from './rounds/power-plan.js';
+import { seriesThroughGrowth } from './series/series-growth.js';
 import { shardServicePlan } from './service/service-plan.js';
 import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
@@ -44,6 +45,8 @@ export interface RunOptions extends SwarmOptions {
   readonly power?: true;
   /** The same for `Growth`. */
   readonly refills?: true;
+  /** The same for `seriesThroughGrowth`, which only `runAnySeed` runs. */
+  readonly series?: true;
   /** The same for `Waves`. */
   readonly expiries?: true;
   /** With `growth`: the cluster always has a register for each slot. */
@@ -60,10 +63,16 @@ export interface RunOptions extends SwarmOptions {
 
 const ALL_KEYS = '';
 
+/** Like `runSeed`. A restore reads its file asynchronously, so the seeds of `series` need this. */
+export async function runAnySeed(options: RunOptions): Promise<SeedResult> {
+  const { seed, series } = options;
+  return series ? resultOfGrowth(seed, await seriesThroughGrowth(seed)) : runSeed(options);
+}
+
 export function runSeed(options: RunOptions): SeedResult {
   const { seed, key, lines, twice } = options;
   if (options.leases) return runTakeovers(seed);
-  if (options.refills) return runGrowth(seed);
+  if (options.refills) return resultOfGrowth(seed, new Growth(seed));
   if (options.expiries) return runWaves(seed);
   const first = run(options, key);
   if ('error' in first) return broken(seed, first.error);
@@ -110,8 +119,7 @@ function runTakeovers(seed: number): SeedResult {
   };
 }
 
-function runGrowth(seed: number): SeedResult {
-  const { violations, world, acknowledged } = new Growth(seed);
+function resultOfGrowth(seed: number, { violations, world, acknowledged }: Growth): SeedResult {
   return {
     ...emptyResult(seed, violations),
     simulatedMinutes: world.queue.now / 60_000,

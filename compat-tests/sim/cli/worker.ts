@@ -1,8 +1,8 @@
 import { hunt } from '../mutants/hunt.js';
-import { runSeed } from '../run-seed.js';
+import { runAnySeed } from '../run-seed.js';
 import type { Job } from './pool.js';
 
 /** The worker process runs each job that its parent sends, and sends back the result. */
 process.on('message', async (job: Job) => {
-  process.send!('mutant' in job ? hunt(job.mutant, job.mostSeeds) : await runSeed(job));
+  process.send!('mutant' in job ? hunt(job.mutant, job.mostSeeds) : await runAnySeed(job));
 });

@@ -1,5 +1,5 @@
 import RedisParser from 'redis-parser';
-import { commandBytes } from '../../../server/tools/operator/command-bytes.js';
+import { pipelineBytes } from '../../../server/tools/operator/command-bytes.js';
 import { failed, type Outcome } from '../world/sim-call.js';
 import type { SimInstance } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
@@ -76,7 +76,7 @@ export class ClientLink {
         this.unanswered.add(served);
         this.awaited.push(...commands.map(() => take));
         this.socket ??= this.connect(instance);
-        this.socket.emit('data', Buffer.concat(commands.map((command) => commandBytes(command))));
+        this.socket.emit('data', Buffer.concat(pipelineBytes(commands)));
       },
       ({ failure }) => end(failure),
     );

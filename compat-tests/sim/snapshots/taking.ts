@@ -32,6 +32,8 @@ export class Taking {
     private readonly world: SimWorld,
     private readonly node: SimNode,
     opened: () => void = () => {},
+    /** Gets each key, instead of `values`. */
+    private readonly take?: (key: SnapshotKey) => void,
   ) {
     const done = (): void => world.queue.defer(opened);
     this.run(done, (served) =>
@@ -51,7 +53,9 @@ export class Taking {
     this.run(pulled, (served) =>
       snapshot!.next((failure, keys, finished) => {
         this.largestBatch = Math.max(this.largestBatch, keys.length);
-        for (const key of keys) this.add(key, node.instance!.store.writers);
+        for (const key of keys)
+          if (this.take === undefined) this.add(key, node.instance!.store.writers);
+          else this.take(key);
         if (failure !== null || finished) this.end(failure);
         served();
       }),
