@@ -4,7 +4,16 @@ import { Command } from 'commander';
 import { leaderFirst } from '../../compat-tests/harness/cluster-sight.js';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { compactedBytes } from '../../compat-tests/harness/damage.js';
-import { CLIENTS, cpuSeconds, inTurn, median, repeatFor, residentMB, untilIdle } from '../measure.js';
+import {
+  CLIENTS,
+  cpuSeconds,
+  inTurn,
+  median,
+  processorMs,
+  repeatFor,
+  residentMB,
+  untilIdle,
+} from '../measure.js';
 import { Report, whole } from '../report.js';
 import { type RingSystem, ringkv } from '../systems.js';
 
@@ -23,7 +32,7 @@ const options = new Command('npm run bench -- types')
   .option('--scale <n>', 'multiplies the numbers of samples and series, such as 0.01', Number, 1)
   .option('--sketches <pattern>', 'the sketches whose commands match, such as "TOPK|CF"', '.')
   .option('--rounds <n>', 'of each row', Number, 3)
-  .option('--seconds <n>', 'of a round', Number, 3)
+  .option('--seconds <n>', 'of a round', Number, 2)
   .option('--nodes <n>', 'of each part', Number, 3)
   .option('--save', 'write the table into RESULTS.md')
   .parse()
@@ -35,6 +44,7 @@ const report = new Report();
 
 type Words = readonly (string | number)[];
 type Sample = readonly [key: string, time: number, value: number | string];
+type Reading = (sample: number) => number | string;
 
 interface Bench {
   readonly system: RingSystem;
@@ -62,28 +72,33 @@ async function sendAll({ client }: Bench, count: number, command: (i: number) =>
     );
 }
 
-async function addSamples({ client }: Bench, count: number, sample: (i: number) => Sample): Promise<void> {
-  for (let at = 0; at < count; at += SAMPLES_AT_ONCE) {
-    const samples = Array.from({ length: Math.min(SAMPLES_AT_ONCE, count - at) }, (_, i) => sample(at + i));
-    await send(client, ['TS.MADD', ...samples.flat()]);
+/** Each command is built while the nodes work on the one before. */
+async function addSamples({ client }: Bench, samples: Iterable<Sample>): Promise<void> {
+  let words: string[] = [];
+  let sent: Promise<unknown> | undefined;
+  for (const [key, time, value] of samples) {
+    if (words.push(key, String(time), String(value)) < 3 * SAMPLES_AT_ONCE) continue;
+    await sent;
+    sent = send(client, ['TS.MADD', ...words]);
+    words = [];
   }
+  await sent;
+  if (words.length > 0) await send(client, ['TS.MADD', ...words]);
+}
+
+function* inRuns(series: number, each: number, value: Reading): Iterable<Sample> {
+  for (let from = 0; from < each; from += SHORT)
+    for (let one = 0; one < series; one++)
+      for (let sample = from; sample < Math.min(from + SHORT, each); sample++)
+        yield [`s:${one}`, timeOf(sample), value(sample)];
 }
 
 /** Makes the series `s:0` and so on, in ten groups, and fills them in turn with runs of `SHORT` samples. */
-async function fill(
-  bench: Bench,
-  series: number,
-  each: number,
-  value = (_: number): string | number => gauge(),
-) {
-  await sendAll(bench, series, (i) => ['TS.CREATE', `s:${i}`, 'LABELS', 'group', i % 10, 'host', i]);
-  for (let from = 0; from < each; from += SHORT * Math.ceil(10 / series)) {
-    const run = Math.min(SHORT * Math.ceil(10 / series), each - from);
-    await addSamples(bench, series * run, (i) => {
-      const sample = from + (i % run);
-      return [`s:${Math.floor(i / run)}`, timeOf(sample), value(sample)];
-    });
-  }
+async function fill(bench: Bench, series: number, each: number, value: Reading = gauge): Promise<void> {
+  await sendAll(bench, series, (i) =>
+    `TS.CREATE s:${i} LABELS kind any group ${i % 10} host ${i}`.split(' '),
+  );
+  await addSamples(bench, inRuns(series, each, value));
 }
 
 /** Returns the processor time of all nodes for one request, in µs. Each client waits for its reply. */
@@ -170,22 +185,32 @@ async function labels(bench: Bench): Promise<void> {
   report.row(title, await averagesOfATenth(bench, series));
 }
 
+/** Counts the samples of all series in one query. */
+async function expectSamples({ client }: Bench, due: number): Promise<void> {
+  const query = `TS.MRANGE - + AGGREGATION count ${HOUR_MS * 1e6} FILTER kind=any GROUPBY kind REDUCE sum`;
+  const found = Number((await send(client, query.split(' '))).split('\r\n').at(-2)!.slice(1));
+  if (found !== due) throw new Error(`the series have ${found} samples instead of ${due}`);
+}
+
 async function memory(bench: Bench): Promise<void> {
   const [series, each] = [scaled(10_000), 2000];
   const { pids } = bench.system;
-  const before = cpuSeconds(pids);
-  await fill(bench, series, each);
-  const micros = (1e6 * (cpuSeconds(pids) - before)) / (series * each);
+  const loadMs = await processorMs(bench.system, () => fill(bench, series, each));
   const averages = await averagesOfATenth(bench, series);
+  const countMs = await processorMs(bench.system, () => expectSamples(bench, series * each));
   const most = Math.max(...pids.map((pid) => residentMB(pid, 'VmHWM')));
   report.row(
     `the same with ${whole(each)} samples each, and \`memory-limit 512mb\``,
-    `${averages}; loading ${micros.toFixed(1)} µs a sample; at most ${whole(most)} MB in a node`,
+    `${averages}; at most ${whole(most)} MB in a node`,
+  );
+  report.row(
+    `loading these ${whole(series * each)} samples; counting them all`,
+    `${((1000 * loadMs) / (series * each)).toFixed(1)} µs a sample; ${whole(countMs)} ms`,
   );
 }
 
 /** Returns the bytes for one sample in the tables of a stopped node, after a compaction. */
-async function bytesOnDisk(value: (sample: number) => string | number): Promise<string> {
+async function bytesOnDisk(value: Reading): Promise<string> {
   const [series, each] = [FEW, scaled(200_000)];
   return onNodes({}, async (bench) => {
     await fill(bench, series, each, value);
@@ -221,13 +246,8 @@ async function sketches(bench: Bench): Promise<void> {
   const only = new RegExp(options.sketches, 'i');
   const chosen = SKETCHES.filter(([create], i) => i === 0 || only.test(create));
   await send(bench.client, ...chosen.map(([create]) => create.split(' ')));
-  report.row(
-    'beside BF.ADD',
-    await shares(
-      bench,
-      chosen.map(([, add]) => add),
-    ),
-  );
+  const adds = chosen.map(([, add]) => add);
+  report.row('beside BF.ADD', await shares(bench, adds));
 }
 
 async function onNodes<Result>(
@@ -257,6 +277,6 @@ const names = options.parts.split(',');
 if (!names.every((name) => name in PARTS)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
 if (options.save && (options.scale !== 1 || names.length < Object.keys(PARTS).length))
   throw new Error('--save needs all parts at their full size');
-report.head('load', 'processor time, or share of the rate (µs)');
+report.head('load', 'result');
 for (const name of names) await PARTS[name]();
 if (options.save) report.save('types');
