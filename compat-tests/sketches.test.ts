@@ -62,6 +62,19 @@ it('the reply of TOPK.INCRBY ends at a bad increment, and the items before it ar
   expect(await ask('TOPK.LIST cut WITHCOUNT')).toEqual(['a', 2]);
 });
 
+it("a size that no machine has gets Redis's error", async () => {
+  const compression = `COMPRESSION ${2n ** 63n - 1n}`;
+  expect(await ask('TOPK.RESERVE vast 1 4294967295 4294967295 0.9')).toBe(
+    '-ERR Insufficient memory to create topk data structure',
+  );
+  expect(await ask(`TDIGEST.CREATE vast ${compression}`)).toBe('-ERR T-Digest: allocation failed');
+  await ask('TDIGEST.CREATE small');
+  expect(await ask(`TDIGEST.MERGE vast 1 small ${compression}`)).toBe(
+    '-ERR T-Digest: allocation of destination digest failed',
+  );
+  expect(await ask('EXISTS vast')).toBe(0);
+});
+
 it('a refusal leaves nothing of its command, its script or its transaction', async () => {
   await ask('TOPK.RESERVE slow 1 1 7 0.999999999');
   expect(await ask(`TOPK.INCRBY slow ${words(1000, (i) => `${i} 100000`)}`)).toMatch(

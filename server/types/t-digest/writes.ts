@@ -8,6 +8,8 @@ const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
 const FAST_WRITING = { ...ROW, flags: [...WRITING.flags, 'fast'] } as const;
 
 const DEFAULT_COMPRESSION = 100;
+/** No process can address the buffer of a higher compression, so Redis fails to allocate it anywhere. */
+const ADDRESSABLE_COMPRESSION = 2 ** 41;
 /** A TDIGEST.MERGE that would sweep over more centroids and buffered values is refused. */
 export const MAX_SWEPT = 20_000_000;
 
@@ -23,6 +25,7 @@ function create(call: Call): void {
   const words = argv.slice(2).map((word) => word.toLowerCase());
   if (words.length > 0 && !words.includes('compression')) fail('wrong keyword');
   const compression = words.length > 0 ? parseCompression(words[1]) : DEFAULT_COMPRESSION;
+  if (compression > ADDRESSABLE_COMPRESSION) fail('allocation failed');
   call.writeKind(argv[1], T_DIGEST, payloadOf(blank(compression)), 0);
   call.reply.ok();
 }
@@ -76,6 +79,7 @@ function merge(call: Call): void {
   const kept = overrides ? undefined : old;
   const keys = kept === undefined ? sources : [target, ...sources];
   const digests = keys.map((key) => digestOf(call, key));
+  if ((compression ?? 0) > ADDRESSABLE_COMPRESSION) fail('allocation of destination digest failed');
   const highest = digests.reduce((most, { header }) => Math.max(most, header.compression), 0);
   let result = blank(compression ?? kept?.header.compression ?? highest);
   let swept = 0;

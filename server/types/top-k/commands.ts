@@ -2,7 +2,7 @@ import { parseInteger, parseScore, scoreText } from '../../protocol/formats/inde
 import { CommandError, Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
-import { isDecay, isSize, type Shape, TOP_K } from './shape.js';
+import { endOfCells, isDecay, isSize, type Shape, TOP_K } from './shape.js';
 import { Sketch } from './sketch.js';
 
 const ROW = { keys: ONE_KEY, since: '8.0.0', group: 'topk' } as const;
@@ -10,6 +10,8 @@ const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
 const READING = { ...ROW, flags: ['readonly', 'module'], hasShortReply: true } as const;
 
 const DEFAULTS = { width: 8, depth: 7, decay: 0.9 } as const;
+/** No process can address more bytes, so Redis fails to allocate them on every machine. */
+const ADDRESSABLE_BYTES = 2 ** 47;
 const MAX_INCREMENT = 100_000;
 /** Redis's text has this run of spaces. */
 const BAD_INCREMENT = `TopK: increment must be an integer greater or equal to 0${' '.repeat(28)}and smaller or equal to 100,000`;
@@ -44,7 +46,9 @@ function reserve(call: Call): void {
   const { argv, reply } = call;
   if (argv.length !== 3 && argv.length !== 6) fail(Errors.arity('topk.reserve'));
   if (call.exists(argv[1])) fail('TopK: key already exists');
-  save(call, new Sketch('', call.meterOf(argv[1]), parseShape(argv)));
+  const shape = parseShape(argv);
+  if (endOfCells(shape) > ADDRESSABLE_BYTES) fail('ERR Insufficient memory to create topk data structure');
+  save(call, new Sketch('', call.meterOf(argv[1]), shape));
   reply.ok();
 }
 
