@@ -1,39 +1,60 @@
 // node-redis and redis-py drive time series and every sketch, with their defaults apart from the protocol.
+// Their cluster clients do the same on shards, where a query by labels finds series of several nodes.
 import { join } from 'node:path';
-import { createClient } from 'redis';
+import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
+import { startAs } from './harness/layouts.js';
 import { TestProcess } from './harness/process.js';
-import { RingCluster } from './harness/servers.js';
+import type { RingCluster } from './harness/servers.js';
 import { FOLDER } from './programs/list.js';
 
 /** Debian's redis-py has no RESP3, so the tests take the one that comes with redisvl. */
 const { REDISVL_PYTHON } = process.env;
 
-let cluster: RingCluster;
-let url: string;
+let unsharded: RingCluster;
+let sharded: RingCluster;
 beforeAll(async () => {
-  cluster = await RingCluster.start(3);
-  url = `redis://127.0.0.1:${(await leaderFirst(cluster.nodes))[1].port}`;
+  [unsharded, sharded] = await Promise.all([startAs('three nodes'), startAs('three sharded nodes')]);
 });
-afterAll(() => cluster?.stop());
+afterAll(() => Promise.all([unsharded?.stop(), sharded?.stop()]));
+
+/** Empties the cluster, and returns the URL of a follower, or of any node of the shards. */
+async function emptied(kind: Kind): Promise<string> {
+  const isCluster = kind === 'cluster client';
+  const [, node] = isCluster ? sharded.nodes : await leaderFirst(unsharded.nodes);
+  for (const one of isCluster ? sharded.nodes : [node]) expect(await one.command('FLUSHALL')).toBe('+OK\r\n');
+  return `redis://127.0.0.1:${node.port}`;
+}
+
+const CLIENTS = [
+  ['client', 2],
+  ['client', 3],
+  ['cluster client', 2],
+  ['cluster client', 3],
+] as const;
+type Kind = (typeof CLIENTS)[number][0];
 
 /** The replies have the same form with both protocols. */
-const connect = (RESP: 2 | 3) => createClient({ url, RESP: RESP as 3 }).connect();
+async function connect(kind: Kind, protocol: number) {
+  const [url, RESP] = [await emptied(kind), protocol as 3];
+  return (
+    kind === 'client' ? createClient({ url, RESP }) : createCluster({ rootNodes: [{ url }], RESP })
+  ).connect();
+}
 
-describe.each([2, 3] as const)('node-redis with RESP%d', (protocol) => {
+describe.each(CLIENTS)("node-redis's %s with RESP%d", (kind, protocol) => {
   let client: Awaited<ReturnType<typeof connect>>;
   beforeAll(async () => {
-    client = await connect(protocol);
-    await client.flushAll();
+    client = await connect(kind, protocol);
   });
   afterAll(() => client?.destroy());
 
   it('writes and reads a series with a rule', async () => {
     const { ts } = client;
     await ts.create('raw', { RETENTION: 60_000, LABELS: { room: 'hall' } });
-    await ts.create('means');
-    await ts.createRule('raw', 'means', 'AVG', 1000);
+    await ts.create('{raw}means');
+    await ts.createRule('raw', '{raw}means', 'AVG', 1000);
     expect(await ts.add('raw', 1000, 20.5)).toBe(1000);
     const samples = [
       { timestamp: 1500, value: 21.5 },
@@ -41,15 +62,15 @@ describe.each([2, 3] as const)('node-redis with RESP%d', (protocol) => {
     ];
     expect(await ts.mAdd(samples.map((sample) => ({ key: 'raw', ...sample })))).toEqual([1500, 2000]);
     expect(await ts.range('raw', 1001, '+')).toEqual(samples);
-    expect(await ts.range('means', '-', '+')).toEqual([{ timestamp: 1000, value: 21 }]);
-    expect(await ts.get('means', { LATEST: true })).toEqual(samples[1]);
+    expect(await ts.range('{raw}means', '-', '+')).toEqual([{ timestamp: 1000, value: 21 }]);
+    expect(await ts.get('{raw}means', { LATEST: true })).toEqual(samples[1]);
     expect(await ts.revRange('raw', 0, 1999, { AGGREGATION: { type: 'MAX', timeBucket: 1000 } })).toEqual([
       { timestamp: 1000, value: 21.5 },
     ]);
     await ts.alter('raw', { RETENTION: 0 });
     expect(await ts.info('raw')).toMatchObject({ totalSamples: 3, retentionTime: 0, lastTimestamp: 2000 });
-    expect(await ts.infoDebug('means')).toMatchObject({ sourceKey: 'raw', chunks: [{ samples: 1 }] });
-    await ts.deleteRule('raw', 'means');
+    expect(await ts.infoDebug('{raw}means')).toMatchObject({ sourceKey: 'raw', chunks: [{ samples: 1 }] });
+    await ts.deleteRule('raw', '{raw}means');
     expect(await client.multi().ts.add('raw', 3000, 1).ts.del('raw', 0, 1999).exec()).toEqual([3000, 2]);
   });
 
@@ -92,11 +113,11 @@ describe.each([2, 3] as const)('node-redis with RESP%d', (protocol) => {
   it('uses a count-min sketch', async () => {
     const { cms } = client;
     await cms.initByDim('counts', 2000, 7);
-    await cms.initByProb('sums', 0.001, 0.01);
+    await cms.initByProb('{counts}sums', 0.001, 0.01);
     expect(await cms.incrBy('counts', { item: 'a', incrementBy: 5 })).toEqual([5]);
-    await cms.merge('sums', [{ name: 'counts', weight: 2 }]);
-    expect(await cms.query('sums', ['a', 'z'])).toEqual([10, 0]);
-    expect(await cms.info('sums')).toEqual({ width: 2000, depth: 7, count: 10 });
+    await cms.merge('{counts}sums', [{ name: 'counts', weight: 2 }]);
+    expect(await cms.query('{counts}sums', ['a', 'z'])).toEqual([10, 0]);
+    expect(await cms.info('{counts}sums')).toEqual({ width: 2000, depth: 7, count: 10 });
   });
 
   it('uses a Top-K', async () => {
@@ -116,25 +137,31 @@ describe.each([2, 3] as const)('node-redis with RESP%d', (protocol) => {
     const { tDigest } = client;
     await tDigest.create('times');
     await tDigest.add('times', [4, 1.5, 3, 2]);
-    await tDigest.merge('all', 'times', { COMPRESSION: 200 });
-    expect([await tDigest.min('all'), await tDigest.max('all')]).toEqual([1.5, 4]);
-    expect(await tDigest.quantile('all', [0, 0.5])).toEqual([1.5, 3]);
-    expect(await tDigest.cdf('all', [2.5])).toEqual([0.5]);
-    expect([await tDigest.rank('all', [0, 3]), await tDigest.revRank('all', [3])]).toEqual([[-1, 2], [1]]);
-    expect(await tDigest.byRank('all', [1, 9])).toEqual([2, Number.POSITIVE_INFINITY]);
-    expect(await tDigest.byRevRank('all', [1])).toEqual([3]);
-    expect(await tDigest.trimmedMean('all', 0.25, 0.75)).toBe(2.5);
-    await tDigest.reset('all');
-    expect(await tDigest.min('all')).toBeNaN();
-    expect(await tDigest.info('all')).toMatchObject({ Compression: 200, Observations: 0 });
+    await tDigest.merge('{times}all', 'times', { COMPRESSION: 200 });
+    expect([await tDigest.min('{times}all'), await tDigest.max('{times}all')]).toEqual([1.5, 4]);
+    expect(await tDigest.quantile('{times}all', [0, 0.5])).toEqual([1.5, 3]);
+    expect(await tDigest.cdf('{times}all', [2.5])).toEqual([0.5]);
+    expect([await tDigest.rank('{times}all', [0, 3]), await tDigest.revRank('{times}all', [3])]).toEqual([
+      [-1, 2],
+      [1],
+    ]);
+    expect(await tDigest.byRank('{times}all', [1, 9])).toEqual([2, Number.POSITIVE_INFINITY]);
+    expect(await tDigest.byRevRank('{times}all', [1])).toEqual([3]);
+    expect(await tDigest.trimmedMean('{times}all', 0.25, 0.75)).toBe(2.5);
+    await tDigest.reset('{times}all');
+    expect(await tDigest.min('{times}all')).toBeNaN();
+    expect(await tDigest.info('{times}all')).toMatchObject({ Compression: 200, Observations: 0 });
   });
 });
 
-it.skipIf(!REDISVL_PYTHON).each([2, 3])('redis-py with RESP%d uses every type', async (protocol) => {
-  await cluster.nodes[0].command('FLUSHALL');
-  const program = new TestProcess(REDISVL_PYTHON!, [join(FOLDER, 'data-types.py'), url, String(protocol)]);
-  expect([await program.ended(), program.output]).toEqual([
-    0,
-    'series\nbloom\ncuckoo\ncount_min\ntop_k\nt_digest\n',
-  ]);
-});
+it.skipIf(!REDISVL_PYTHON).each(CLIENTS)(
+  "redis-py's %s with RESP%d uses every type",
+  async (kind, protocol) => {
+    const words = [await emptied(kind), String(protocol), kind];
+    const program = new TestProcess(REDISVL_PYTHON!, [join(FOLDER, 'data-types.py'), ...words]);
+    expect([await program.ended(), program.output]).toEqual([
+      0,
+      'series\nbloom\ncuckoo\ncount_min\ntop_k\nt_digest\n',
+    ]);
+  },
+);

@@ -1,10 +1,12 @@
-# Uses time series and every sketch through redis-py. Arguments: the server's URL, and the protocol's number.
+# Uses time series and every sketch through redis-py.
+# Arguments: the server's URL, the protocol's number, and "client" or "cluster client".
 import sys
 
 import redis
 
 protocol = int(sys.argv[2])
-client = redis.Redis.from_url(sys.argv[1], protocol=protocol)
+is_cluster = sys.argv[3] == 'cluster client'
+client = (redis.RedisCluster if is_cluster else redis.Redis).from_url(sys.argv[1], protocol=protocol)
 
 
 def check(found, *expected):
@@ -20,35 +22,37 @@ def field(info, attribute, title):
 def series():
     ts = client.ts()
     check(ts.create('raw', retention_msecs=60_000, labels={'room': 'hall', 'kind': 'heat'}), True)
-    check(ts.create('means'), True)
-    check(ts.createrule('raw', 'means', 'avg', 1000), True)
+    check(ts.create('{raw}means'), True)
+    check(ts.createrule('raw', '{raw}means', 'avg', 1000), True)
     check(ts.add('raw', 1000, 20.5), 1000)
     check(ts.madd([('raw', 1500, 21.5), ('raw', 2000, 0.25)]), [1500, 2000])
     check(ts.incrby('other', 5, timestamp=1000, labels={'room': 'attic', 'kind': 'heat'}), 1000)
     check(ts.decrby('other', 2, timestamp=2000), 2000)
     check(ts.get('raw'), (2000, 0.25), [2000, 0.25])
-    check(ts.range('means', '-', '+'), [(1000, 21)], [[1000, 21]])
-    check(ts.get('means', latest=True), (2000, 0.25), [2000, 0.25])
+    check(ts.range('{raw}means', '-', '+'), [(1000, 21)], [[1000, 21]])
+    check(ts.get('{raw}means', latest=True), (2000, 0.25), [2000, 0.25])
     latest = ts.revrange('raw', 0, 1999, aggregation_type='max', bucket_size_msec=1000)
     check(latest, [(1000, 21.5)], [[1000, 21.5]])
-    check(sorted(ts.queryindex(['kind=heat'])), ['other', 'raw'], [b'other', b'raw'])
+    # The cluster client refuses a command without a key. Any one node answers for all shards.
+    queries = redis.Redis.from_url(sys.argv[1], protocol=protocol).ts() if is_cluster else ts
+    check(sorted(queries.queryindex(['kind=heat'])), ['other', 'raw'], [b'other', b'raw'])
     check(
-        ts.mget(['room=attic'], select_labels=['room']),
+        queries.mget(['room=attic'], select_labels=['room']),
         [{'other': [{'room': 'attic'}, 2000, 3]}],
         {b'other': [{b'room': b'attic'}, [2000, 3]]},
     )
     check(
-        ts.mrevrange('-', '+', ['room=attic'], count=1),
+        queries.mrevrange('-', '+', ['room=attic'], count=1),
         [{'other': [{}, [(2000, 3)]]}],
         {b'other': [{}, {b'aggregators': []}, [[2000, 3]]]},
     )
-    groups = ts.mrange(2000, '+', ['kind=heat'], groupby='kind', reduce='sum')
+    groups = queries.mrange(2000, '+', ['kind=heat'], groupby='kind', reduce='sum')
     group = groups[0]['kind=heat'] if protocol == 2 else groups[b'kind=heat']
     check(group[-1], [(2000, 3.25)], [[2000, 3.25]])
     check(ts.alter('raw', retention_msecs=0), True)
     check(field(ts.info('raw'), 'total_samples', 'totalSamples'), 3)
-    check(field(ts.info('means'), 'source_key', 'sourceKey'), b'raw')
-    check(ts.deleterule('raw', 'means'), True)
+    check(field(ts.info('{raw}means'), 'source_key', 'sourceKey'), b'raw')
+    check(ts.deleterule('raw', '{raw}means'), True)
     check(ts.pipeline().add('raw', 3000, 1).delete('raw', 0, 1999).execute(), [3000, 2])
 
 
@@ -77,11 +81,11 @@ def cuckoo():
 
 def count_min():
     cms = client.cms()
-    check([cms.initbydim('counts', 2000, 7), cms.initbyprob('sums', 0.001, 0.01)], [True, True])
+    check([cms.initbydim('counts', 2000, 7), cms.initbyprob('{counts}sums', 0.001, 0.01)], [True, True])
     check(cms.incrby('counts', ['a', 'b'], [5, 3]), [5, 3])
-    check(cms.merge('sums', 1, ['counts'], weights=[2]), True)
-    check(cms.query('sums', 'a', 'b', 'z'), [10, 6, 0])
-    check(field(cms.info('sums'), 'count', 'count'), 16)
+    check(cms.merge('{counts}sums', 1, ['counts'], weights=[2]), True)
+    check(cms.query('{counts}sums', 'a', 'b', 'z'), [10, 6, 0])
+    check(field(cms.info('{counts}sums'), 'count', 'count'), 16)
 
 
 def top_k():
@@ -98,15 +102,15 @@ def t_digest():
     digest = client.tdigest()
     check(digest.create('times'), True)
     digest.add('times', [4, 1.5, 3, 2])
-    digest.merge('all times', 1, 'times', compression=200)
-    check([digest.min('all times'), digest.max('all times')], [1.5, 4])
-    check(digest.quantile('all times', 0, 0.5), [1.5, 3])
-    check(digest.cdf('all times', 2.5), [0.5])
-    check([digest.rank('all times', 0, 3), digest.revrank('all times', 3)], [[-1, 2], [1]])
-    check([digest.byrank('all times', 1), digest.byrevrank('all times', 1)], [[2], [3]])
-    check(digest.trimmed_mean('all times', 0.25, 0.75), 2.5)
-    digest.reset('all times')
-    check(field(digest.info('all times'), 'compression', 'Compression'), 200)
+    digest.merge('{times}all', 1, 'times', compression=200)
+    check([digest.min('{times}all'), digest.max('{times}all')], [1.5, 4])
+    check(digest.quantile('{times}all', 0, 0.5), [1.5, 3])
+    check(digest.cdf('{times}all', 2.5), [0.5])
+    check([digest.rank('{times}all', 0, 3), digest.revrank('{times}all', 3)], [[-1, 2], [1]])
+    check([digest.byrank('{times}all', 1), digest.byrevrank('{times}all', 1)], [[2], [3]])
+    check(digest.trimmed_mean('{times}all', 0.25, 0.75), 2.5)
+    digest.reset('{times}all')
+    check(field(digest.info('{times}all'), 'compression', 'Compression'), 200)
 
 
 for use in series, bloom, cuckoo, count_min, top_k, t_digest:
