@@ -13,4 +13,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     lines: [102],
     reason: 'After a late sample, a `count` rule of Redis also counts the NaNs of that bucket.',
   },
+  {
+    file: 'series.jsonl.gz',
+    lines: [1413, 1418, 1420, 1421],
+    reason:
+      "`CONFIG SET` changes only the follower that gets it, and a write takes the leader's `ts-*` settings.",
+    only: 'clusters',
+  },
 ];
