@@ -72,16 +72,24 @@ export class BucketWalk {
    * `EMPTY` reports the buckets of the range that lie between the first and the last sample of the series.
    */
   *span(): Search<Span | undefined> {
-    const { selection, aggregation, isReversed } = this;
+    const { aggregation, isReversed } = this;
     const { from, to, count } = this.range;
-    const oldest = yield* selection.nearest(0, false, true);
-    const newest = oldest && (yield* selection.nearest(MAX_TIME, true, true));
-    if (oldest === undefined || newest === undefined) return undefined;
-    const [lowest, highest] = [later(from, oldest.time), earlier(to, newest.time)];
-    if (lowest > highest) return undefined;
+    const lowest = yield* this.clamped(from, true);
+    const highest = lowest === undefined ? undefined : yield* this.clamped(to, false);
+    if (lowest === undefined || highest === undefined || lowest > highest) return undefined;
     const [low, high] = [bucketStart(aggregation, lowest), bucketStart(aggregation, highest)];
     const rows = Math.min(count, Math.round(distance(low, high) / Number(aggregation.duration)) + 1);
     return isReversed ? { first: high, last: low, rows } : { first: low, last: high, rows };
+  }
+
+  /**
+   * An end of the range if a sample lies beyond it, and otherwise the nearest sample's time. The search goes
+   * outwards from the range, because under a filter the last sample may be far from the series' end.
+   */
+  private *clamped(end: Time, isLower: boolean): Search<Time | undefined> {
+    const { selection } = this;
+    if (yield* selection.nearest(end, isLower, true)) return end;
+    return (yield* selection.nearest(end, !isLower, true))?.time;
   }
 
   /** Adds the samples from index `from` on that lie in the current bucket. Returns the index of the next. */
