@@ -49,10 +49,11 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
   sketch: { fill: 'PFADD =sketch <e#>' },
   doc: { fill: 'JSON.SET =doc $ $OBJECT; JSON.ARRAPPEND =doc $.all <#>', touch: 'JSON.TOGGLE =doc $.b' },
   filter: { fill: 'BF.RESERVE =filter 0.01 $CAPACITY; BF.MADD =filter <e#>' },
-  /** A series, and a rule that fills `averages`. */
+  /** A series, and a rule that fills `averages`. Six samples for each element fill a chunk at both sizes. */
   series: {
     fill: `TS.CREATE =series DUPLICATE_POLICY LAST; TS.CREATE =averages;
-      TS.CREATERULE =series =averages AGGREGATION avg 4; TS.MADD <=series # #>`,
+      TS.CREATERULE =series =averages AGGREGATION avg 4;
+      TS.MADD <=series #0 # =series #1 # =series #2 # =series #3 # =series #4 # =series #5 #>`,
     touch: 'TS.ALTER =series RETENTION 0',
   },
   labelled: {
