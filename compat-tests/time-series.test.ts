@@ -84,6 +84,13 @@ it('a label may have the name of an option', () =>
     TS.ADD s 1 2 LABELS retention 30 on_duplicate x ON_DUPLICATE max => :1
     TS.MRANGE 0 9 FILTER retention=30 GROUPBY count REDUCE sum => *1 *3 $7 count=7 *0 *1 *2 :1 +2`));
 
+it('a group reduces a time with nothing but NaNs to NaN, unless it counts', () =>
+  talk(`TS.ADD a 1 nan LABELS k v
+    TS.ADD b 1 nan LABELS k v
+    TS.MRANGE - + FILTER k=v GROUPBY k REDUCE sum => *1 *3 $3 k=v *0 *1 *2 :1 +NaN
+    TS.MRANGE - + FILTER k=v GROUPBY k REDUCE count => *1 *3 $3 k=v *0 *1 *2 :1 +0
+    TS.MRANGE - + FILTER k=v GROUPBY k REDUCE countnan => *1 *3 $3 k=v *0 *1 *2 :1 +2`));
+
 it('the settings refuse what Redis refuses, and a default rule leaves a taken key alone', () => {
   const failed = (name: string): string =>
     `-ERR CONFIG SET failed (possibly related to argument '${name}') -`;

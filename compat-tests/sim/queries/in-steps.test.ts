@@ -38,6 +38,12 @@ describe.each([
     expect(exec('TS.MGET FILTER color', RED)).toBe('[ERR TSDB: failed parsing labels [d]]');
   });
 
+  it('a query in a pipeline sees the writes before it, and none behind it', () => {
+    const { ask } = started();
+    const lines = ['TS.CREATE a LABELS color red', RED, 'TS.CREATE b LABELS color red', RED, 'DEL a b', RED];
+    expect(ask(...lines)).toBe('OK [a] OK [a b] 2 []');
+  });
+
   it('a query in a script sees its writes', () => {
     const { ask } = started();
     const create = "redis.call('ts.create','b','labels','color','red')";
