@@ -16,6 +16,11 @@ export function creatingPatches(key: string, kind: UnitingKind, payload: Payload
   return gathered(() => ['KV.PATCH', key, kind.name], lastFirst(NamedElements.in(payload)));
 }
 
+/** Returns one command that sets all elements of the payload. */
+export function elementsPatch(key: string, kind: UnitingKind, payload: Payload): Argv {
+  return ['KV.PATCH', key, kind.name, ...Array.from(lastFirst(NamedElements.in(payload))).flat()];
+}
+
 /** Yields the commands that turn exactly the bytes `before` into `after`, which must not be shorter. */
 export function bytePatches(key: string, kind: UnitingKind, before: Payload, after: Payload): Paced {
   const head = (isFirst: boolean) => [
@@ -37,7 +42,7 @@ function* changedBytes(before: Payload, after: Payload): Paced {
 }
 
 /** A client may read a value while it is imported. Its last elements describe it, so they come first. */
-function* lastFirst(elements: NamedElements): Paced {
+function* lastFirst(elements: NamedElements): Generator<Argv> {
   for (const { name, payload } of elements.descending()) yield [name, payload];
 }
 

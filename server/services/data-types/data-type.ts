@@ -72,10 +72,18 @@ export interface Codec {
    * `Refusal` if the value is beyond a limit.
    */
   read(data: ModuleData, encoding: number, context: ReadContext): string;
+  /** Reads a value of named elements from a file, where it may be larger than memory. */
+  readInPieces?(data: ModuleData, encoding: number, context: ReadContext): Pieces;
   /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most codecs return nothing
   write(out: ModuleOutput, payload: Payload, context: WriteContext): Steps | void;
 }
+
+/**
+ * A number says how many parts the codec may read next, which are then fetched. A text, and the result, is a
+ * short payload whose elements replace those of the earlier ones. The value must be valid after each.
+ */
+export type Pieces = Generator<number | string, string>;
 
 export interface WriteContext {
   readonly key: string;

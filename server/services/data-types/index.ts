@@ -2,7 +2,7 @@
 // The types themselves are in `server/types`.
 
 export { rangesToCompare, writesBetween } from './byte-changes.js';
-export type { Ask, Codec, DataType, Payload, ReadContext, WriteContext } from './data-type.js';
+export type { Ask, Codec, DataType, Payload, Pieces, ReadContext, WriteContext } from './data-type.js';
 export {
   type CommandSink,
   int64Text,

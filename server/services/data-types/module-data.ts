@@ -11,8 +11,21 @@ export type Part = bigint | number | string;
 /** Hands out the parts in order, and throws `Damage` if the next one is not of the expected kind. */
 export class ModuleData {
   private at = 0;
+  /** The number of parts that were read and forgotten. */
+  private dropped = 0;
 
-  constructor(private readonly parts: readonly Part[]) {}
+  constructor(private parts: readonly Part[]) {}
+
+  get unread(): number {
+    return this.parts.length - this.at;
+  }
+
+  /** Appends parts, and forgets those that were read. */
+  refill(more: readonly Part[]): void {
+    this.parts = this.parts.slice(this.at).concat(more);
+    this.dropped += this.at;
+    this.at = 0;
+  }
 
   /** The data of an unused module has no string. */
   get hasString(): boolean {
@@ -49,18 +62,18 @@ export class ModuleData {
 
   /** Reads `count` items. By default the count precedes them. */
   list<T>(read: () => T, count = this.unsigned()): T[] {
-    if (count > this.parts.length - this.at) throw new Damage("its module's data ends too early");
+    if (count > this.unread) throw new Damage("its module's data ends too early");
     return Array.from({ length: count }, read);
   }
 
   expectEnd(): void {
-    if (this.at < this.parts.length) throw new Damage("its module's data goes on after its end");
+    if (this.unread > 0) throw new Damage("its module's data goes on after its end");
   }
 
   private next(kind: 'bigint' | 'number' | 'string'): Part {
     const part = this.parts[this.at++];
     if (typeof part !== kind)
-      throw new Damage(`part ${this.at} of its module's data is missing or misplaced`);
+      throw new Damage(`part ${this.dropped + this.at} of its module's data is missing or misplaced`);
     return part;
   }
 }

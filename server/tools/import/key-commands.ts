@@ -1,5 +1,5 @@
 import { LIST, pageOrder, STREAM } from '../../../storage/values/index.js';
-import { creatingPatches } from '../../services/change-commands/index.js';
+import { creatingPatches, elementsPatch } from '../../services/change-commands/index.js';
 import { type DataType, isPatchable, typeOfKind } from '../../services/data-types/index.js';
 import {
   type Dumped,
@@ -38,13 +38,13 @@ export interface WholeKey {
   /** RESTORE's IDLETIME or FREQ option with its number, or an empty array. */
   readonly usage: Argv;
   /**
-   * Set if `value` is only one part of a very large collection. Only the last part carries the key's expiry.
+   * Set if `value` is only one part of a very large value. Only the last part carries the key's expiry.
    */
   readonly part?: Part | undefined;
 }
 
 export interface Part {
-  /** Number of elements in the earlier parts of the collection. */
+  /** Number of elements in the earlier parts of a collection. For another value, 1 stands for any. */
   readonly before: number;
   /**
    * True if an element of an earlier part has an expiry, so the collection's size in the target cannot be
@@ -56,7 +56,7 @@ export interface Part {
 type Elements = DumpedCollection['elements'];
 
 export function isInPieces(value: Dumped, part?: Part): boolean {
-  if ('payload' in value) return batchesOf('', value) !== undefined;
+  if ('payload' in value) return part !== undefined || batchesOf('', value) !== undefined;
   const { elements } = value;
   return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
@@ -102,8 +102,15 @@ export interface Installment {
  */
 export function* inPieces(key: string, value: Dumped, expireAt: number, part?: Part): Generator<Installment> {
   if ('elements' in value) yield* collectionPieces(key, value, part);
+  else if (part !== undefined) yield { commands: partCommands(key, value, part) };
   else for (const commands of batchesOf(key, value)!) yield { commands };
   if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+}
+
+/** One command writes a whole part, so that clients, replicas and backups see only valid values. */
+function partCommands(key: string, { kind, payload }: DumpedText, { before }: Part): Argv[] {
+  const patch = elementsPatch(key, typeOfKind(kind!).kind, payload);
+  return before === 0 ? [['DEL', key], patch] : [patch];
 }
 
 /** Returns the batches that write a long string with a kind, or undefined if one command does. */

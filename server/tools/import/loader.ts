@@ -13,6 +13,7 @@ import {
   commandsOfOwnField,
   type Dumped,
   type DumpedCollection,
+  type DumpedText,
   decodeOwnField,
   indexCommands,
   type LoggedCommand,
@@ -51,6 +52,8 @@ const MOST_STREAM_BYTES = getHeapStatistics().heap_size_limit / 2;
  * skipped keys are sent, and may fail.
  */
 const MOST_MISSING_KEYS = 1_000_000;
+
+const FIRST_PART: Part = { before: 0, mayHaveShrunk: false };
 
 export interface LoaderOptions {
   /** Maps each expiry to the one to write. If it is not given, expired keys are dropped. */
@@ -179,12 +182,7 @@ export class Loader {
   private piece(item: RdbKey): Promise<void> | undefined {
     const { value, isFirst, isLast } = item;
     const { valueBytes, collectionBytes } = this.writer.limits;
-    if ('payload' in value)
-      return this.key(
-        item,
-        value,
-        value.payload.length > valueBytes && !isInPieces(value) ? TOO_LONG : undefined,
-      );
+    if ('payload' in value) return this.text(item, value);
     if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {
       this.bytes +=
@@ -208,7 +206,7 @@ export class Loader {
       if (this.isExpired(item) || this.objectionTo(item) !== undefined) return undefined;
       const mayHaveShrunk = written?.mayHaveShrunk === true || elements.some(([, , expireAt]) => expireAt);
       this.written = { before: this.count, mayHaveShrunk, memory };
-      return this.write({ ...item, expireAt: 0 }, held, written ?? { before: 0, mayHaveShrunk: false });
+      return this.write({ ...item, expireAt: 0 }, held, written ?? FIRST_PART);
     }
     this.written = undefined;
     if (fits) return this.key(item, held, undefined, written);
@@ -220,6 +218,19 @@ export class Loader {
     const leaveOut = (): Promise<void> | undefined =>
       this.key(item, held, Number.isFinite(memory) ? tooLarge : TOO_LONG);
     return written === undefined ? leaveOut() : this.takeBack(item.db, item.key).then(leaveOut);
+  }
+
+  /** Takes a string, or a piece of a string with a kind. */
+  private text(item: RdbKey, value: DumpedText): Promise<void> | undefined {
+    const { written } = this;
+    if (item.isLast) {
+      this.written = undefined;
+      const isLong = value.payload.length > this.writer.limits.valueBytes && !isInPieces(value, written);
+      return this.key(item, value, isLong ? TOO_LONG : undefined, written);
+    }
+    if (this.isExpired(item) || this.objectionTo(item) !== undefined) return undefined;
+    this.written = { before: 1, mayHaveShrunk: false, memory: 0 };
+    return this.write({ ...item, expireAt: 0 }, value, written ?? FIRST_PART);
   }
 
   /** Deletes a partly written collection, so that it is not mistaken for the whole value. */

@@ -7,13 +7,13 @@ import {
   STREAM,
 } from '../../../../storage/values/index.js';
 import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
-import { Damage } from '../../data-types/index.js';
+import { Damage, ModuleData, type Pieces } from '../../data-types/index.js';
 import { collectionTypeOf, elementsOf, VALKEY_EXPIRING } from '../collection-decoder.js';
 import { crc64 } from '../crc64.js';
 import type { Dumped } from '../dump-format.js';
 import { CHECKSUM_BYTES } from '../frame.js';
-import { readModuleData, readModuleType, skipModuleData } from '../modules/module-data.js';
-import { kindFor, payloadIn, RDB_MODULE } from '../modules/module-value.js';
+import { readInto, readModuleData, readModuleType, skipModuleData } from '../modules/module-data.js';
+import { kindFor, piecesIn, RDB_MODULE } from '../modules/module-value.js';
 import { indexesIn, SEARCH_TYPE } from '../modules/search-indexes.js';
 import { type DumpedElement, Reader, type Reading } from '../reader.js';
 import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from './batches.js';
@@ -231,28 +231,43 @@ export class RdbParser implements Parser<RdbItem> {
     this.key = yield* reader.string();
     if (type !== undefined) yield* this.collection(type, rdbType);
     else if (rdbType === TYPE.array) yield this.unsupported(yield* skipArray(reader), 'RingKV has no arrays');
-    else if (rdbType === TYPE.module) yield yield* this.moduleValue();
+    else if (rdbType === TYPE.module) yield* this.moduleValue();
     else
       throw this.unknown(`a value that only its module, ${(yield* readModuleType(reader)).name}, can read`);
   }
 
-  private *moduleValue(): Reading<RdbItem> {
+  private *moduleValue(): Reading<void, RdbItem> {
     const { reader } = this;
     const type = yield* readModuleType(reader);
     const kind = kindFor(type);
     if (typeof kind === 'string') {
       yield* skipModuleData(reader);
-      return this.unsupported(type.name, kind);
+      return yield this.unsupported(type.name, kind);
     }
-    const data = yield* readModuleData(reader);
-    if (reader.isTooLarge) return this.tooLarge(type.name);
+    const data = new ModuleData([]);
+    const pieces = piecesIn(data, kind, type.version, reader, this.key!);
+    for (let isFirst = true, hasEnded = false; ; ) {
+      const step = reader.isTooLarge ? this.tooLarge(type.name) : this.stepOf(pieces, type.name);
+      if ('reason' in step) {
+        if (!hasEnded) yield* skipModuleData(reader);
+        return yield step;
+      }
+      if (typeof step.value === 'string') {
+        yield this.piece({ kind, payload: step.value }, isFirst, step.done === true);
+        if (step.done) return;
+        isFirst = false;
+      } else hasEnded ||= yield* readInto(data, reader, step.value - data.unread);
+    }
+  }
+
+  /** What a codec throws concerns one key, and the rest of the file stays readable. */
+  private stepOf(pieces: Pieces, type: string): ReturnType<Pieces['next']> | Unsupported {
     try {
-      const payload = payloadIn(data, kind, type.version, reader, { key: this.key!, isWholeFile: true });
-      return this.piece({ kind, payload }, true, true);
+      return pieces.next();
     } catch (error) {
-      if (error instanceof Damage) return this.unsupported(type.name, `it is damaged: ${error.message}`);
+      if (error instanceof Damage) return this.unsupported(type, `it is damaged: ${error.message}`);
       if (!(error instanceof Refusal)) throw error;
-      return this.unsupported(type.name, reasonOf(error.message).replace(/^ERR /, ''));
+      return this.unsupported(type, reasonOf(error.message).replace(/^ERR /, ''));
     }
   }
 

@@ -36,14 +36,18 @@ export function* readModuleType(reader: Reader): Reading<ModuleType> {
   return { name: nameIn(id >> 10n, 9), version: Number(id & 1023n) };
 }
 
-function* readParts(reader: Reader, take: (part: Part) => void): Reading<void> {
-  for (let tag = yield* reader.length(); tag !== TAG.end; tag = yield* reader.length()) {
+/** Reads up to `most` parts, and returns whether it has met the end of the data. */
+function* readParts(reader: Reader, take: (part: Part) => void, most = Infinity): Reading<boolean> {
+  for (let count = 0; count < most; count++) {
+    const tag = yield* reader.length();
+    if (tag === TAG.end) return true;
     if (tag === TAG.signed || tag === TAG.unsigned) take(BigInt(yield* reader.unsigned()));
     else if (tag === TAG.float) take((yield* reader.take(4)).readFloatLE());
     else if (tag === TAG.double) take((yield* reader.take(8)).readDoubleLE());
     else if (tag === TAG.string) take(yield* reader.string());
     else throw new Damage(`a module's data has a part of the unknown kind ${tag}`);
   }
+  return false;
 }
 
 /** Returns whether the data has a non-empty string. That of an unused module has none. */
@@ -55,17 +59,28 @@ export function* skipModuleData(reader: Reader): Reading<boolean> {
   return hasText || reader.isTooLarge;
 }
 
-/** Reads to the end of the data. All parts together must be within the reader's limit for one string. */
 export function* readModuleData(reader: Reader): Reading<ModuleData> {
+  const data = new ModuleData([]);
+  yield* readInto(data, reader);
+  return data;
+}
+
+/**
+ * Reads up to `most` parts, and returns whether it has met the end of the data. Together they must be within
+ * the reader's limit for one string.
+ */
+export function* readInto(data: ModuleData, reader: Reader, most?: number): Reading<boolean> {
   const parts: Part[] = [];
   let bytes = 0;
-  yield* readParts(reader, (part) => {
+  const take = (part: Part): void => {
     reader.hold(PART_BYTES);
     bytes += PART_BYTES + (typeof part === 'string' ? part.length : 0);
     reader.isTooLarge ||= bytes > reader.mostBytes;
     if (!reader.isTooLarge) parts.push(part);
-  });
-  return new ModuleData(parts);
+  };
+  const hasEnded = yield* readParts(reader, take, most);
+  data.refill(parts);
+  return hasEnded;
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   Damage,
   type ModuleData,
   type Payload,
+  type Pieces,
   typeNamedAs,
   typeOfKind,
   type WriteContext,
@@ -44,6 +45,30 @@ export function payloadIn(
   } catch (error) {
     throw error instanceof CommandError && !(error instanceof Refusal) ? new Damage(error.message) : error;
   }
+}
+
+/** Reads a value of a file with `Codec.readInPieces`, or else as one piece. Throws like `payloadIn`. */
+export function* piecesIn(
+  data: ModuleData,
+  kind: Kind,
+  encoding: number,
+  reader: Reader,
+  key: string,
+): Pieces {
+  const { readInPieces } = typeOfKind(kind).codec;
+  const place = { key, isWholeFile: true };
+  if (readInPieces === undefined) {
+    yield Infinity;
+    return payloadIn(data, kind, encoding, reader, place);
+  }
+  const last = yield* readInPieces(data, encoding, {
+    ...place,
+    meter: undefined,
+    mostBytes: reader.mostBytes,
+  });
+  yield 1;
+  data.expectEnd();
+  return last;
 }
 
 /** Yields the bytes that follow the RDB type and the key. Each text takes little time to make. */

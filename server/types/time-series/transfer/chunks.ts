@@ -56,16 +56,19 @@ export function* writeChunks(out: ModuleOutput, series: Series): Steps {
   const write = isCompressed ? writeCompressedChunk : writePlainChunk;
   const fitting = Math.max(LEAST_BYTES, chunkSize) / (isCompressed ? COMPRESSED_SAMPLE_BYTES : SAMPLE_BYTES);
   const count = Math.min(MOST_SAMPLES, Math.floor(fitting));
-  out.unsigned(Math.max(1, Math.ceil(series.storedCount / count)));
+  let left = Math.max(1, Math.ceil(series.storedCount / count));
+  out.unsigned(left);
   let waiting = noSamples();
   for (const block of series.blocks(0, MAX_TIME)) {
     waiting = joined(waiting, block.samples());
     let at = 0;
-    for (; at + count <= waiting.times.length; at += count) write(out, sliced(waiting, at, at + count));
+    for (; at + count <= waiting.times.length; at += count, left--)
+      write(out, sliced(waiting, at, at + count));
     if (at > 0) waiting = sliced(waiting, at);
     yield;
   }
-  if (waiting.times.length > 0 || series.last === undefined) write(out, waiting);
+  // A series that is still arriving in patches has fewer samples than it says. The file must stay readable.
+  for (; left > 0; left--, waiting = noSamples()) write(out, waiting);
 }
 
 function writePlainChunk(out: ModuleOutput, { times, values }: Samples): void {

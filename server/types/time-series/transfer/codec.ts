@@ -10,13 +10,14 @@ import type {
   ModuleData,
   ModuleOutput,
   Payload,
+  Pieces,
   ReadContext,
   Steps,
   WriteContext,
 } from '../../../services/data-types/index.js';
 import { DUPLICATE_POLICIES } from '../choices.js';
 import { SeriesDraft } from '../draft.js';
-import { type Label, NO_LINKS, type Options } from '../layout.js';
+import { CHUNK, type Label, NO_LINKS, type Options } from '../layout.js';
 import { Series } from '../series.js';
 import { MAX_TIME } from '../time.js';
 import { damaged, timeIn } from './checks.js';
@@ -31,34 +32,83 @@ const COMPRESSED = 2;
 const MAX_RESTORED_SAMPLES = 30_000_000;
 /** The memory of a series that is being read is checked each time it has gained this many samples. */
 const SAMPLES_BETWEEN_CHECKS = 1 << 18;
+/** A piece ends with the chunk that brings it to this many samples. */
+const PIECE_SAMPLES = 1 << 15;
+/** The head, a rule and a chunk each have at most this many parts. */
+const MOST_PARTS = 16;
 /** The series is in memory as elements, and then as one text too. */
 const COPIES = 2;
 
 export const codec: Codec = {
   encodings: Array.from({ length: NEWEST + 1 }, (_, version) => version),
   written: NEWEST,
-  read: readSeries,
+  read: readWhole,
+  readInPieces: readSeries,
   write: writeSeries,
 };
 
-function readSeries(data: ModuleData, version: number, context: ReadContext): string {
+function readWhole(data: ModuleData, version: number, context: ReadContext): string {
+  const steps = readSeries(data, version, context, Infinity);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
+}
+
+function* readSeries(data: ModuleData, version: number, context: ReadContext, most = PIECE_SAMPLES): Pieces {
+  yield MOST_PARTS;
   const [options, source] = readHead(data, version);
-  const labels = data.list((): Label => [data.string(), data.string()]);
-  const draft = SeriesDraft.create(options, labels);
+  const labelCount = data.unsigned();
+  yield 2 * labelCount + 1;
+  const draft = SeriesDraft.create(
+    options,
+    data.list((): Label => [data.string(), data.string()], labelCount),
+  );
+  // The retention must drop nothing here, since a piece cannot take back the chunks of earlier ones.
+  draft.options = { ...options, retention: 0 };
+  const ruleCount = data.unsigned();
+  yield MOST_PARTS * ruleCount + 1;
   // Redis turns the rules round when it loads them.
-  const rules = data.list(() => readRule(data, version)).reverse();
+  const rules = data.list(() => readRule(data, version), ruleCount).reverse();
   if (new Set(rules.map(([{ destination }]) => destination)).size < rules.length)
     damaged('two rules with one destination');
+  yield* readChunks(data, version, draft, context, most);
+  // The open buckets fit only the whole series, so they come with the last piece.
   if (context.isWholeFile || version >= SINCE.dumpWithoutLinks)
     draft.setLinks(
       { source, rules: rules.map(([rule]) => rule) },
       rules.map(([, bucket]) => bucket),
     );
-  const take = appendingTo(draft, context);
-  const readChunk = options.isCompressed ? readCompressedChunk : readPlainChunk;
-  data.list(() => (version < SINCE.chunks ? take(timeIn(data), data.double()) : readChunk(data, take)));
   expectRoom(draft, context);
   return draft.finished().toPayload();
+}
+
+function* readChunks(
+  data: ModuleData,
+  version: number,
+  draft: SeriesDraft,
+  context: ReadContext,
+  most: number,
+): Generator<number | string> {
+  let count = 0;
+  const take: TakeSample = (time, value) => {
+    if (time <= (draft.last?.time ?? -1) || (typeof time === 'bigint' && time > MAX_TIME))
+      damaged('samples whose times are out of order or range');
+    draft.append(time, value);
+    if (++count % SAMPLES_BETWEEN_CHECKS === 0) expectRoom(draft, context);
+    if (count > MAX_RESTORED_SAMPLES && context.meter !== undefined)
+      throw new Refusal(
+        `ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`,
+      );
+  };
+  const readChunk = draft.options.isCompressed ? readCompressedChunk : readPlainChunk;
+  for (let left = data.unsigned(); left > 0; left--) {
+    yield MOST_PARTS;
+    if (version < SINCE.chunks) take(timeIn(data), data.double());
+    else readChunk(data, take);
+    if (count < most) continue;
+    count = 0;
+    yield draft.finished().toPayload();
+    // The last chunk stays, because further samples fill it up.
+    draft.elements.deleteRange(CHUNK, draft.chunkAt(MAX_TIME)!.name);
+  }
 }
 
 function readHead(data: ModuleData, version: number): readonly [Options, source: string | undefined] {
@@ -80,20 +130,6 @@ function readHead(data: ModuleData, version: number): readonly [Options, source:
   const source = hasChunks && data.unsigned() !== 0 ? data.string() : undefined;
   const [ignoreTime, ignoreValue] = version >= SINCE.ignore ? [timeIn(data), data.double()] : [0, 0];
   return [{ retention, chunkSize, isCompressed, duplicatePolicy, ignoreTime, ignoreValue }, source];
-}
-
-function appendingTo(draft: SeriesDraft, context: ReadContext): TakeSample {
-  let count = 0;
-  return (time, value) => {
-    if (time <= (draft.last?.time ?? -1) || (typeof time === 'bigint' && time > MAX_TIME))
-      damaged('samples whose times are out of order or range');
-    draft.append(time, value);
-    if (++count % SAMPLES_BETWEEN_CHECKS === 0) expectRoom(draft, context);
-    if (count > MAX_RESTORED_SAMPLES && context.meter !== undefined)
-      throw new Refusal(
-        `ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`,
-      );
-  };
 }
 
 function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBytes }: ReadContext): void {
