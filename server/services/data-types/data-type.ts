@@ -126,6 +126,8 @@ interface Replay {
   readonly adapt?: (name: string, argv: Argv) => Argv;
   /** The commands that end in independent items: where the items begin, and the arguments of one. */
   readonly lists?: Readonly<Record<string, readonly [first: number, step: number]>>;
+  /** The commands that Redis logs with only their accepted items. An error in their reply is a lost write. */
+  readonly acceptedOnly?: readonly string[];
   /** Cuts another long command into some with arguments of at most `bytes`, if it can. */
   readonly cut?: (name: string, argv: Argv, bytes: number) => readonly Argv[] | undefined;
 }

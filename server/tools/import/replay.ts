@@ -1,4 +1,5 @@
 import { isRefusal } from '../../protocol/resp/index.js';
+import { typeOfCommand } from '../../services/data-types/index.js';
 import { type Answer, patiently, Unreachable } from '../operator/index.js';
 import { type Argv, explained, isOfItem, memoryShortage, passes, type Skip, type Target } from './target.js';
 import { partsOf, type Write, weightOf } from './write-parts.js';
@@ -106,7 +107,8 @@ export class Replay {
     }, passes);
   }
 
-  private settle(write: Write, answer: Answer): false {
+  private settle(write: Write, reply: Answer): false {
+    const answer = refusedItem(write, reply) ?? reply;
     if (!(answer instanceof Error) || WAS_RUN.test(answer.message)) return false;
     const isOwnError =
       write.isScript && / script: \w+, on /.test(answer.message) && !OF_THE_TARGET.test(answer.message);
@@ -144,6 +146,13 @@ export class Replay {
     }
     throw explained(error, commands[refused] ?? ['EXEC']);
   }
+}
+
+function refusedItem({ argv }: Write, answer: Answer): Error | undefined {
+  if (!Array.isArray(answer)) return undefined;
+  const name = argv[0].toLowerCase();
+  const isLoss = typeOfCommand(name)?.replay?.acceptedOnly?.includes(name);
+  return isLoss ? answer.find((item) => item instanceof Error) : undefined;
 }
 
 function isInDoubt(error: Error): boolean {

@@ -31,7 +31,7 @@ export const timeSeries: DataType = {
   codec,
   changes: { edit: editSeries },
   links,
-  replay: { lists: { 'ts.madd': [1, 3] } },
+  replay: { lists: { 'ts.madd': [1, 3] }, acceptedOnly: ['ts.madd'] },
   probe: async (_, key) => (ask) =>
     ask(['TS.RANGE', key, '-', '+', 'COUNT', PROBED], ['TS.REVRANGE', key, '-', '+', 'COUNT', PROBED]),
 };
