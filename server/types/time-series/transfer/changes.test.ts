@@ -139,7 +139,7 @@ it('a replica ends with the same series, whatever commands one change stands for
             counts.set(sent, (counts.get(sent) ?? 0) + 1);
       },
     ),
-    { numRuns: Number(process.env.RUNS ?? 40), endOnFailure: true },
+    { numRuns: 40, endOnFailure: true },
   );
   expect([...counts.keys()].sort().join(' ')).toBe(
     'RESTORE TS.ADD TS.ALTER TS.CREATERULE TS.DEL TS.DELETERULE TS.MADD',
