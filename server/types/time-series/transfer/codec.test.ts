@@ -241,3 +241,9 @@ it('a dump with any one field changed is damaged, or gives a series that works',
       }
   expect(damaged).toBeGreaterThan(500);
 });
+
+it('RESTORE refuses a series by the count in its head, before it has read a chunk', () => {
+  const context = { key: 's', isWholeFile: false, meter: { expect() {} }, mostBytes: 2 ** 20 };
+  const head = new ModuleData([...inVersion(9).slice(0, 6), 20_000_001n]);
+  expect(() => timeSeries.codec.read(head, 9, context)).toThrow('at most 20000000 samples');
+});

@@ -29,7 +29,7 @@ import { NEWEST, SINCE } from './versions.js';
 const UNCOMPRESSED = 1;
 const COMPRESSED = 2;
 /** A node refuses a RESTORE of more samples, which would keep it busy for seconds. An import has no limit. */
-const MAX_RESTORED_SAMPLES = 30_000_000;
+const MAX_RESTORED_SAMPLES = 20_000_000;
 /** The memory of a series that is being read is checked each time it has gained this many samples. */
 const SAMPLES_BETWEEN_CHECKS = 1 << 18;
 /** A piece ends with the chunk that brings it to this many samples. */
@@ -54,7 +54,7 @@ function readWhole(data: ModuleData, version: number, context: ReadContext): str
 
 function* readSeries(data: ModuleData, version: number, context: ReadContext, most = PIECE_SAMPLES): Pieces {
   yield MOST_PARTS;
-  const [options, source] = readHead(data, version);
+  const [options, source] = readHead(data, version, context);
   const labelCount = data.unsigned();
   yield 2 * labelCount + 1;
   const draft = SeriesDraft.create(
@@ -92,11 +92,9 @@ function* readChunks(
     if (time <= (draft.last?.time ?? -1) || (typeof time === 'bigint' && time > MAX_TIME))
       damaged('samples whose times are out of order or range');
     draft.append(time, value);
-    if (++count % SAMPLES_BETWEEN_CHECKS === 0) expectRoom(draft, context);
-    if (count > MAX_RESTORED_SAMPLES && context.meter !== undefined)
-      throw new Refusal(
-        `ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`,
-      );
+    if (++count % SAMPLES_BETWEEN_CHECKS > 0) return;
+    expectRoom(draft, context);
+    expectRestorable(count, context);
   };
   const readChunk = draft.options.isCompressed ? readCompressedChunk : readPlainChunk;
   for (let left = data.unsigned(); left > 0; left--) {
@@ -111,18 +109,18 @@ function* readChunks(
   }
 }
 
-function readHead(data: ModuleData, version: number): readonly [Options, source: string | undefined] {
+function readHead(data: ModuleData, version: number, context: ReadContext): readonly [Options, source: string | undefined] {
   const hasChunks = version >= SINCE.chunks;
   data.string();
   const retention = timeIn(data);
   const chunkSize = data.unsigned() * (hasChunks ? 1 : SAMPLE_BYTES);
   if (chunkSize >= 2 ** 31) damaged('an invalid chunk size');
   const isCompressed = version >= SINCE.options && (data.bits() & BigInt(UNCOMPRESSED)) === 0n;
-  // The last sample and the count follow from the chunks.
+  // The last sample and the count follow from the chunks. The count only makes a refusal quick.
   if (hasChunks) {
     data.bits();
     data.double();
-    data.bits();
+    expectRestorable(data.unsigned(), context);
   }
   // A series without a policy followed its server's setting, whose default is the first policy.
   const policy = (version >= SINCE.duplicatePolicy && data.unsigned()) || 1;
@@ -130,6 +128,11 @@ function readHead(data: ModuleData, version: number): readonly [Options, source:
   const source = hasChunks && data.unsigned() !== 0 ? data.string() : undefined;
   const [ignoreTime, ignoreValue] = version >= SINCE.ignore ? [timeIn(data), data.double()] : [0, 0];
   return [{ retention, chunkSize, isCompressed, duplicatePolicy, ignoreTime, ignoreValue }, source];
+}
+
+function expectRestorable(count: number, { meter }: ReadContext): void {
+  if (meter !== undefined && count > MAX_RESTORED_SAMPLES)
+    throw new Refusal(`ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`);
 }
 
 function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBytes }: ReadContext): void {
