@@ -1,5 +1,5 @@
 // @module-tag redis
-// What the recordings cannot show of Top-K sketches and t-digests: chance, limits and rights, on three nodes.
+// What the recordings cannot show of sketches: chance, limits and rights, on three nodes.
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
 import { runExample } from './harness/manual/example.js';
@@ -37,6 +37,13 @@ it('reading a t-digest, or merging it into another, does not write it', async ()
   expect((await watcher.pipeline([['MULTI'], ['TDIGEST.ADD', 'read', '1'], ['EXEC']]))[2]).toBe(
     '*1\r\n+OK\r\n',
   );
+});
+
+it('CMS.MERGE needs only the right to read its sources', async () => {
+  await ask('ACL SETUSER counter on ~sum %R~read +@cms');
+  expect(await ask('ACL DRYRUN counter CMS.MERGE sum 1 read')).toBe('OK');
+  for (const keys of ['read 1 sum', 'sum 2 read other'])
+    expect(await ask(`ACL DRYRUN counter CMS.MERGE ${keys}`)).toContain('no permissions');
 });
 
 it('TDIGEST.MERGE needs only the right to read its sources', async () => {

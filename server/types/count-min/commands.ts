@@ -149,6 +149,7 @@ export const countMinCommands: readonly CommandSpec[] = [
     name: 'cms.merge',
     arity: -4,
     counted: 2,
+    keyFlags: ['RW access update', 'RO access'],
     note: 'The sources count as keys too, for access rights and slots',
     summary: 'Replaces a count-min sketch by the weighted sum of others',
     complexity: 'O(N*C) for N sketches of C counters',
