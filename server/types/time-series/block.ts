@@ -70,10 +70,6 @@ export function blockOf(name: string, payload: string): Block {
   return name === TAIL ? tailOf(payload) : chunkOf(name, payload);
 }
 
-export function samplesOf(name: string, payload: string): Samples {
-  return blockOf(name, payload).samples();
-}
-
 function chunkOf(name: string, payload: string): Block {
   const fields = new Fields(payload);
   const count = fields.count();

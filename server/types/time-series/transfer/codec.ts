@@ -109,7 +109,11 @@ function* readChunks(
   }
 }
 
-function readHead(data: ModuleData, version: number, context: ReadContext): readonly [Options, source: string | undefined] {
+function readHead(
+  data: ModuleData,
+  version: number,
+  context: ReadContext,
+): readonly [Options, source: string | undefined] {
   const hasChunks = version >= SINCE.chunks;
   data.string();
   const retention = timeIn(data);
@@ -132,7 +136,9 @@ function readHead(data: ModuleData, version: number, context: ReadContext): read
 
 function expectRestorable(count: number, { meter }: ReadContext): void {
   if (meter !== undefined && count > MAX_RESTORED_SAMPLES)
-    throw new Refusal(`ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`);
+    throw new Refusal(
+      `ERR RESTORE takes a time series of at most ${MAX_RESTORED_SAMPLES} samples: use ringkv import`,
+    );
 }
 
 function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBytes }: ReadContext): void {

@@ -1,5 +1,5 @@
 // A replica runs a source's rules for each command. But a difference of two versions may stand for several
-// commands, in another order. So its commands are first rehearsed on copies of the source and its destinations.
+// commands, in another order. So they are first rehearsed on copies of the source and its destinations.
 
 import { CommandError } from '../../../protocol/resp/index.js';
 import type { KeyCommands, Steps } from '../../../services/data-types/index.js';
