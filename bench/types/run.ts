@@ -26,6 +26,8 @@ const COMMANDS_AT_ONCE = 200;
 const FEW = 10;
 /** The samples of each series that the averages of many series read. */
 const SHORT = 100;
+/** Until then, compiling weighs on the processor time of a write. */
+const WARM_UP_ROUNDS = 2;
 
 const options = new Command('npm run bench -- types')
   .option('--parts <list>', 'what to measure', 'short,long,ranges,labels,memory,disk,sketches')
@@ -113,15 +115,17 @@ async function play({ system, port }: Bench, clients: number, request: () => Wor
   return (1e6 * (cpuSeconds(system.pids) - before)) / counts.reduce((sum, count) => sum + count);
 }
 
-/** Describes the rate of each write as a share of the first one's. The first round only warms up. */
+/** Describes the rate of each write as a share of the first one's. */
 async function shares(bench: Bench, writes: readonly ((i: number) => Words)[]): Promise<string> {
   await untilIdle(bench.system);
   const requests = writes.map((write) => {
     let sent = 0;
     return () => write(sent++);
   });
-  const rounds = await inTurn(requests, 1 + options.rounds, (request) => play(bench, CLIENTS, request));
-  const [base, ...others] = rounds.map((micros) => micros.slice(1));
+  const rounds = await inTurn(requests, WARM_UP_ROUNDS + options.rounds, (request) =>
+    play(bench, CLIENTS, request),
+  );
+  const [base, ...others] = rounds.map((micros) => micros.slice(WARM_UP_ROUNDS));
   const parts = others.map((micros, i) => {
     const share = median(micros.map((one, round) => base[round] / one));
     return `${writes[i + 1](0)[0]} ${share.toFixed(2)} (${whole(median(micros))})`;
@@ -209,12 +213,13 @@ async function memory(bench: Bench): Promise<void> {
   );
 }
 
-/** Returns the bytes for one sample in the tables of a stopped node, after a compaction. */
+/** Returns the bytes for one sample in the tables of the stopped leader, after a compaction. */
 async function bytesOnDisk(value: Reading): Promise<string> {
   const [series, each] = [FEW, scaled(200_000)];
   return onNodes({}, async (bench) => {
     await fill(bench, series, each, value);
-    const [{ process, dir }] = bench.system.nodes;
+    // A follower might lack the latest samples.
+    const { process, dir } = bench.system.nodes.find(({ port }) => port === bench.port)!;
     await untilIdle(bench.system);
     await process.stop('SIGTERM');
     return ((await compactedBytes(dir)) / (series * each)).toFixed(1);
