@@ -171,13 +171,12 @@ export {
 } from './context.js';
 export { addShare, baseAt, type Counter, counterText, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
-export type { NamedElement } from './element-string.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
 export { defineKind, hasElements, type Kind, type KindIndex, kindOf, SMALL_CHUNKS } from './kinds.js';
-export { type ElementChange, NamedElements } from './named-elements.js';
+export { NamedElements } from './named-elements.js';
 export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';
 export {
