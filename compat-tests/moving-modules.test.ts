@@ -1,20 +1,17 @@
 // @module-tag redis
 // JSON documents, Bloom filters and search indexes on their ways into and out of RingKV.
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { readCommands } from '../server/services/rdb/index.js';
 import { compare } from '../server/tools/follow/compare.js';
 import { redisSide, ringSide } from '../server/tools/follow/sides.js';
 import { asking } from '../server/tools/follow/source-link.js';
 import { Target } from '../server/tools/import/index.js';
 import { encode } from './harness/connection.js';
-import { Move } from './harness/move.js';
 import { bulk, parseReply } from './harness/replies.js';
 import { RedisServer, RingCluster, type RingNode, temporaryFolder } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
+import { followMock } from './importing/mock-source.js';
 import { ran, succeeded } from './importing/ringkv.js';
 import { bytesOf, key, lzf, rdbFile } from './saved/bytes.js';
 import { moduleData, moduleDump, RED_DOCUMENT, searchAux } from './saved/modules.js';
@@ -219,23 +216,7 @@ it('the switch notices a document that differs, but not another order of names',
 });
 
 it('the replication stream of Redis 8 is followed', async () => {
-  const head = bytesOf(`+FULLRESYNC ${'a'.repeat(40)} 0\r\n$${OF_REDIS_8.length}\r\n`);
-  const stream = Buffer.concat([head, OF_REDIS_8, await logOfRedis8()]);
-  const source = createServer(async (socket) => {
-    const serve = async () => {
-      for await (const batch of readCommands(socket))
-        for (const { argv } of batch)
-          if (argv[0].startsWith('KV.')) socket.write('-ERR unknown command\r\n');
-          else if (argv[1] !== 'ACK')
-            socket.write(argv[0] === 'PSYNC' ? stream : argv[0] === 'REPLCONF' ? '+OK\r\n' : '*0\r\n');
-    };
-    // The importer is killed at the end.
-    await serve().catch(() => socket.destroy());
-  });
-  await once(source.listen(0, '127.0.0.1'), 'listening');
-  const move = Move.of(source.address() as AddressInfo, member);
-  onTestFinished(() => move.stop().then(() => void source.close()));
-  await move.follow();
+  await followMock(OF_REDIS_8, await logOfRedis8(), member);
   await becomes(member, ['EXISTS', 'last'], /^:1/);
   await expectLogApplied();
 });

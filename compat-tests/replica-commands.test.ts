@@ -18,7 +18,7 @@ const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const { NEWEST_REDIS, VALKEY } = process.env;
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('raise', function(k) redis.call('incr', k[1]) end)";
-/** These write only to the internal database, which no replica gets. */
+/** KV.PATCH is what a replica gets. The others write only to the internal database, which it does not get. */
 const INTERNAL = ['kv.follow|mark', 'kv.patch', 'kv.stage'];
 
 const SETUPS: Readonly<Record<string, Setup>> = {

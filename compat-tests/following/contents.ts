@@ -75,7 +75,17 @@ async function wholeValue(ask: Ask, key: string, type: string, abilities: Abilit
     case 'ReJSON-RL':
       return ask('JSON.GET', key);
     case 'MBbloom--':
+    case 'MBbloomCF':
+    case 'CMSk-TYPE':
+    case 'TopK-TYPE':
+    case 'TDIS-TYPE':
       return ask('DUMP', key);
+    case 'TSDB-TYPE': {
+      // A copy may cut its samples into other chunks.
+      const info = (await ask('TS.INFO', key)) as Reply[];
+      const facts = info.filter((_, i) => !/^(memoryUsage|chunkCount)$/.test(String(info[i - (i % 2)])));
+      return [facts, await ask('TS.RANGE', key, '-', '+')];
+    }
     default: {
       const text = await ask('GET', key);
       return String(text).startsWith('HYLL') ? ask('PFCOUNT', key) : text;

@@ -6,7 +6,7 @@ export interface TypeSample {
   readonly small: readonly string[];
   /** A few commands that make a value of more than 1 MB. */
   readonly large: readonly string[];
-  /** A small write, which changes both the small and the large value. */
+  /** A small write, which changes both the small and the large value. It may run several times. */
   readonly change: readonly string[];
   /** Reads whose replies show the state, and differ after `change`. */
   readonly reads: readonly string[];

@@ -15,7 +15,7 @@ export const sample: TypeSample = {
     'TS.CREATE K LABELS room cellar',
     ...Array.from({ length: 8 }, (_, i) => noisy(i * 20_000, 20_000)),
   ],
-  change: ['TS.ADD K 900000000 22.5'],
+  change: ['TS.ADD K 900000000 22.5 ON_DUPLICATE SUM'],
   reads: [
     'TS.GET K',
     'TS.REVRANGE K - + COUNT 40',
