@@ -8,7 +8,7 @@ import type { CommandRow, KeyRef } from '../../services/table/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
 import { searchObjection, withPublicName } from './search-commands.js';
 import type { Argv, Limits } from './target.js';
-import type { Write } from './write-parts.js';
+import { isListOfKeys, type Write } from './write-parts.js';
 
 /** Commands that are replayed because they change state, though Redis does not flag them as writes. */
 const ALSO_WRITES = /^(script\|load|acl\|(setuser|deluser))$/;
@@ -175,7 +175,7 @@ export class LogWrites {
     const lane = laneOf(keys[0]?.key);
     const write = { db, argv, keys: keys.length, lane, isIdempotent, isScript: row.isScript };
     const spansSlots = keys.length > 1 && keys.some(({ key }) => laneOf(key) !== lane);
-    const canBeCut = row.spec.fanout !== undefined;
+    const canBeCut = row.spec.fanout !== undefined || (spansSlots && isListOfKeys(argv));
     if (!spansSlots && !(canBeCut && mode !== 'single' && keys.length > KEYS_AT_ONCE)) return [write];
     if (!canBeCut)
       return 'its keys lie in several slots; import into an unsharded cluster, and shard it afterwards';

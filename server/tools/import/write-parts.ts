@@ -55,6 +55,11 @@ export function partsOf(write: Write): readonly Write[] {
   return parts.map((argv) => ({ ...write, argv, keys: keysIn(argv), isIdempotent }));
 }
 
+/** Whether the command is only a list of independent items, each of which begins with its key. */
+export function isListOfKeys(argv: Argv): boolean {
+  return listOf(argv)?.[0] === 1;
+}
+
 function keysIn(part: Argv): number {
   const [first, step = 1] = listOf(part) ?? [];
   return first === 1 ? (part.length - 1) / step : 1;
