@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { DATA_TYPES } from '../../server/types/index.js';
 import { importsIn, type SourceFile } from './sources.js';
 
@@ -17,6 +18,13 @@ const NAMES = DATA_TYPES.map(({ kind, category, commands }) => {
   return new RegExp(`${kind.name}|${category}\\b|(?<![\\w.])(${names.join('|')})(?![\\w(])`, 'i');
 });
 
+/** Returns the place in the table of the type whose folder holds this file, or -1. */
+function ownType(path: string): number {
+  const folder = folderOf(path);
+  const index = folder === undefined ? '' : readFileSync(`${folder}index.ts`, 'utf8');
+  return DATA_TYPES.findIndex(({ kind }) => index.includes(`name: '${kind.name}'`));
+}
+
 /** Finds where a file outside a type's folder imports or names that type. Comments may give examples. */
 export function namedTypes(file: SourceFile): string[] {
   const { path, text } = file;
@@ -25,7 +33,8 @@ export function namedTypes(file: SourceFile): string[] {
     .filter(({ target }) => folderOf(target) !== undefined && folderOf(target) !== folderOf(path))
     .filter(({ target }) => !WAYS_IN.some(([from, to]) => from.test(path) && to.test(target)))
     .map(({ target }) => target);
-  const code = folderOf(path) === undefined ? text.replace(/^ *(\/\/|\/\*\*| \*).*/gm, '') : '';
-  const named = NAMES.flatMap((names) => names.exec(code)?.[0] ?? []);
+  const code = text.replace(/^ *(\/\/|\/\*\*| \*).*/gm, '');
+  const own = ownType(path);
+  const named = NAMES.flatMap((names, i) => (i === own ? [] : (names.exec(code)?.[0] ?? [])));
   return [...imported, ...named].map((name) => `${path}: names a data type outside its folder: ${name}`);
 }

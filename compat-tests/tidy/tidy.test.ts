@@ -33,6 +33,7 @@ describe('each rule reports a file that breaks it', () => {
     ['server/bad.ts', "import { rename } from 'node:fs/promises';", 'must rename with'],
     ['server/commands/bad.ts', "import { Filter } from '../types/bloom/filter.js';", 'names a data type'],
     ['server/types/json/bad.ts', "import { bloom } from '../bloom/index.js';", 'names a data type'],
+    ['server/types/cuckoo/bad.ts', "out.send('CMS.INCRBY');", 'names a data type'],
     ['server/tools/import/bad.ts', "if (name === 'bf.add') skip();", 'names a data type'],
     ['storage/values/bad.ts', "const NAMES = ['ReJSON-RL'];", 'names a data type'],
     ['server/attic/bad.ts', '', 'has no place in COMPONENTS'],
