@@ -15,9 +15,10 @@ import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
 import { textOf, visible } from '../../storage/values/record.js';
-import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
+import { isCollection, isKind, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
+import { encodeDump } from '../services/rdb/index.js';
 import { Filter } from '../types/bloom/filter.js';
 import { BLOOM_FILTER } from '../types/bloom/layout.js';
 import { JSON_DOCUMENT } from '../types/json/documents/index.js';
@@ -30,6 +31,8 @@ import { unpackFolder } from './packed-folder.test-support.js';
 // `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
 // `format-6.json.gz` is that of format 5 with a hash whose only page is stored in parts.
 // `format-7.json.gz` is that of format 6 with a JSON document, and a Bloom filter in chunks.
+// `format-8.json.gz` is that of a single node of 0.34.0, with a short and a long value of each newer type. The
+// string `dump:<key>` holds the reply that DUMP gave for each.
 
 let dir: string;
 beforeEach(() => {
@@ -90,14 +93,18 @@ function shown({ record }: RecordEntry, writers: WriterTable): unknown {
   return Object.fromEntries(elements.map(([name, element]) => [name, textOf(element)]));
 }
 
-async function contentOf(engine: DiskEngine, folder: DataFolder): Promise<Record<string, unknown>> {
+async function contentOf(
+  engine: DiskEngine,
+  folder: DataFolder,
+  show = shown,
+): Promise<Record<string, unknown>> {
   const writers = new WriterTable();
   const found: Record<string, unknown> = {};
   const keys = await dataKeys(engine);
   const store = storeOn(engine, writers, folder);
   await new Promise<void>((resolve) => {
     const visit = (entry: RecordEntry): boolean => {
-      found[entry.key] = shown(entry, writers);
+      found[entry.key] = show(entry, writers);
       return true;
     };
     visitRecords(store, keys, visit, () => resolve(), true);
@@ -179,4 +186,22 @@ it.each([
   expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({
     format: formatAfterStop,
   });
+});
+
+function dumped({ key, record }: RecordEntry, writers: WriterTable): unknown {
+  const { type, payload } = visible(record ?? null, Date.now(), writers)!;
+  return isKind(type) ? encodeDump(payload, type, { key, isWholeFile: false }) : payload;
+}
+
+it('the values in the data folder format-8 still give the same dumps', async () => {
+  unpackFolder('format-8', dir);
+  const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
+  const engine = new DiskEngine(folder.databasePath);
+  await engine.open();
+  const content = await contentOf(engine, folder, dumped);
+  await engine.close();
+  await folder.close();
+  const keys = Object.keys(content).filter((key) => !key.startsWith('dump:'));
+  expect([folder.format, keys.length]).toEqual([8, 10]);
+  expect(keys.filter((key) => content[key] !== content[`dump:${key}`])).toEqual([]);
 });
