@@ -6,6 +6,9 @@ import { grow } from '../growth/cut-scenes.js';
 import { backUp, restoringCommands } from './backups.js';
 import { LAYOUTS, SeriesScene } from './scene.test-support.js';
 
+/** So many commands or keys make a request long. */
+const MANY = 1500;
+
 /** Where keys of several slots may be linked, the ends of the rule lie in two. */
 describe.each(LAYOUTS)('on $name', (layout) => {
   const [raw, sums, other] = ['raw', 'sums', 'other'].map((key) => (layout.hasSlots ? `{t}${key}` : key));
@@ -39,6 +42,21 @@ describe.each(LAYOUTS)('on $name', (layout) => {
       expect(scene.ask(...lines)).toBe(replies);
     }
     scene.expectSound();
+  });
+
+  it('a transaction or a TS.MADD of very many samples reaches a destination that is not cached', () => {
+    const scene = withRule();
+    const triples = (first: number): string[] =>
+      Array.from({ length: MANY }, (_, i) => `${raw} ${first + i} 1`);
+    const total = `${all()} LATEST AGGREGATION sum 1000000`;
+    for (const [lines, sum] of [
+      [['MULTI', ...triples(2).map((triple) => `TS.ADD ${triple}`), 'EXEC'], 5 + MANY],
+      [[`TS.MADD ${triples(2 + MANY).join(' ')}`], 5 + 2 * MANY],
+    ] as const) {
+      scene.restart();
+      expect(scene.ask(...lines)).not.toMatch(/ERR|NOQUORUM|CROSSSLOT|no answer/);
+      expect(scene.ask(total)).toBe(`[[0 ${sum}]]`);
+    }
   });
 
   it('LATEST shows the open bucket through every node', () => {
