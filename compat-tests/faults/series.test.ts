@@ -8,7 +8,7 @@ import { leaderOf, MOVE_MS, stableRing } from '../harness/cluster-sight.js';
 import { seeded } from '../harness/seeded.js';
 import type { RingNode } from '../harness/servers.js';
 import { until } from '../harness/waiting.js';
-import { type Reply, RuleWriter } from '../workload/rule-writer.js';
+import { type Reply, RuleWriter } from '../sim/series/rule-writer.js';
 
 const CLIENTS = 4;
 const THINK_MS = 40;

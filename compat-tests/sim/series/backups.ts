@@ -1,6 +1,5 @@
 // What `ringkv backup` and `ringkv restore` do, on simulated nodes.
 
-import { Readable } from 'node:stream';
 import { KeyWriter } from '../../../server/execution/backup/key-writer.js';
 import { RdbWriter, readRdb } from '../../../server/services/rdb/index.js';
 import { inPieces, isInPieces, replacementOf } from '../../../server/tools/import/key-commands.js';
@@ -24,14 +23,19 @@ export function backUp(world: SimWorld, node: SimNode, saved: (chunks: Buffer[])
   return taking;
 }
 
+async function* streamOf(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
+  yield* chunks;
+}
+
 export async function restoringCommands(chunks: readonly Buffer[]): Promise<Command[]> {
   const commands: Command[] = [];
-  for await (const items of readRdb(Readable.from(chunks)))
+  for await (const items of readRdb(streamOf(chunks)))
     for (const item of items) {
       if (item.kind !== 'key') continue;
-      if (!isInPieces(item.value)) commands.push(...replacementOf({ ...item, usage: [] }));
-      else
-        for (const piece of inPieces(item.key, item.value, item.expireAt)) commands.push(...piece.commands);
+      const { key, value, expireAt, isFirst, isLast } = item;
+      const part = isFirst && isLast ? undefined : { before: isFirst ? 0 : 1, mayHaveShrunk: false };
+      if (!isInPieces(value, part)) commands.push(...replacementOf({ ...item, usage: [] }));
+      else for (const piece of inPieces(key, value, expireAt, part)) commands.push(...piece.commands);
     }
   return commands;
 }

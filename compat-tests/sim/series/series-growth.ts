@@ -1,5 +1,4 @@
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
-import { RuleWriter } from '../../workload/rule-writer.js';
 import { brokenBodies } from '../checks/bodies.js';
 import { type ClientLink, errorIn } from '../commands/client-link.js';
 import { Growth, type Workload } from '../growth/growth.js';
@@ -10,6 +9,7 @@ import type { SimNode } from '../world/sim-node.js';
 import { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { backUp, restoringCommands } from './backups.js';
+import { RuleWriter } from './rule-writer.js';
 
 const BACKUP_CHANCE = 0.1;
 const WRITINGS_AFTER_RESTORE = 10;
