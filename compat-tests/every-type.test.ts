@@ -296,6 +296,22 @@ describe('the stream of changes', () => {
     expect(await allIn(site)).toEqual(changed);
   });
 
+  it('carries the parts of an import, and only the changed counters of a merge', LONG, async () => {
+    const site = await started(1);
+    const move = Move.of(site, target);
+    onTestFinished(() => move.stop());
+    await move.follow();
+    await succeeded(`ringkv import ${RDB_FILE} --port ${site.port}`);
+    await caughtUp(site);
+    // No command of Redis can tell a merge, and the sketch has more than 1 MB.
+    const offset = async () => Number(/master_repl_offset:(\d+)/.exec(await site.command('INFO'))![1]);
+    const before = await offset();
+    await send(site, onKey(['CMS.MERGE K 1 K WEIGHTS 2'], 'count-min:large'));
+    await caughtUp(site);
+    expect((await offset()) - before).toBeLessThan(1_000_000);
+    await move.ends(0, 'switch');
+  });
+
   it.each(SMALL)('keeps $folder from a Redis that may lack it', LONG, async ({ small, type }) => {
     const replica = await RedisServer.start('--replicaof', '127.0.0.1', String((await started(1)).port));
     onTestFinished(() => replica.stop());

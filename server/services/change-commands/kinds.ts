@@ -1,7 +1,8 @@
 // The values of data types. A type may give its own commands for a change. Otherwise the value is sent whole.
 //
-// A long value of such a type goes to RingKV as patches of its stored bytes. A copy that has passed through
-// the type's codec may have other bytes, so the first change after a snapshot sends them all.
+// RingKV gets a long value as patches of its stored bytes instead of a RESTORE, and then only the bytes that
+// change. A copy that has passed through the type's codec may have other bytes, so after a snapshot the first
+// change that needs patches sends them all.
 
 import type { Kind } from '../../../storage/values/index.js';
 import {
@@ -41,16 +42,18 @@ export function* editKind(out: KeyCommands, kind: Kind, before: Payload, after: 
   const type = typeOfKind(kind);
   out.sink.needs(type.feature);
   if (type.kind.form === 'bytes' && areSame(before, after)) return true;
-  if (type.changes !== undefined) return yield* type.changes.edit(out, before, after);
-  if (!out.sink.hasSameBytes || !isPatched(out, type, after) || after.length < before.length) return false;
-  yield* patch(out, type, before, after);
-  return true;
+  if (out.sink.hasSameBytes && isPatched(out, type, after) && after.length >= before.length) {
+    yield* patch(out, type, before, after);
+    return true;
+  }
+  out.sink.hasSameBytes = false;
+  return type.changes !== undefined && (yield* type.changes.edit(out, before, after));
 }
 
 /** A Redis gets a type only if `replica-features` names it. Otherwise all readers are RingKV's own. */
 function isPatched({ sink }: KeyCommands, type: DataType, { length }: Payload): boolean {
   const isLong = type.kind.form === 'bytes' && length > PATCHED_ABOVE_BYTES;
-  return isLong && type.changes === undefined && isPatchable(type) && !sink.isDeclared(type.feature);
+  return isLong && type.changes?.write === undefined && isPatchable(type) && !sink.isDeclared(type.feature);
 }
 
 function* patch(out: KeyCommands, { kind }: DataType, before: Payload, after: Payload): Steps {
