@@ -85,6 +85,8 @@ export interface WrittenKey {
   readonly is: boolean;
   readonly didExpire: boolean;
   readonly expires: boolean;
+  /** The command has removed elements. */
+  readonly removes: boolean;
 }
 
 /** Returns the names of the events for one written key, in the order in which they are published. */
@@ -102,9 +104,12 @@ export function eventsOf({ spec }: CommandRow, argv: readonly string[], key: Wri
   if (name === 'set' && !key.is) return ['del'];
   if (name === 'set' && spec.name !== 'bitop')
     return key.expires && !keepsExpiry(argv) ? ['set', 'expire'] : ['set'];
+  // The same holds for the fields of a hash.
+  const removal = key.is ? ['hdel'] : ['hdel', 'del'];
+  if (spec.name === 'hsetex' && key.removes) return ['hset', ...removal];
   if (spec.name === 'hsetex' && argv.slice(2, 5).some((word) => /^p?ex(at)?$/i.test(word)))
     return ['hset', 'hexpire'];
-  if (!key.is && name === 'hexpire') return ['hdel', 'del'];
+  if (name === 'hexpire' && (key.removes || !key.is)) return removal;
   if (key.is) return spec.name === 'getex' ? [key.expires ? 'expire' : 'persist'] : [name];
   if (LEAVES.test(name)) return [name];
   return TAKES.test(name) ? [name, 'del'] : ['del'];

@@ -47,6 +47,8 @@ interface Touched {
   readonly didExpire: boolean;
   /** The key was still stored but had expired, so an `expired` event is due. */
   readonly expired: boolean;
+  /** The write removes elements. */
+  readonly removes: boolean;
   /** The events of a stream edit. Undefined for any other write. */
   readonly streamEvents: readonly string[] | undefined;
 }
@@ -189,7 +191,9 @@ function watched(call: ServerCall, touched: Map<string, Touched>, own: KeyEvent[
         if (isNew) {
           const didExpire = was && hasExpiry(target, key, db);
           const events = name === 'edit' ? streamEventsOf(target, key, rest) : undefined;
-          touched.set(`${db}:${key}`, { db, key, was, didExpire, expired, streamEvents: events });
+          const removes =
+            name === 'edit' && (rest[1] as Edit[]).some((one) => 'to' in one && one.to === null);
+          touched.set(`${db}:${key}`, { db, key, was, didExpire, expired, removes, streamEvents: events });
         }
         return value.call(target, key, ...rest);
       };
@@ -208,6 +212,7 @@ function noteAll(call: ServerCall, touched: Map<string, Touched>): void {
         was: true,
         didExpire: false,
         expired: false,
+        removes: false,
         streamEvents: undefined,
       });
 }
@@ -278,8 +283,7 @@ function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyE
     if (!is && gone.has(one)) return [];
     if (!is) gone.add(one);
     const expires = is && hasExpiry(call, key, db);
-    const names =
-      one.streamEvents ?? eventsOf(row, argv, { place, was: one.was, didExpire: one.didExpire, is, expires });
+    const names = one.streamEvents ?? eventsOf(row, argv, { ...one, place, is, expires });
     const own = names.map((name): KeyEvent => ({ type: classOf(row, name), name, db, key }));
     const isAnew = !one.was || (place > 0 && MAKES_ANEW.has(row.spec.name));
     if (is && isAnew) own.unshift({ type: 'n', name: 'new', db, key });
