@@ -14,6 +14,10 @@ export class Lines<Key> {
     this.advance(key);
   }
 
+  hasWaiting(key: Key): boolean {
+    return (this.lines.get(key)?.waiting.size ?? 0) > 0;
+  }
+
   /** Removes work that has not started. */
   withdraw(key: Key, work: Work): void {
     this.lines.get(key)?.waiting.delete(work);

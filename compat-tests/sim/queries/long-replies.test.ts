@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { Lines } from '../../../cluster/lines.js';
 import { GATHERING } from '../../../server/services/queries/gathering.js';
 import { GROUP } from '../../../server/types/time-series/labels/groups.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -60,6 +61,24 @@ it.each(['a crash', "the client's leaving"])('the disk is freed after %s', (end)
   } else for (const one of serverOf(client).clients.values()) client.clock!.defer(() => one.kill());
   scene.world.runFor(NOTICED_MS);
   expect(onDisk()).toBe(0);
+});
+
+it('queries whose clients have closed their side give way, but only to queries that wait', () => {
+  const { scene, leader, client } = withoutMemory();
+  const { clients, queries } = serverOf(client);
+  Object.assign(queries, { line: new Lines(1) });
+  const leaving = (): (() => string) => {
+    const reply = scene.halfWay(client, leader, RANGE);
+    [...clients.values()].at(-1)!.hasLeft = true;
+    scene.world.runFor(queries.world.requestTimeout() + 100);
+    return reply;
+  };
+  expect(leaving()().slice(0, 5)).toBe('[[s10');
+  const dropped = leaving();
+  const waiting = scene.send(client, MGET);
+  scene.world.runFor(100);
+  expect(dropped().slice(0, 25)).toBe('ERR the query was dropped');
+  expect(waiting()).toBe(newest(BUCKETS, SOME));
 });
 
 it('a full disk fails only the queries that need it', () => {

@@ -52,6 +52,7 @@ function runAlone(call: ServerCall, query: Query): void {
     denialOf: (key: string) => denialOf(rights, query, key),
     // A client that has only closed its sending side still reads its replies.
     isWanted: () => !client.hasLeft || server.clients.has(client.id),
+    hasLeft: () => client.hasLeft,
   };
   // The query may turn out to be a large request, and must not wait for one that is behind it.
   client.scriptsUnderWay++;

@@ -18,6 +18,7 @@ import type { QueryWorld } from './world.js';
 const QUERIES_AT_ONCE = 32;
 /** The part of `max-command-memory` that the parts of all queries may take. More go to the disk. */
 const SPOOL_SHARE = 1 / 16;
+const GAVE_WAY = 'ERR the query was dropped, because its client has closed the connection and others wait';
 
 /** A client's query. */
 interface Asked extends Pick<Gathered, 'denialOf' | 'isWanted'> {
@@ -26,6 +27,8 @@ interface Asked extends Pick<Gathered, 'denialOf' | 'isWanted'> {
   readonly resp: RespVersion;
   /** The stored database. */
   readonly db: number;
+  /** Whether the client has closed its sending side. It may be gone, or still wait for the reply. */
+  hasLeft(): boolean;
 }
 
 /** Returns the query of a command, or undefined if this node knows no such command. */
@@ -46,7 +49,24 @@ export class Queries {
   }
 
   /** Collects the parts from all leaders. `done` gets an error line, or a `Gathering` that it must close. */
-  gather(asked: Asked, done: (result: Gathering | string) => void): void {
+  gather(given: Asked, done: (result: Gathering | string) => void): void {
+    const { world } = this;
+    const sinceMs = world.clock.elapsed();
+    let hasGivenWay = false;
+    // Clients that time out and ask again would otherwise fill all places with queries that nobody reads.
+    const isWanted = (): boolean => {
+      hasGivenWay ||=
+        given.hasLeft() &&
+        this.line.hasWaiting(null) &&
+        world.clock.elapsed() - sinceMs > world.requestTimeout();
+      return !hasGivenWay && given.isWanted();
+    };
+    this.gatherInTurn({ ...given, isWanted }, (result) =>
+      done(hasGivenWay && typeof result === 'string' ? GAVE_WAY : result),
+    );
+  }
+
+  private gatherInTurn(asked: Asked, done: (result: Gathering | string) => void): void {
     const { world } = this;
     this.line.join(null, (leave) =>
       this.gatherWith(asked, Math.floor(world.commandBytes() / QUERIES_AT_ONCE), (result) => {
