@@ -1,5 +1,6 @@
 // A long series lies in pages, and travels between replicas by its changes.
 import { afterEach, describe, expect, it } from 'vitest';
+import { LONG_REPLY } from '../../../server/execution/exec/long-reply.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { awaitRefill, startEmpty } from '../growth/refill.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -103,6 +104,25 @@ describe.each(CLUSTERS)('on $name', (layout) => {
     expect(scene.askAt(survivor, `KV.AT ONE TS.ADD ${KEY} 1 1`)).toMatch(/^NOQUORUM.*not applied/);
   });
 });
+
+it.each(CLUSTERS.slice(0, 2))(
+  "on $name, a long range in a pipeline is computed on the client's node",
+  (layout) => {
+    const scene = new SeriesScene(layout);
+    const rows = LONG_REPLY.bytes / 30;
+    const range = `TS.RANGE ${KEY} - + LATEST AGGREGATION count 1 EMPTY`;
+    scene.ask(`TS.ADD ${KEY} 0 1`);
+    for (const [i, node] of scene.world.nodes.entries()) {
+      const last = Math.ceil(rows) + 20 * i;
+      let reply = '';
+      const sent = bytesSentFor(scene, () => {
+        reply = scene.askAt(node, `TS.ADD ${KEY} ${last} 1`, range, `TS.ADD ${KEY} ${last - 9} 1`);
+      });
+      expect(reply).toMatch(new RegExp(`^${last} .* \\[${last - 9} 0\\] .* \\[${last} 1\\]\\] ${last - 9}$`));
+      expect(sent).toBeLessThan(reply.length / 10);
+    }
+  },
+);
 
 describe.each([10, 5000])('in Dynamo mode, a series of %i samples', (count) => {
   it.each([

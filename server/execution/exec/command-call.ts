@@ -242,9 +242,12 @@ export class CommandCall extends Routable implements OwnCall {
     return this.ownWorkingSet?.builtFor(length) ?? length;
   }
 
+  get mayLeaveStep(): boolean {
+    return this.isPlainRead && this.command.namesOneKey && this.step !== undefined;
+  }
+
   get outgrowsStep(): boolean {
-    if (!this.isPlainRead || !this.command.namesOneKey || this.step === undefined) return false;
-    return this.command.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
+    return this.mayLeaveStep && this.command.reply.errorLine?.startsWith(`-${NEEDS_MEMORY} `) === true;
   }
 
   /** Keeps the call open after its handler has returned. Returns the function that finishes it. */

@@ -62,6 +62,9 @@ export function replyFromText(
     declineIfLong(command, bytes, largeOf(command.record(0))?.chunks?.length ?? bytes);
   if (bytes > TEXT_SLICE.bytes && command.namesOneKey && replyLater(command, isShort ? 0 : bytes, slices))
     return;
+  // A data type computes its reply, so a leader would be busy for long before the step ran out of memory.
+  if (bytes > LONG_REPLY.bytes && command.row.spec.isOfDataType && command.call?.mayLeaveStep)
+    throw new Refusal(`${NEEDS_MEMORY} ${Math.ceil(bytes)} bytes of memory: send the read alone`);
   const meter = bytes > LONG_REPLY.bytes ? command.meterOf(command.argv[1]) : undefined;
   replyWhole(command, slices, meter, true);
 }

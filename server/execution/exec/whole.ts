@@ -37,6 +37,8 @@ export interface Whole extends WholeRequest {
 /** The `CommandCall` that routes and finishes a command. That class explains the members. */
 export interface OwnCall extends Whole, Pick<Request, 'keys' | 'now' | 'isWrite' | 'serial' | 'incoming'> {
   readonly maySlice: boolean;
+  /** True for a step that its sender runs as a plain read, if it is refused for lack of memory. */
+  readonly mayLeaveStep: boolean;
   readonly mayStageOnDisk: boolean;
   finishLater(): () => void;
   /** Whether the client's node holds these values of the command's key, so that the reply need not. */
