@@ -101,12 +101,14 @@ it('a merge adds up exactly beyond 2^53, and one that overflows changes nothing'
 });
 
 it('sizes and work beyond the limits are refused', () => {
-  const bench = benchWith('CMS.INITBYDIM deep 1 100000000');
+  const bench = benchWith('CMS.INITBYDIM deep 1000 100000');
+  const items = (word: string): string => Array(400).fill(word).join(' ');
+  expect(bench.run('CMS.INITBYDIM s 1 100001')).toMatch(/^-ERR the depth of a count-min sketch can be/);
   expect(bench.run('CMS.INITBYPROB s 1e-9 0.01')).toMatch(
     /^-ERR this count-min sketch would have 56000000000 bytes/,
   );
-  expect(bench.run('CMS.INCRBY deep a 1')).toMatch(/^-ERR hashing these items/);
-  expect(bench.run('CMS.QUERY deep a')).toMatch(/^-ERR hashing these items/);
+  expect(bench.run(`CMS.INCRBY deep ${items('a 1')}`)).toMatch(/^-ERR hashing these items/);
+  expect(bench.run(`CMS.QUERY deep ${items('a')}`)).toMatch(/^-ERR hashing these items/);
   expect(bench.run('CMS.MERGE deep 2 deep deep')).toMatch(/^-ERR this would read more than/);
   for (const line of [
     'CMS.INITBYPROB s 1e-300 0.5',

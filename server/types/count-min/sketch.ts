@@ -21,6 +21,8 @@ export const SATURATED = 0xffff_ffff;
 
 /** A sketch with more bytes of counters is refused, because a dump must fit into one string. */
 const MAX_SKETCH_BYTES = 500 * 1024 * 1024;
+/** Each item touches every row. The least probability needs 150 rows, but people swap width and depth. */
+const MAX_DEPTH = 100_000;
 /**
  * A command is refused if it would hash more bytes, about a second's work. Each row hashes the item, and
  * counts `ROW_WORK` more. A million short items in ten rows need half as much.
@@ -41,6 +43,7 @@ export function encodeHeader({ width, depth }: Dimensions, total: bigint): strin
 
 /** Returns the length of the payload. Throws a `Refusal` if the sketch is beyond the limit. */
 export function lengthFor({ width, depth }: Dimensions): number {
+  if (depth > MAX_DEPTH) throw new Refusal(`ERR the depth of a count-min sketch can be at most ${MAX_DEPTH}`);
   const bytes = width * depth * COUNTER_BYTES;
   if (bytes <= MAX_SKETCH_BYTES) return HEADER_BYTES + bytes + journalBytesFor(bytes);
   throw new Refusal(
