@@ -22,22 +22,32 @@ export function termsOf(payload: string): string[] {
 /** The conditions that follow FILTER. A series matches if it meets them all. */
 export class Filter {
   readonly clauses: Clauses;
-  private readonly conditions: readonly Condition[];
+  /** The conditions by their label's name, so that a series costs its labels and not their product. */
+  private readonly named = new Map<string, Condition[]>();
+  private readonly wantedCount: number;
 
   constructor(words: readonly string[]) {
-    this.conditions = words.map((word) => parseCondition(word) ?? fail('failed parsing labels'));
-    this.clauses = this.conditions
-      .filter(({ isWanted, values }) => isWanted && values !== undefined)
+    const conditions = words.map((word) => parseCondition(word) ?? fail('failed parsing labels'));
+    for (const { name } of conditions) this.named.set(name, []);
+    for (const condition of conditions) this.named.get(condition.name)!.push(condition);
+    const wanted = conditions.filter(({ isWanted }) => isWanted);
+    this.wantedCount = wanted.length;
+    this.clauses = wanted
+      .filter(({ values }) => values !== undefined)
       .map(({ name, values }) => Array.from(values!, (value) => termOf(name, value)));
     if (this.clauses.length === 0) fail('please provide at least one matcher');
   }
 
   /** A series may have several labels of one name. */
   matches(labels: readonly Label[]): boolean {
-    return this.conditions.every(
-      ({ name, values, isWanted }) =>
-        labels.some((label) => label[0] === name && values?.has(label[1]) !== false) === isWanted,
-    );
+    const met = new Set<Condition>();
+    for (const [name, value] of labels)
+      for (const condition of this.named.get(name) ?? []) {
+        if (condition.values?.has(value) === false) continue;
+        if (!condition.isWanted) return false;
+        met.add(condition);
+      }
+    return met.size === this.wantedCount;
   }
 }
 
