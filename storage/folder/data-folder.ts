@@ -15,7 +15,7 @@ const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
 const FORMAT_WITH_SPLIT_ROWS = 6;
-const NEWEST_FORMAT = 8;
+const NEWEST_FORMAT = 9;
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
