@@ -61,6 +61,7 @@ async function assemble() {
     if (existsSync(binary) && existsSync(copy) && readFileSync(copy, 'utf8') === text) continue;
     const { default: binaryen } = await import('binaryen');
     const module = binaryen.parseText(text);
+    module.setFeatures(binaryen.Features.SIMD128);
     if (!module.validate()) throw new Error(`${path} is not valid WebAssembly`);
     mkdirSync('dist/wasm', { recursive: true });
     // A running node may read the binary.

@@ -17,9 +17,18 @@ export function compiledLoops<Loops>(name: string): () => Compiled<Loops> {
   };
 }
 
+const modules = new Map<string, WebAssembly.Module>();
+
+/** Returns the module itself, for instances that have a memory of their own. */
+export function compiledModule(name: string): WebAssembly.Module {
+  if (!modules.has(name)) {
+    const root = dirname(createRequire(import.meta.url).resolve('ringkv/package.json'));
+    modules.set(name, new WebAssembly.Module(readFileSync(join(root, `dist/wasm/${name}.wasm`))));
+  }
+  return modules.get(name)!;
+}
+
 function load<Loops>(name: string): Compiled<Loops> {
-  const root = dirname(createRequire(import.meta.url).resolve('ringkv/package.json'));
-  const module = new WebAssembly.Module(readFileSync(join(root, `dist/wasm/${name}.wasm`)));
-  const { exports } = new WebAssembly.Instance(module);
+  const { exports } = new WebAssembly.Instance(compiledModule(name));
   return { ...(exports as Loops), bytes: Buffer.from((exports['memory'] as WebAssembly.Memory).buffer) };
 }

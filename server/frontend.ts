@@ -36,6 +36,7 @@ import {
 import { Census } from './services/client/index.js';
 import { HotKeys, HotReads } from './services/hot-keys/index.js';
 import { reportOf } from './services/info/index.js';
+import { VectorMemory } from './services/nearest/index.js';
 import { KeyEvents } from './services/notifications/index.js';
 import { askReports, Stats } from './services/observe/index.js';
 import type { ConflictPolicies } from './services/policies/index.js';
@@ -47,7 +48,7 @@ import { ClusterSearch } from './services/search/catalog/index.js';
 import { SearchIndexes } from './services/search/indexes/index.js';
 import { CrossSlotWatch, warnOfLayout } from './services/sharding/index.js';
 import { Tracking } from './services/tracking/index.js';
-import { commandBytes, luaLimits, searchBytes } from './settings/config/index.js';
+import { commandBytes, luaLimits, searchBytes, vectorShares } from './settings/config/index.js';
 
 /** The delay before asking peers for a script again, after none of them answered. */
 const LATER_MS = 50;
@@ -86,6 +87,7 @@ export class Frontend {
   private readonly keyEvents: KeyEvents;
   private readonly hotKeys: HotKeys;
   private readonly hotReads: HotReads;
+  private readonly vectorMemory: VectorMemory;
   private readonly pause: Pause;
   private readonly sleep: Pause;
   readonly backups: Backups;
@@ -117,6 +119,7 @@ export class Frontend {
     this.keyEvents = KeyEvents.of(this.subscribers, this.masters, settings, cluster, this.keyspace);
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();
+    this.vectorMemory = this.makeVectorMemory();
     const backupHost = { cluster, clock, log: host.log, settings, server: () => this.server };
     this.backups = new Backups(backupHost, () => node.id);
     this.replicas = new ReplicaLinks({ ...backupHost, random: host.random });
@@ -144,6 +147,7 @@ export class Frontend {
     this.server.stats.sample(this.server.table, this.server.memory.liveBytes);
     this.hotKeys.tick(this.host.clock.elapsed());
     this.hotReads.tick();
+    this.vectorMemory.trim();
   }
 
   private adviseClusterPort(): void {
@@ -280,6 +284,11 @@ export class Frontend {
     );
   }
 
+  private makeVectorMemory(): VectorMemory {
+    const { cluster, settings, clock } = this.host;
+    return VectorMemory.beside(cluster.node.coordinator.ledger, vectorShares(settings.values), clock);
+  }
+
   private makeSearch(): ClusterSearch {
     const { cluster, settings, clock, random, log } = this.host;
     const { store, searchIndexes, leaderReads } = cluster;
@@ -376,6 +385,7 @@ export class Frontend {
       random: host.random,
       search: this.makeSearch(),
       queries: this.makeQueries(),
+      vectorMemory: this.vectorMemory,
       aggregator: new Aggregator(clock, host.random, () => commandBytes(settings.values)),
       origin: this.makeOrigin(),
       followed: this.makeFollowed(),

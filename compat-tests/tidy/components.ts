@@ -12,7 +12,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   protocol: 'resp/ formats/',
   settings: 'config/ tls/',
   services: `table/ data-types/ streams/ ../types/json/documents/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
-    sharding/ search/aggregate/ search/indexes/ search/catalog/ queries/ call/ info/ notifications/ migration/`,
+    sharding/ nearest/ search/aggregate/ search/indexes/ search/catalog/ queries/ call/ info/ notifications/ migration/`,
   types: '',
   commands: '',
   execution: 'node/ exec/ backup/ psync/',

@@ -20,6 +20,7 @@ import type { EventClass, Settings } from '../../settings/config/index.js';
 import type { DenialLog, Rights, Users } from '../acl/index.js';
 import type { Census, ClientState } from '../client/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
+import type { VectorMemory } from '../nearest/index.js';
 import type { NodeReport, Stats } from '../observe/index.js';
 import type { ConflictPolicies } from '../policies/index.js';
 import type { Subscribers } from '../pubsub/index.js';
@@ -170,6 +171,7 @@ export interface ServerContext {
   readonly random: Random;
   readonly search: ClusterSearch;
   readonly queries: Queries;
+  readonly vectorMemory: VectorMemory;
   readonly aggregator: Aggregator;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;

@@ -71,6 +71,8 @@ export function memory(
     record_cache_max_bytes: cacheBytes(server.settings.values),
     ...Object.fromEntries(dataTypes().flatMap(({ cache }) => (cache ? [[cache.field, cache.bytes()]] : []))),
     name_cache_bytes: store.names.bytes,
+    vector_cache_bytes: server.vectorMemory.bytes,
+    vector_cache_max_bytes: server.vectorMemory.mostBytes,
     row_cache_bytes: store.rows.bytes,
     row_cache_max_bytes: rowCacheBytes(server.settings.values),
     row_cache_hits: store.rows.hits,

@@ -31,6 +31,7 @@ export {
   SMALL_STEP_KEYS,
   searchBytes,
   unmeasuredKeys,
+  vectorShares,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
 export { inDir, locateFile, MOST_SOCKET_BYTES } from './paths.js';

@@ -8,6 +8,7 @@ import {
   requestBytes,
   rowCacheBytes,
   searchBytes,
+  vectorShares,
 } from './memory-budget.js';
 import type { SettingValues } from './table.js';
 
@@ -42,11 +43,7 @@ export const LIMITS = {
       'unused ones go',
     ],
     ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
-    [
-      'the cache of search indexes',
-      searchBytes,
-      'vectors are read from disk, and broad searches load each match',
-    ],
+    ['the cache of search indexes', searchBytes, 'broad searches load each match'],
     [
       'all requests: `ledger_bytes`',
       share('capacity'),
@@ -90,6 +87,13 @@ export const LIMITS = {
       'the connection is closed',
     ],
     ['a string in a file that is loaded at the start', ofString(loadedStringBytes), 'the start fails'],
+  ],
+  vectors: [
+    [
+      'the codes of all vector fields and vector sets: `vector_cache_bytes`',
+      (values) => vectorShares(values).own + vectorShares(values).borrowed,
+      'those that were searched longest ago go; the rest of a larger one is read from disk for each search',
+    ],
   ],
   hints: [
     [

@@ -132,6 +132,15 @@ export function ledgerShares(
 }
 
 /**
+ * Returns the memory for the codes of vectors. They own the part of the ledger that the largest request
+ * leaves free, unless other requests need it, and may borrow half of the cache of search indexes.
+ */
+export function vectorShares(values: Limit): Record<'own' | 'borrowed', number> {
+  const { capacity, large } = ledgerShares(values);
+  return { own: capacity - large, borrowed: Math.floor(searchBytes(values) / 2) };
+}
+
+/**
  * Returns the memory limit of one Lua interpreter, at most half of a request's limit. A second interpreter
  * runs beside a long script, and their values need room too.
  */

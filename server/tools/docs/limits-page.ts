@@ -8,6 +8,8 @@ const SECTIONS: Readonly<Record<keyof typeof LIMITS, string>> = {
     '## All requests\n\nA ledger counts their memory in six accounts, which `INFO memory` shows as `ledger_NAME_bytes`. The last request\nmay exceed a share. `ledger_waiting` counts those that wait for their turn.',
   request:
     '## One request\n\nKeys and elements [count too](deploying.md#large-requests). No single string can exceed 512 MB less 24 bytes.\nIn a cluster, no atomic request can write more than 512 MB.',
+  vectors:
+    '## Vectors\n\nA vector that is searched takes 1.2 bytes for each dimension, and about 130 more. The memory is taken from that of the\nrequests while they do not need it, and then from the cache of search indexes, which keeps at least half.',
   hints: '## While a node is down',
 };
 

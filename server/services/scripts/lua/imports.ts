@@ -10,7 +10,8 @@ declare global {
    */
   namespace WebAssembly {
     type ImportValue = (...args: number[]) => unknown;
-    type Imports = Record<string, Record<string, ImportValue>>;
+    type Imports = Record<string, Record<string, ImportValue | Memory>>;
+    class CompileError extends Error {}
     class RuntimeError extends Error {}
     class Module {
       constructor(bytes: Uint8Array);
@@ -21,6 +22,7 @@ declare global {
       readonly exports: Record<string, unknown>;
     }
     class Memory {
+      constructor(pages: { initial: number; maximum: number });
       readonly buffer: ArrayBuffer;
       grow(pages: number): number;
     }

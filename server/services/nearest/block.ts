@@ -1,0 +1,163 @@
+import { encode, type PackedVector, type Place, sign } from './encoder.js';
+import type { Frame } from './frame.js';
+import { AT, GROUP, HEAD, MOST_DIMENSIONS, type Shape, STRETCH } from './layout.js';
+import { Workspace } from './workspace.js';
+
+export const MOST_SLOTS = 16_384;
+const MOST_BYTES = 4 * 2 ** 20;
+/** A smaller block has no workspace of its own, and is copied into the shared one for a scan. */
+const LEAST_OWN_BYTES = 2 ** 20;
+/** The memory of a block's objects. */
+const OVERHEAD = 1000;
+
+const shared = Workspace.shared(AT.query + 2 * MOST_DIMENSIONS + MOST_BYTES);
+
+/** Takes the vectors that a scan finds. */
+export interface Collector {
+  /** Vectors with a higher bound are not wanted. */
+  readonly cut: number;
+  /** The bound is NaN if there is none. */
+  offer(label: string, bound: number): void;
+}
+
+/** A fixed number of slots for vectors in one frame: all heads, then all codes, then all signs. */
+export class Block {
+  /** The label of each slot that has been used. A hole has none. */
+  readonly labels: (string | undefined)[] = [];
+  readonly holes: number[] = [];
+  /** The slots before this one have their signs. */
+  signed = 0;
+  private readonly own: Workspace | undefined;
+  private readonly data: Uint8Array;
+  private readonly view: DataView;
+
+  constructor(
+    readonly id: number,
+    private readonly shape: Shape,
+    readonly frame: Frame,
+    readonly capacity: number,
+  ) {
+    const bytes = capacity * shape.slotBytes;
+    this.own = bytes < LEAST_OWN_BYTES ? undefined : Workspace.ifAvailable(shape.blockAt + bytes);
+    this.data =
+      this.own === undefined
+        ? new Uint8Array(bytes)
+        : new Uint8Array(this.own.bytes.buffer, shape.blockAt, bytes);
+    this.view = new DataView(this.data.buffer, this.data.byteOffset, bytes);
+  }
+
+  /** Returns the capacity that is nearest above `slots`, or the largest. */
+  static capacityFor(slots: number, { slotBytes }: Shape): number {
+    const most = Math.min(MOST_SLOTS, MOST_BYTES / slotBytes);
+    return GROUP * Math.max(1, Math.min(Math.ceil(slots / GROUP), Math.floor(most / GROUP)));
+  }
+
+  /** Returns the memory of a block, with its list of labels and its frame. */
+  static bytesOf(capacity: number, { slotBytes, width, blockAt }: Shape): number {
+    const bytes = capacity * slotBytes;
+    return OVERHEAD + bytes + 12 * capacity + 8 * width + (bytes < LEAST_OWN_BYTES ? 0 : blockAt);
+  }
+
+  get size(): number {
+    return this.labels.length - this.holes.length;
+  }
+
+  get isSigned(): boolean {
+    return this.signed === this.labels.length;
+  }
+
+  /** Returns a free slot, which now has this label. */
+  take(label: string): number {
+    const slot = this.holes.pop() ?? this.labels.length;
+    this.labels[slot] = label;
+    return slot;
+  }
+
+  free(slot: number): void {
+    this.labels[slot] = undefined;
+    this.holes.push(slot);
+  }
+
+  write(slot: number, vector: PackedVector): void {
+    const place = this.placeOf(slot);
+    encode(vector, this.shape, this.frame, place);
+    if (this.signed === 0 || slot > this.signed) return;
+    sign(this.shape, this.frame, place);
+    if (slot === this.signed) this.signed++;
+  }
+
+  /** Makes the signs of up to `count` more slots. */
+  signMore(count: number): void {
+    const end = Math.min(this.labels.length, this.signed + count);
+    while (this.signed < end) sign(this.shape, this.frame, this.placeOf(this.signed++));
+  }
+
+  /** Copies a vector from a block of the same frame, and returns its slot here. */
+  adopt(other: Block, otherSlot: number): number {
+    const slot = this.take(other.labels[otherSlot]!);
+    const [from, to] = [other.placeOf(otherSlot), this.placeOf(slot)];
+    this.data.set(other.data.subarray(from.head, from.head + HEAD.bytes), to.head);
+    this.data.set(other.data.subarray(from.code, from.code + this.shape.width), to.code);
+    return slot;
+  }
+
+  /** Returns the length of a slot's vector, or NaN if it has no bound. */
+  lengthOf(slot: number): number {
+    const head = slot * HEAD.bytes;
+    if (Number.isNaN(this.view.getFloat32(head + HEAD.length, true))) return Number.NaN;
+    return Math.sqrt(this.view.getFloat64(head + HEAD.square, true));
+  }
+
+  /** Returns the point that a slot's code stands for. */
+  pointOf(slot: number): Float32Array {
+    const { centre, weights } = this.frame;
+    const { head, code } = this.placeOf(slot);
+    const step = this.view.getFloat32(head + HEAD.step, true);
+    const point = centre.slice();
+    for (let i = 0; i < point.length; i++) point[i] += step * weights[i] * this.view.getInt8(code + i);
+    return point;
+  }
+
+  /**
+   * Offers the vectors that may be within the cut: of all slots, of those that their signs do not rule out,
+   * or of the listed ones. Returns the number of codes that it has measured.
+   */
+  scan(probe: Uint8Array, slots: 'all' | 'sifted' | readonly number[], collector: Collector): number {
+    const { width, signBytes, tablesAt, blockAt } = this.shape;
+    const { loops, bytes, u16, f64 } = this.own ?? shared();
+    const { labels } = this;
+    const { code, signs } = this.placeOf(0);
+    if (this.own === undefined) bytes.set(this.data, blockAt);
+    bytes.set(probe, AT.terms);
+    const total = typeof slots === 'string' ? labels.length : slots.length;
+    let measured = 0;
+    for (let first = 0; first < total; first += STRETCH) {
+      let count = Math.min(STRETCH, total - first);
+      if (slots === 'sifted') {
+        loops.tally(blockAt + signs + first * signBytes, signBytes, count, tablesAt);
+        count = loops.sift(blockAt, first, count, collector.cut);
+      } else if (slots === 'all') for (let i = 0; i < count; i++) u16[i] = first + i;
+      else u16.set(slots.slice(first, first + count));
+      measured += count;
+      const kept = count && loops.measure(blockAt, blockAt + code, width, count, collector.cut);
+      for (let i = 0; i < kept; i++) {
+        const label = labels[u16[i]];
+        if (label !== undefined) collector.offer(label, f64[AT.bounds / 8 + i]);
+      }
+    }
+    return measured;
+  }
+
+  private placeOf(slot: number): Place {
+    const { capacity, data, view } = this;
+    const { width, signBytes } = this.shape;
+    const lane = slot % GROUP;
+    return {
+      bytes: data,
+      view,
+      head: slot * HEAD.bytes,
+      code: capacity * HEAD.bytes + slot * width,
+      signs: capacity * (HEAD.bytes + width) + (slot - lane) * signBytes + lane,
+    };
+  }
+}

@@ -1,0 +1,136 @@
+// Turns a vector into its code, and a code into its signs.
+
+import type { Frame } from './frame.js';
+import { GROUP, HEAD, MOST_DIMENSIONS, MOST_SIGNS, type Shape } from './layout.js';
+import { Workspace } from './workspace.js';
+
+/** A vector as it is stored: `scale` times its elements. */
+export interface PackedVector {
+  /** Little-endian numbers, or bits from the lowest of each byte on, where 1 stands for 1 and 0 for -1. */
+  readonly type: 'f32' | 'i16' | 'i8' | 'bits';
+  /** Bytes or a latin1 string that begins with the elements. */
+  readonly data: Uint8Array | string;
+  readonly scale: number;
+  /** The true vector is at most so far from this one. */
+  readonly error?: number;
+  /** The true vector's squared length. It is needed if there is an `error`. */
+  readonly square?: number;
+}
+
+/** Squares of longer vectors may overflow a float. Such a vector gets no bound. */
+export const MOST_LENGTH = 1e15;
+export const MOST_STEPS = 127;
+/** A smaller scale or step would lose digits in a float. */
+const LEAST_SCALE = 1e-30;
+/** Covers the squares that underflow in floats. */
+const LEAST_ERROR = 1e-19;
+/** Twice the relative error of one operation on floats. */
+const ULP = 2 ** -23;
+const ELEMENT_BYTES = { f32: 4, i16: 2, i8: 1, bits: 1 / 8 };
+const ROUNDS = 2;
+const SEED = 0x2545f491;
+
+/** The parts of the workspace. The floats that are being worked on lie at 0. */
+const PART_BYTES = 4 * MOST_DIMENSIONS;
+const [PACKED, CENTRE, WEIGHTS, CODE, FLIPS] = [1, 2, 3, 4, 5].map((part) => part * PART_BYTES);
+
+const workspace = Workspace.shared(6 * PART_BYTES);
+let entered: { readonly space: Workspace; readonly frame: Frame } | undefined;
+
+/** Returns the workspace, with this frame in it. */
+function enter(frame: Frame): Workspace {
+  const space = workspace();
+  if (entered?.frame === frame && entered.space === space) return space;
+  space.f32.set(frame.centre, CENTRE / 4);
+  space.f32.set(frame.weights, WEIGHTS / 4);
+  entered = { space, frame };
+  return space;
+}
+
+/** The place of one vector in a block's memory. */
+export interface Place {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly head: number;
+  readonly code: number;
+  /** The address of the first byte of its signs. The others follow at every `GROUP` bytes. */
+  readonly signs: number;
+}
+
+/** Writes a vector's code and head. The length is rounded down and the error up, so that bounds are true. */
+export function encode(vector: PackedVector, shape: Shape, frame: Frame, place: Place): void {
+  const space = enter(frame);
+  const { loops, f64 } = space;
+  const { scale } = vector;
+  const end = 4 * shape.width;
+  unpack(vector, shape, space);
+  const square = vector.square ?? scale * scale * loops.square(end);
+  const step = Math.fround(Math.max(LEAST_SCALE, loops.centre(end, scale, CENTRE, WEIGHTS) / MOST_STEPS));
+  loops.round(end, step, WEIGHTS, CODE);
+  // Each lane of a sum adds up a quarter of the elements.
+  const drift = (shape.width / 8 + 8) * ULP;
+  const length = Math.sqrt(f64[0]);
+  const rounding = 2 * ULP * Math.sqrt(square) + 8 * ULP * length + LEAST_ERROR;
+  const error = Math.sqrt(f64[1]) + (vector.error ?? 0) + rounding;
+  const isBounded =
+    square < MOST_LENGTH ** 2 && error < MOST_LENGTH && (scale === 0 || Math.abs(scale) > LEAST_SCALE);
+  const { view, head } = place;
+  view.setFloat32(head + HEAD.step, step, true);
+  view.setFloat32(head + HEAD.length, isBounded ? length * (1 - drift) : Number.NaN, true);
+  view.setFloat32(head + HEAD.error, error * (1 + drift), true);
+  view.setFloat64(head + HEAD.square, square, true);
+  place.bytes.set(new Uint8Array(f64.buffer, CODE, shape.width), place.code);
+}
+
+function unpack({ type, data }: PackedVector, { dimensions, width }: Shape, space: Workspace): void {
+  const { loops, bytes, f32 } = space;
+  const at = type === 'f32' ? 0 : PACKED;
+  const length = Math.ceil(dimensions * ELEMENT_BYTES[type]);
+  if (typeof data === 'string') bytes.latin1Write(data, at, length);
+  else bytes.set(data.length > length ? data.subarray(0, length) : data, at);
+  if (type === 'i16') loops.widen16(4 * width, at);
+  else if (type === 'i8') loops.widen8(4 * width, at);
+  else if (type === 'bits')
+    for (let i = 0; i < dimensions; i++) f32[i] = 2 * ((bytes[at + (i >> 3)] >> (i & 7)) & 1) - 1;
+  for (let i = dimensions; i < width; i++) f32[i] = 0;
+}
+
+/** Writes the signs of a code, and the factor of RaBitQ's estimator (Gao and Long, SIGMOD 2024). */
+export function sign({ width, signBytes }: Shape, frame: Frame, place: Place): void {
+  const space = enter(frame);
+  const { loops, bytes } = space;
+  const { view, head } = place;
+  bytes.set(place.bytes.subarray(place.code, place.code + width), PACKED);
+  loops.widen8(4 * width, PACKED);
+  loops.multiply(4 * width, WEIGHTS);
+  turn(space, width, 8 * signBytes);
+  const sizes = loops.signs(32 * signBytes, CODE) * view.getFloat32(head + HEAD.step, true);
+  const length = view.getFloat32(head + HEAD.length, true);
+  view.setFloat32(head + HEAD.factor, sizes > 0 ? (8 * signBytes * length * length) / sizes : 0, true);
+  for (let i = 0; i < signBytes; i++) place.bytes[place.signs + GROUP * i] = bytes[CODE + i];
+}
+
+/** Returns a query as it is turned for signs. The result is valid until the next call of this module. */
+export function turned(query: Float64Array, { signBytes }: Shape): Float32Array {
+  const space = workspace();
+  space.f32.set(query);
+  turn(space, query.length, 8 * signBytes);
+  return space.f32.subarray(0, 8 * signBytes);
+}
+
+/**
+ * Pads the floats to `count`, and rotates them in a fixed way that spreads each over all. That also makes the
+ * vector `count` times as long.
+ */
+function turn({ loops, f32 }: Workspace, given: number, count: number): void {
+  if (f32[FLIPS / 4] === 0)
+    for (let i = 0, state = SEED; i < ROUNDS * MOST_SIGNS; i++) {
+      state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
+      f32[FLIPS / 4 + i] = state < 0 ? -1 : 1;
+    }
+  f32.fill(0, given, count);
+  for (let round = 0; round < ROUNDS; round++) {
+    loops.multiply(4 * count, FLIPS + 4 * round * MOST_SIGNS);
+    loops.hadamard(4 * count);
+  }
+}

@@ -1,0 +1,83 @@
+// What the loops do, and where they find their data. Addresses are offsets in bytes.
+
+/** A scan takes at most so many vectors in one call. */
+export const STRETCH = 1024;
+/** The signs of so many vectors are interleaved, byte by byte. */
+export const GROUP = 16;
+
+/** The start of a memory that is scanned: a stretch's slots and sums (u16) and bounds (f64), and the probe. */
+export const AT = { slots: 0, sums: 2048, bounds: 4096, terms: 12_288, query: 12_416 } as const;
+
+/** The doubles at `AT.terms`, in this order. `probe.ts` computes them. */
+export const TERMS = [
+  'querySquare',
+  'perProduct',
+  'rounding',
+  'caution',
+  'perApart',
+  'perSquare',
+  'base',
+  'perSum',
+  'sumBase',
+  'margin',
+] as const;
+export type Terms = Record<(typeof TERMS)[number], number>;
+
+/**
+ * The numbers that go with a code, which stands for the point `centre + step * weights * code`. `length` is
+ * that point's distance from the centre, and `error` its distance from the vector. `factor` scales a product
+ * with the signs. These are floats, and `square`, the vector's squared length, is a double.
+ */
+export const HEAD = { step: 0, length: 4, error: 8, factor: 12, square: 16, bytes: 24 } as const;
+
+/** The functions of `code-loops.wat`. Those with an `end` work on the floats from 0 up to that address. */
+export interface Loops {
+  /** Makes the floats of integers with 16 or 8 bits. */
+  widen16(end: number, from: number): void;
+  widen8(end: number, from: number): void;
+  /** Returns the sum of the squares, in double precision. */
+  square(end: number): number;
+  /** Turns each float into `(float * scale - centre) / weight`, and returns the largest magnitude. */
+  centre(end: number, scale: number, centre: number, weights: number): number;
+  /** Writes the nearest multiples of `step` as bytes. Leaves the squared length and error as doubles at 0. */
+  round(end: number, step: number, weights: number, code: number): void;
+  multiply(end: number, factors: number): void;
+  /** The Walsh-Hadamard transform, without scaling. The number of floats is a power of two. */
+  hadamard(end: number): void;
+  /** Writes a bit for each float, which is 1 if it is negative. Returns the sum of the magnitudes. */
+  signs(end: number, to: number): number;
+  /** Writes a sum for each vector: each four of its signs pick one of the 16 bytes of their own table. */
+  tally(signs: number, signBytes: number, count: number, tables: number): void;
+  /** Lists the slots from `first` on whose sums do not put them beyond the cut. Returns their number. */
+  sift(heads: number, first: number, count: number, cut: number): number;
+  /** Keeps those listed slots whose bounds are not beyond the cut, with the bounds. Returns their number. */
+  measure(heads: number, codes: number, width: number, count: number, cut: number): number;
+}
+
+/** Signs of fewer dimensions save nothing. With more, the sums of 16 bits would be too coarse. */
+const SIGNED_DIMENSIONS = { least: 64, most: 8192 };
+const LEAST_SIGNS = 128;
+export const MOST_SIGNS = SIGNED_DIMENSIONS.most;
+export const MOST_DIMENSIONS = 65_536;
+
+/** The sizes that follow from the number of dimensions. */
+export class Shape {
+  /** The bytes of a code. */
+  readonly width: number;
+  /** The bytes of a vector's signs, or 0 if it has none. */
+  readonly signBytes: number;
+  /** The bytes of a vector in a block. */
+  readonly slotBytes: number;
+  /** The addresses of the probe's tables, and of the block behind them. */
+  readonly tablesAt: number;
+  readonly blockAt: number;
+
+  constructor(readonly dimensions: number) {
+    const hasSigns = dimensions >= SIGNED_DIMENSIONS.least && dimensions <= SIGNED_DIMENSIONS.most;
+    this.width = 16 * Math.ceil(dimensions / 16);
+    this.signBytes = hasSigns ? Math.max(LEAST_SIGNS, 2 ** (32 - Math.clz32(dimensions - 1))) / 8 : 0;
+    this.slotBytes = HEAD.bytes + this.width + this.signBytes;
+    this.tablesAt = AT.query + 2 * this.width;
+    this.blockAt = this.tablesAt + 32 * this.signBytes;
+  }
+}

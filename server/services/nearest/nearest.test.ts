@@ -1,0 +1,159 @@
+import { afterEach, expect, it } from 'vitest';
+import { type Measure, SCANNING } from './nearest.js';
+import {
+  asFloats,
+  asIntegers,
+  atOnce,
+  Dice,
+  distanceOf,
+  drain,
+  finish,
+  searchOf,
+  squareOf,
+  tableOf,
+  tenNearest,
+  trueTen,
+} from './vectors.test-support.js';
+
+const usual = { ...SCANNING };
+afterEach(() => void Object.assign(SCANNING, usual));
+
+const times = <Item>(length: number, make: (i: number) => Item): Item[] =>
+  Array.from({ length }, (_, i) => make(i));
+
+function unit(vector: Float32Array): Float32Array {
+  const length = Math.sqrt(squareOf(vector));
+  return vector.map((element) => element / length);
+}
+
+const dice = new Dice(1);
+const far = dice.near(96, 30);
+const wide = (vector: Float32Array): Float32Array => vector.map((x, i) => (i % 40 === 0 ? 25 * x : x));
+const stretched = (vector: Float32Array, by: number): Float32Array => vector.map((x) => by * x);
+
+it.each([
+  ['far from the origin', 'L2', () => dice.near(far, 1)],
+  ['of length 1 in a narrow cone', 'IP', () => unit(dice.near(far, 3))],
+  ['with a few wide dimensions', 'L2', () => wide(dice.near(96, 1))],
+  ['of all lengths', 'IP', () => stretched(dice.near(96, 1000), 0.1 + dice.next())],
+] as const)('an exact search checks few of 4,000 vectors %s', (_, metric, make) => {
+  // The outliers would spoil a plain mean.
+  const vectors = times(4000, (i) => (i % 1500 === 8 ? dice.near(96, 1e8) : make()));
+  const stored = vectors.map((vector) => asIntegers(vector));
+  const table = tableOf(96, stored);
+  for (let i = 0; i < 5; i++) {
+    const question = { metric, vector: metric === 'IP' ? stretched(make(), 10 ** (i - 2)) : make() };
+    const { ids, checked, passes } = tenNearest(table, vectors, question);
+    expect(ids).toEqual(trueTen(vectors, question));
+    expect(checked).toBeLessThan(45);
+    expect(passes).toBe(1);
+  }
+});
+
+it.each(['L2', 'IP'] as const)(
+  'an approximate search by %s measures few codes, and finds the nearest',
+  (metric) => {
+    const offset = dice.near(384, 3);
+    const centres = times(40, () => dice.near(offset, 1));
+    const make = (): Float32Array => unit(dice.near(dice.pick(centres), 0.7));
+    const vectors = times(12_000, make);
+    const table = tableOf(384, vectors.map(asFloats));
+    const measured: number[] = [];
+    let found = 0;
+    for (let i = 0; i < 60; i++) {
+      const question = { metric, vector: make() };
+      const exact = tenNearest(table, vectors, question);
+      const rough = tenNearest(table, vectors, { ...question, effort: 1 });
+      found += rough.ids.filter((id) => exact.ids.includes(id)).length;
+      measured.push(rough.measured);
+      expect(exact.measured).toBe(12_000);
+    }
+    expect(found / 600).toBeGreaterThanOrEqual(0.99);
+    expect(measured[0]).toBe(12_000);
+    expect(Math.max(...measured.slice(10))).toBeLessThan(4000);
+
+    // Later writes get their signs at once.
+    const vector = unit(dice.near(offset, 1));
+    for (const label of ['11000', 'new']) table.set(label, [asFloats(vector)]);
+    const search = searchOf(table, { metric, vector, effort: 1 });
+    expect(drain(search, 0.01).sort()).toEqual(['11000', 'new']);
+    expect(search.counts.measured).toBeLessThan(100);
+    expect(new Set(drain(searchOf(table, { metric, vector, effort: 1 }))).size).toBe(12_001);
+  },
+);
+
+it('a search goes on to the last label, also among equal vectors, and gives none twice', () => {
+  SCANNING.widest = 200;
+  const points = times(3, () => dice.near(4, 1));
+  const table = tableOf(4);
+  for (let i = 0; i < 2000; i++)
+    table.set(
+      String(i),
+      times(1 + (i % 3), (j) => asFloats(points[j])),
+    );
+  const labels = drain(searchOf(table, { metric: 'L2', vector: points[2] }));
+  expect([labels.length, new Set(labels).size]).toEqual([2000, 2000]);
+  expect(labels.slice(0, 666).every((label) => Number(label) % 3 === 2)).toBe(true);
+  expect(drain(searchOf(table, { metric: 'L2', vector: points[2] }), 0)).toHaveLength(666);
+});
+
+it.each([30, 1500])('a search keeps to a set of %i labels', (count) => {
+  const vectors = times(3000, () => dice.near(8, 1));
+  const only = new Set([...times(count, (i) => String(2 * i)), 'absent']);
+  const search = searchOf(tableOf(8, vectors.map(asFloats)), { metric: 'L2', vector: vectors[1], only });
+  expect(new Set([...drain(search), 'absent'])).toEqual(only);
+  expect(search.counts.measured === 30).toBe(count === 30);
+});
+
+it.each([0, 100_000])('with %i bytes of memory, the rest of the vectors is measured from a stream', (own) => {
+  const vectors = times(3000, () => dice.near(far, 1));
+  const table = tableOf(96, [], own);
+  const rest = atOnce((measure: Measure) => {
+    for (let i = table.size; i < vectors.length; i++)
+      if (!table.load(String(i), [asFloats(vectors[i])])) measure(String(i), [asFloats(vectors[i])]);
+  });
+  for (let i = 0; i < 3; i++) {
+    const question = { metric: 'L2', vector: dice.near(far, 1), rest } as const;
+    const { ids, checked } = tenNearest(table, vectors, question);
+    expect(ids).toEqual(trueTen(vectors, question));
+    expect(checked).toBeLessThan(45);
+  }
+  expect([table.size > 0, table.bytes <= own]).toEqual([own > 0, true]);
+});
+
+it('writes between slices hide no label that stays within reach', () => {
+  Object.assign(SCANNING, { sliceBytes: 1, widest: 60 });
+  for (let seed = 0; seed < 40; seed++) {
+    const dice = new Dice(seed);
+    const query = dice.near(4, 1);
+    const table = tableOf(4);
+    const staying = new Set<string>();
+    const write = (label: string, count: number): void => {
+      const vectors = times(count, () => dice.near(4, 1));
+      table.set(label, vectors.map(asFloats));
+      if (count === 0 || distanceOf('L2', query, vectors[0]) > 2) staying.delete(label);
+    };
+    for (let i = 0; i < 800; i++) {
+      staying.add(String(i));
+      write(String(i), 1 + dice.below(2));
+    }
+    const deletes = dice.pick([0.1, 0.9]);
+    let pauses = 0;
+    const pause = atOnce(() => {
+      if (++pauses === 12 && seed % 5 === 0) table.drop();
+      for (let i = 0; i < 50; i++) {
+        const id = dice.below(1000);
+        write(String(id), id % 5 !== 0 && dice.next() < deletes ? 0 : 1 + dice.below(3));
+      }
+    });
+    const only = seed % 4 === 0 ? new Set(times(90, (i) => String(5 * i))) : undefined;
+    const labels = drain(searchOf(table, { metric: 'L2', vector: query, pause, only }), 2);
+    const missed = [...staying].filter((label) => only?.has(label) !== false && !labels.includes(label));
+    expect([missed, new Set(labels).size, pauses > 0], `seed ${seed}`).toEqual([[], labels.length, true]);
+  }
+});
+
+it('an empty table has no candidates', () => {
+  const search = searchOf(tableOf(3), { metric: 'IP', vector: new Float32Array(3) });
+  expect([finish(search.next(5)), search.isDone]).toEqual([[], true]);
+});

@@ -1,0 +1,220 @@
+import type { Task } from '../../../cluster/long-work.js';
+import { Block } from './block.js';
+import type { CodeTable } from './code-table.js';
+import type { PackedVector } from './encoder.js';
+import type { Frame } from './frame.js';
+import { STRETCH } from './layout.js';
+import { type Metric, probeOf, Target } from './probe.js';
+import { Shortlist } from './shortlist.js';
+import { hasSimd } from './workspace.js';
+
+/** Tests lower these limits. */
+export const SCANNING = {
+  /** Signs pay from so many vectors on, if these have so many elements in all. */
+  approximateVectors: 4096,
+  approximateElements: 2_000_000,
+  /** A slice measures so many bytes of codes, which takes about 2 ms. */
+  sliceBytes: 12_000_000,
+  /** The most candidates of one pass. */
+  widest: 16_384,
+};
+/** The other costs, as bytes of codes: for each vector, a candidate, a byte of signs, and making that byte. */
+const COST = { vector: 64, candidate: 1000, signByte: 2, signing: 200 };
+/** The plain loops take so many times as long. */
+const PLAIN_COST = 8;
+/** Each pass keeps so many times the candidates of the one before. */
+const WIDENING = 8;
+/** A pass that reads rows is slow, so it keeps at least so many candidates. */
+const STREAM_WIDTH = 4096;
+const STREAM_SLOTS = 64;
+/** Up to this share of a table's labels are looked up. For more, all are scanned. */
+const LOOKED_UP_SHARE = 1 / 8;
+/** Signs rule out too little if a pass keeps more than this share of the vectors. */
+const SIFTED_SHARE = 1 / 16;
+/** One search makes the signs of this share of a table. */
+const SIGNED_SHARE = 1 / 8;
+const CANDIDATE_BYTES = 80;
+
+export type Measure = (label: string, vectors: readonly PackedVector[]) => void;
+
+export interface NearestQuery {
+  readonly vector: Float32Array | Float64Array;
+  readonly metric: Metric;
+  /** The number of labels that the caller expects to need. It may take more. */
+  readonly wanted: number;
+  /** Allows an approximate search. It is 1 by default, and more finds more. */
+  readonly effort?: number | undefined;
+  readonly only?: ReadonlySet<string> | undefined;
+  /** Lets other work run. */
+  pause(): Task<void>;
+  /** Runs before each pass, and loads or measures all vectors that the table lacks. */
+  rest?(measure: Measure): Task<void>;
+}
+
+/** Returns the effort for the size of the candidate list with which a graph would be searched. */
+export function effortOf(ef: number, wanted: number): number {
+  return 1 + Math.log2(1 + ef / Math.max(100, wanted)) / 4;
+}
+
+/** One search: the labels of a table in the order of lower bounds on their distances from a query. */
+export class Nearest {
+  /** If this is set before the first `next`, no other label is wanted. */
+  only: ReadonlySet<string> | undefined;
+  isDone = false;
+  /** The codes that have been measured, and the passes that have begun. */
+  readonly counts = { measured: 0, passes: 0 };
+  private readonly given = new Set<string>();
+  /** The rest of the last pass's candidates. The nearest is the last. */
+  private list: ReturnType<Shortlist['sorted']> = [];
+  /** The least bound that the last pass may have left out, or null if it has left out none within reach. */
+  private leftOut: number | null = Number.NEGATIVE_INFINITY;
+  private width = 0;
+  private sliceCost = 0;
+
+  constructor(
+    private readonly table: CodeTable,
+    private readonly query: NearestQuery,
+  ) {
+    this.only = query.only;
+  }
+
+  get bytes(): number {
+    return CANDIDATE_BYTES * (this.given.size + 2 * this.width);
+  }
+
+  /**
+   * Returns up to `count` more labels whose bounds are at most `reach`, and none only when it is done. The
+   * reach must not grow from call to call.
+   */
+  *next(count: number, reach = Number.POSITIVE_INFINITY): Task<string[]> {
+    const labels: string[] = [];
+    while (!this.isDone) {
+      const nearest = this.list.at(-1);
+      if (nearest === undefined && this.leftOut !== null && this.leftOut <= reach) {
+        // The caller's reach may shrink with these labels, and save the next pass.
+        if (labels.length > 0) break;
+        yield* this.pass(reach);
+      } else if (nearest === undefined || nearest.bound > reach) this.isDone = true;
+      else if (labels.length >= Math.max(1, count)) break;
+      else {
+        this.list.pop();
+        if (!this.given.has(nearest.label)) labels.push(nearest.label);
+        this.given.add(nearest.label);
+      }
+    }
+    return labels;
+  }
+
+  private *pass(reach: number): Task<void> {
+    const { table, query, given, only } = this;
+    const isWanted = (label: string): boolean => !given.has(label) && only?.has(label) !== false;
+    const shortlist = new Shortlist(STREAM_WIDTH, reach, isWanted);
+    this.counts.passes++;
+    table.touch();
+    const hasStreamed = yield* this.stream(shortlist);
+    const isLookedUp = only !== undefined && only.size <= table.size * LOOKED_UP_SHARE;
+    const spare = this.mayEstimate() ? 16 : Math.max(64, table.shape.width / 2);
+    const width = Math.max(2 * query.wanted + spare, WIDENING * this.width, hasStreamed ? STREAM_WIDTH : 0);
+    this.width = shortlist.width = Math.min(SCANNING.widest, Math.ceil(width));
+    const isSifted = !isLookedUp && this.mayEstimate() && this.width <= table.vectors * SIFTED_SHARE;
+    // The first search of a table has waited long enough for the load.
+    if (isSifted && this.counts.passes === 1 && table.estimates++ > 0) yield* this.makeSigns();
+    const probe = this.prober(isSifted ? query.effort : undefined);
+    if (isLookedUp) yield* this.lookUp([...only], probe, shortlist);
+    else
+      for (const block of [...table.blocks.values()]) {
+        const slots = isSifted && block.isSigned ? 'sifted' : 'all';
+        const sifting = slots === 'all' ? 0 : block.labels.length * table.shape.signBytes * COST.signByte;
+        yield* this.spend(sifting + this.scan(block, probe(block.frame), slots, shortlist));
+      }
+    this.list = shortlist.sorted();
+    this.leftOut = shortlist.isPartial ? shortlist.cut : null;
+  }
+
+  private mayEstimate(): boolean {
+    const { vectors, shape } = this.table;
+    if (this.query.effort === undefined || shape.signBytes === 0) return false;
+    return (
+      vectors >= SCANNING.approximateVectors && vectors * shape.dimensions >= SCANNING.approximateElements
+    );
+  }
+
+  /** Returns a function that gives the probe for a frame. */
+  private prober(effort: number | undefined): (frame: Frame) => Uint8Array {
+    const { shape, longest } = this.table;
+    const target = new Target(this.query.vector, this.query.metric, longest);
+    const probes = new Map<Frame, Uint8Array>();
+    return (frame) => {
+      if (!probes.has(frame)) probes.set(frame, probeOf(target, shape, frame, effort));
+      return probes.get(frame)!;
+    };
+  }
+
+  /** Runs the query's `rest`, and returns whether that has measured any vector. */
+  private *stream(shortlist: Shortlist): Task<boolean> {
+    const { table, query } = this;
+    let open: { block: Block; probe: Uint8Array } | undefined;
+    const flush = ({ block, probe }: NonNullable<typeof open>): void => {
+      this.scan(block, probe, 'all', shortlist);
+      block.labels.length = 0;
+      table.touch();
+    };
+    const measure: Measure = (label, vectors) => {
+      if (this.only?.has(label) === false) return;
+      open ??= this.streamBlock();
+      for (const vector of vectors) {
+        open.block.write(open.block.take(label), vector);
+        if (open.block.size === open.block.capacity) flush(open);
+      }
+    };
+    if (query.rest !== undefined) yield* query.rest(measure);
+    if (open !== undefined) flush(open);
+    return open !== undefined;
+  }
+
+  /** These codes serve one query, so it is their centre: the nearer a vector is, the finer is its code. */
+  private streamBlock(): { block: Block; probe: Uint8Array } {
+    const { shape, longest, frame: newest } = this.table;
+    const target = new Target(this.query.vector, this.query.metric, longest);
+    const frame = { centre: new Float32Array(shape.width), weights: newest.weights };
+    frame.centre.set(target.point);
+    const block = new Block(0, shape, frame, Block.capacityFor(STREAM_SLOTS, shape));
+    return { block, probe: probeOf(target, shape, frame, undefined) };
+  }
+
+  private *lookUp(labels: string[], probe: (frame: Frame) => Uint8Array, shortlist: Shortlist): Task<void> {
+    for (let i = 0; i < labels.length; i += STRETCH) {
+      let cost = STRETCH * COST.candidate;
+      for (const [block, slots] of this.table.slotsOf(labels.slice(i, i + STRETCH)))
+        cost += this.scan(block, probe(block.frame), slots, shortlist);
+      yield* this.spend(cost);
+    }
+  }
+
+  private *makeSigns(): Task<void> {
+    const { blocks, vectors, shape } = this.table;
+    const count = Math.ceil(8192 / shape.signBytes);
+    let left = vectors * SIGNED_SHARE;
+    for (const block of [...blocks.values()])
+      for (; left > 0 && !block.isSigned; left -= count) {
+        block.signMore(count);
+        yield* this.spend(count * shape.signBytes * COST.signing);
+      }
+  }
+
+  /** Scans a block, and returns the cost. */
+  private scan(block: Block, probe: Uint8Array, slots: Parameters<Block['scan']>[1], to: Shortlist): number {
+    const { offered } = to;
+    const measured = block.scan(probe, slots, to);
+    this.counts.measured += measured;
+    return measured * (this.table.shape.width + COST.vector) + (to.offered - offered) * COST.candidate;
+  }
+
+  private *spend(cost: number): Task<void> {
+    this.sliceCost += hasSimd() ? cost : cost * PLAIN_COST;
+    if (this.sliceCost < SCANNING.sliceBytes) return;
+    this.sliceCost = 0;
+    yield* this.query.pause();
+    this.table.touch();
+  }
+}

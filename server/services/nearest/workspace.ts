@@ -1,0 +1,73 @@
+import { compiledModule } from '../../compiled-loops.js';
+import type { Loops } from './layout.js';
+import { PlainLoops } from './plain-loops.js';
+
+const PAGE_BYTES = 65_536;
+/** Each WebAssembly memory reserves 10 GB of addresses, of which a process has room for about 12,000. */
+const MOST_MEMORIES = 2048;
+
+/** Tests turn this off. */
+export const SIMD = { isWanted: true };
+
+let compiled: WebAssembly.Module | null | undefined;
+let memories = 0;
+let mostMemories = MOST_MEMORIES;
+const collected = new FinalizationRegistry<null>(() => memories--);
+
+function simdModule(): WebAssembly.Module | null {
+  try {
+    if (compiled === undefined) compiled = compiledModule('code-loops');
+  } catch (error) {
+    if (!(error instanceof WebAssembly.CompileError)) throw error;
+    compiled = null;
+  }
+  return SIMD.isWanted ? compiled : null;
+}
+
+export function hasSimd(): boolean {
+  return simdModule() !== null;
+}
+
+/** A memory with the loops that work in it. It never grows, and is given back when it is collected. */
+export class Workspace {
+  readonly loops: Loops;
+  readonly bytes: Buffer;
+  readonly u16: Uint16Array;
+  readonly f32: Float32Array;
+  readonly f64: Float64Array;
+
+  constructor(leastBytes: number) {
+    const module = simdModule();
+    const pages = Math.ceil(leastBytes / PAGE_BYTES);
+    const memory = module && new WebAssembly.Memory({ initial: pages, maximum: pages });
+    const buffer = memory?.buffer ?? new ArrayBuffer(pages * PAGE_BYTES);
+    const instance = module && memory && new WebAssembly.Instance(module, { block: { memory } });
+    this.loops = (instance?.exports as Loops | undefined) ?? new PlainLoops(buffer);
+    this.bytes = Buffer.from(buffer);
+    this.u16 = new Uint16Array(buffer);
+    this.f32 = new Float32Array(buffer);
+    this.f64 = new Float64Array(buffer);
+  }
+
+  /** Returns a new workspace, unless the process is short of addresses. */
+  static ifAvailable(leastBytes: number): Workspace | undefined {
+    if (memories >= mostMemories) return undefined;
+    try {
+      const workspace = new Workspace(leastBytes);
+      memories++;
+      collected.register(workspace, null);
+      return workspace;
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      // Each failure costs several garbage collections.
+      mostMemories = memories;
+      return undefined;
+    }
+  }
+
+  /** Returns a getter for a workspace that all tables share, so nothing may stay there across a pause. */
+  static shared(leastBytes: number): () => Workspace {
+    const made: Workspace[] = [];
+    return () => (made[Number(SIMD.isWanted)] ??= new Workspace(leastBytes));
+  }
+}
