@@ -38,7 +38,7 @@ export const BENCHMARKS: Programs = {
   results: ['bench/results.ts', 'all benchmarks of RESULTS.md, whose figures it replaces'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   scale: ['bench/scale/run.ts', 'a crash, joins, SCAN and disk space with much data, beside Kvrocks'],
-  search: ['bench/search.ts', 'JSON, indexed writes, selective and broad queries, and the nearest vectors'],
+  search: ['bench/search.ts', 'JSON, indexed writes, and selective and broad queries'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   steady: [
@@ -50,5 +50,6 @@ export const BENCHMARKS: Programs = {
     'bench/types/run.ts',
     'time series beside HSET, their queries and size, and sketches beside BF.ADD',
   ],
+  vectors: ['bench/vectors/run.ts', "the nearest vectors and their recall, beside Redis's and 0.32.10"],
   work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

@@ -1,6 +1,5 @@
-// `npm run bench -- search`: JSON beside strings, writes with and without an index, selective and broad
-// queries among many documents, and the nearest vectors. Each part has new nodes.
-import { setTimeout as pause } from 'node:timers/promises';
+// `npm run bench -- search`: JSON beside strings, writes with and without an index, and selective and broad
+// queries among many documents. Each part has new nodes.
 import { Command } from 'commander';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import {
@@ -12,7 +11,6 @@ import {
   processorMs,
   ROW_SECONDS,
   repeatFor,
-  residentMB,
   sizedByTime,
   untilIdle,
 } from './measure.js';
@@ -22,16 +20,14 @@ import { ringkv, type System } from './systems.js';
 const RANDOM = '__rand_int__';
 const WRITTEN_KEYS = 10_000;
 const LOADED_AT_ONCE = 500;
-/** The number of documents that a selective query finds, and of the nearest vectors. */
+/** The number of documents that a selective query finds. */
 const HITS = 10;
 
 const options = new Command('npm run bench -- search')
-  .option('--parts <list>', 'what to measure', 'json,writes,queries,vectors,broad')
+  .option('--parts <list>', 'what to measure', 'json,writes,queries,broad')
   .option('--requests <n>', 'of the first round of json and writes', Number, 15_000)
   .option('--rounds <n>', 'of json and writes', Number, 3)
   .option('--documents <list>', 'the rising sizes of the index for queries and broad', '100000,1000000')
-  .option('--vectors <n>', 'in the index', Number, 100_000)
-  .option('--dimensions <n>', 'of a vector', Number, 768)
   .option('--nodes <n>', 'of each part', Number, 3)
   .option('--memory-limit <size>', 'of each node', 'auto')
   .option('--dry', 'do not write the tables into RESULTS.md')
@@ -39,7 +35,7 @@ const options = new Command('npm run bench -- search')
   .parse()
   .opts<
     Record<'parts' | 'documents' | 'memoryLimit', string> &
-      Record<'nodes' | 'requests' | 'rounds' | 'vectors' | 'dimensions', number> & { dry?: true; save?: true }
+      Record<'nodes' | 'requests' | 'rounds', number> & { dry?: true; save?: true }
   >();
 const sizes = options.documents.split(',').map(Number);
 const report = new Report();
@@ -221,52 +217,6 @@ async function broad(system: System, client: RespConnection): Promise<void> {
   if (isSaved) savePart('broad', figures);
 }
 
-async function vectors({ ports, pids }: System, client: RespConnection): Promise<void> {
-  const { vectors: count, dimensions } = options;
-  const blob = (): string =>
-    Buffer.from(new Float32Array(dimensions).map(() => Math.random() - 0.5).buffer).toString('latin1');
-  await create(client, `v VECTOR HNSW 6 TYPE FLOAT32 DIM ${dimensions} DISTANCE_METRIC COSINE`);
-  await load(client, 0, count, (i) => ['HSET', `doc:${i}`, 'v', blob()]);
-  const words = (): string[] => [
-    `*=>[KNN ${HITS} @v $v]`,
-    'NOCONTENT',
-    'PARAMS',
-    '2',
-    'v',
-    blob(),
-    'DIALECT',
-    '2',
-  ];
-  const other = await RespConnection.open(ports[0]);
-  const waits: number[] = [];
-  let isOver = false;
-  const read = async (): Promise<void> => {
-    for (; !isOver; await pause(5)) {
-      const start = performance.now();
-      await other.command('GET', 'other');
-      waits.push(performance.now() - start);
-    }
-    other.close();
-  };
-  const search = async (): Promise<number[]> => [
-    ...(await timesOf(client, 0, words)),
-    ...(await timesOf(client, 2 * ROW_SECONDS, words)),
-  ];
-  const searched = search().finally(() => {
-    isOver = true;
-  });
-  const [[first, ...times]] = await Promise.all([searched, read()]);
-  report.row(
-    `the ${HITS} nearest of ${whole(count)} vectors of ${dimensions} dimensions`,
-    `${spread(times)}; the first search ${whole(first)} ms`,
-  );
-  report.row('a GET meanwhile', `${spread(waits)}, longest ${whole(Math.max(...waits))} ms`);
-  report.row(
-    'the most memory of a node',
-    `${whole(Math.max(...pids.map((pid) => residentMB(pid, 'VmHWM'))))} MB`,
-  );
-}
-
 type Part = (system: System, client: RespConnection) => Promise<void>;
 
 async function onNodes(part: Part): Promise<void> {
@@ -280,7 +230,7 @@ async function onNodes(part: Part): Promise<void> {
 }
 
 /** These share one table. The broad queries have their own. */
-const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries, vectors }));
+const PARTS = new Map<string, Part>(Object.entries({ json, writes, queries }));
 const names = new Set(options.parts.split(','));
 const hasBroad = names.delete('broad');
 if (![...names].every((name) => PARTS.has(name)))

@@ -8,21 +8,25 @@ import { cached } from './cache.js';
 const RELEASES = {
   /** Version 0.25.0, from which clusters upgrade without a stop. */
   OLDER_BUILD: '94cb0d6',
+  /** Version 0.32.10, which searches all vectors exactly. */
+  BUILD_0_32: 'ba671f3e',
 };
 
 /** Builds each release from the history and sets its variable, unless that is set already. */
 export function buildOlder(): void {
-  for (const [variable, commit] of Object.entries(RELEASES)) buildRelease(variable, commit);
+  for (const variable of Object.keys(RELEASES)) buildRelease(variable as keyof typeof RELEASES);
 }
 
-function buildRelease(variable: string, commit: string): void {
-  if (process.env[variable] !== undefined) return;
+/** Returns the release's folder, or undefined if the history lacks it. */
+export function buildRelease(variable: keyof typeof RELEASES): string | undefined {
+  if (process.env[variable] !== undefined) return process.env[variable];
+  const commit = RELEASES[variable];
   const { path, remove } = temporaryFolder();
   process.on('exit', remove);
   const archive = join(path, 'sources.tar');
   if (spawnSync('git', ['archive', '--output', archive, commit]).status !== 0) {
     process.on('exit', () => process.stdout.write(`SKIPPED: upgrades, since the history lacks ${commit}\n`));
-    return;
+    return undefined;
   }
   execFileSync('tar', ['-xf', archive], { cwd: path });
   symlinkSync(resolve('node_modules'), join(path, 'node_modules'));
@@ -36,4 +40,5 @@ function buildRelease(variable: string, commit: string): void {
   });
   if (!existsSync(dist)) cpSync(kept, dist, { recursive: true });
   process.env[variable] = path;
+  return path;
 }
