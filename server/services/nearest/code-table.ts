@@ -81,7 +81,8 @@ export class CodeTable {
     if (this.isDropped || this.size >= MOST_LABELS) return false;
     const { shape } = this;
     let bytes = this.unbooked + bytesOf(label, vectors.length);
-    let lacking = vectors.length - this.addressesOf(label).length;
+    const old = this.addressesOf(label);
+    let lacking = vectors.length - old.length;
     const grows = lacking > 0;
     for (const block of this.withRoom) {
       lacking -= block.capacity - block.size;
@@ -94,22 +95,13 @@ export class CodeTable {
       lacking -= capacity;
     }
     if (grows && !this.memory.makesRoom(this, bytes)) return false;
-    this.set(label, vectors);
+    this.replace(label, old, vectors);
     return !this.isDropped;
   }
 
   /** Adds or replaces a label's vectors. If that exceeds the memory, tables are dropped, perhaps this one. */
-  set(name: string, vectors: readonly PackedVector[]): void {
-    if (this.isDropped) return;
-    const old = this.addressesOf(name);
-    const label = old.length < vectors.length ? copyOf(name) : name;
-    const now = vectors.map((vector, i) => this.write(old[i], label, vector));
-    if (now.length === 0) this.addresses.delete(label);
-    else this.addresses.set(label, now.length === 1 ? now[0] : now);
-    this.unbooked += bytesOf(label, now.length) - bytesOf(label, old.length);
-    if (old.length > now.length) this.free(old.slice(now.length));
-    this.book();
-    if (this.size > MOST_LABELS || this.isWorn()) this.drop();
+  set(label: string, vectors: readonly PackedVector[]): void {
+    if (!this.isDropped) this.replace(label, this.addressesOf(label), vectors);
   }
 
   delete(label: string): void {
@@ -139,6 +131,17 @@ export class CodeTable {
         found.get(block)!.push(address % MOST_SLOTS);
       }
     return found;
+  }
+
+  private replace(name: string, old: readonly number[], vectors: readonly PackedVector[]): void {
+    const label = old.length < vectors.length ? copyOf(name) : name;
+    const now = vectors.map((vector, i) => this.write(old[i], label, vector));
+    if (now.length === 0) this.addresses.delete(label);
+    else this.addresses.set(label, now.length === 1 ? now[0] : now);
+    this.unbooked += bytesOf(label, now.length) - bytesOf(label, old.length);
+    if (old.length > now.length) this.free(old.slice(now.length));
+    this.book();
+    if (this.size > MOST_LABELS || this.isWorn()) this.drop();
   }
 
   private book(): void {

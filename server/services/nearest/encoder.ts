@@ -27,24 +27,31 @@ const LEAST_ERROR = 1e-19;
 /** Twice the relative error of one operation on floats. */
 const ULP = 2 ** -23;
 const ELEMENT_BYTES = { f32: 4, i16: 2, i8: 1, bits: 1 / 8 };
+const SPARE_BYTES = 64;
 const ROUNDS = 2;
 const SEED = 0x2545f491;
 
 /** The parts of the workspace. The floats that are being worked on lie at 0. */
-const PART_BYTES = 4 * MOST_DIMENSIONS;
+const PART_BYTES = 4 * MOST_DIMENSIONS + SPARE_BYTES;
 const [PACKED, CENTRE, WEIGHTS, CODE, FLIPS] = [1, 2, 3, 4, 5].map((part) => part * PART_BYTES);
 
 const workspace = Workspace.shared(6 * PART_BYTES);
-let entered: { readonly space: Workspace; readonly frame: Frame } | undefined;
+interface Entered {
+  readonly space: Workspace;
+  readonly frame: Frame;
+  /** The bytes at `CODE`. */
+  readonly code: Uint8Array;
+}
+let entered: Entered | undefined;
 
-/** Returns the workspace, with this frame in it. */
-function enter(frame: Frame): Workspace {
+/** Puts the frame into the workspace. */
+function enter(frame: Frame): Entered {
   const space = workspace();
-  if (entered?.frame === frame && entered.space === space) return space;
+  if (entered?.frame === frame && entered.space === space) return entered;
   space.f32.set(frame.centre, CENTRE / 4);
   space.f32.set(frame.weights, WEIGHTS / 4);
-  entered = { space, frame };
-  return space;
+  entered = { space, frame, code: new Uint8Array(space.bytes.buffer, CODE, frame.centre.length) };
+  return entered;
 }
 
 /** The place of one vector in a block's memory. */
@@ -59,7 +66,7 @@ export interface Place {
 
 /** Writes a vector's code and head. The length is rounded down and the error up, so that bounds are true. */
 export function encode(vector: PackedVector, shape: Shape, frame: Frame, place: Place): void {
-  const space = enter(frame);
+  const { space, code } = enter(frame);
   const { loops, f64 } = space;
   const { scale } = vector;
   const end = 4 * shape.width;
@@ -79,7 +86,7 @@ export function encode(vector: PackedVector, shape: Shape, frame: Frame, place: 
   view.setFloat32(head + HEAD.length, isBounded ? length * (1 - drift) : Number.NaN, true);
   view.setFloat32(head + HEAD.error, error * (1 + drift), true);
   view.setFloat64(head + HEAD.square, square, true);
-  place.bytes.set(new Uint8Array(f64.buffer, CODE, shape.width), place.code);
+  place.bytes.set(code, place.code);
 }
 
 function unpack({ type, data }: PackedVector, { dimensions, width }: Shape, space: Workspace): void {
@@ -87,7 +94,8 @@ function unpack({ type, data }: PackedVector, { dimensions, width }: Shape, spac
   const at = type === 'f32' ? 0 : PACKED;
   const length = Math.ceil(dimensions * ELEMENT_BYTES[type]);
   if (typeof data === 'string') bytes.latin1Write(data, at, length);
-  else bytes.set(data.length > length ? data.subarray(0, length) : data, at);
+  // Copying a few more bytes is quicker than making a view without them.
+  else bytes.set(data.length > length + SPARE_BYTES ? data.subarray(0, length) : data, at);
   if (type === 'i16') loops.widen16(4 * width, at);
   else if (type === 'i8') loops.widen8(4 * width, at);
   else if (type === 'bits')
@@ -97,7 +105,7 @@ function unpack({ type, data }: PackedVector, { dimensions, width }: Shape, spac
 
 /** Writes the signs of a code, and the factor of RaBitQ's estimator (Gao and Long, SIGMOD 2024). */
 export function sign({ width, signBytes }: Shape, frame: Frame, place: Place): void {
-  const space = enter(frame);
+  const { space } = enter(frame);
   const { loops, bytes } = space;
   const { view, head } = place;
   bytes.set(place.bytes.subarray(place.code, place.code + width), PACKED);

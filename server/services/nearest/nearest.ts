@@ -16,7 +16,7 @@ export const SCANNING = {
   /** A slice measures so many bytes of codes, which takes about 2 ms. */
   sliceBytes: 12_000_000,
   /** The most candidates of one pass. */
-  widest: 16_384,
+  widest: 65_536,
 };
 /** The other costs, as bytes of codes: for each vector, a candidate, a byte of signs, and making that byte. */
 const COST = { vector: 64, candidate: 1000, signByte: 2, signing: 200 };
@@ -58,17 +58,14 @@ export function effortOf(ef: number, wanted: number): number {
 
 /** One search: the labels of a table in the order of lower bounds on their distances from a query. */
 export class Nearest {
-  /** If this is set before the first `next`, no other label is wanted. */
+  /** No other label is wanted. If this is set between two calls of `next`, it holds from the next pass on. */
   only: ReadonlySet<string> | undefined;
   isDone = false;
   /** The codes that have been measured, and the passes that have begun. */
   readonly counts = { measured: 0, passes: 0 };
   private readonly given = new Set<string>();
-  /** The rest of the last pass's candidates. The nearest is the last. */
-  private list: ReturnType<Shortlist['sorted']> = [];
-  /** The least bound that the last pass may have left out, or null if it has left out none within reach. */
-  private leftOut: number | null = Number.NEGATIVE_INFINITY;
-  private width = 0;
+  /** The candidates of the last pass that have not been given. */
+  private list: Shortlist | undefined;
   private sliceCost = 0;
 
   constructor(
@@ -79,7 +76,7 @@ export class Nearest {
   }
 
   get bytes(): number {
-    return CANDIDATE_BYTES * (this.given.size + 2 * this.width);
+    return CANDIDATE_BYTES * (this.given.size + (this.list?.size ?? 0));
   }
 
   /**
@@ -89,34 +86,35 @@ export class Nearest {
   *next(count: number, reach = Number.POSITIVE_INFINITY): Task<string[]> {
     const labels: string[] = [];
     while (!this.isDone) {
-      const nearest = this.list.at(-1);
-      if (nearest === undefined && this.leftOut !== null && this.leftOut <= reach) {
+      const { list, given } = this;
+      if (list === undefined || (list.size === 0 && list.isPartial && list.cut <= reach)) {
         // The caller's reach may shrink with these labels, and save the next pass.
         if (labels.length > 0) break;
-        yield* this.pass(reach);
-      } else if (nearest === undefined || nearest.bound > reach) this.isDone = true;
+        this.list = yield* this.pass(reach);
+      } else if (list.least === undefined || list.least > reach) this.isDone = true;
       else if (labels.length >= Math.max(1, count)) break;
       else {
-        this.list.pop();
-        if (!this.given.has(nearest.label)) labels.push(nearest.label);
-        this.given.add(nearest.label);
+        const label = list.take();
+        if (!given.has(label)) labels.push(label);
+        given.add(label);
       }
     }
     return labels;
   }
 
-  private *pass(reach: number): Task<void> {
+  private *pass(reach: number): Task<Shortlist> {
     const { table, query, given, only } = this;
-    const isWanted = (label: string): boolean => !given.has(label) && only?.has(label) !== false;
+    const isWanted = (label: string): boolean =>
+      (given.size === 0 || !given.has(label)) && only?.has(label) !== false;
     const shortlist = new Shortlist(STREAM_WIDTH, reach, isWanted);
     this.counts.passes++;
     table.touch();
     const hasStreamed = yield* this.stream(shortlist);
     const isLookedUp = only !== undefined && only.size <= table.size * LOOKED_UP_SHARE;
     const spare = this.mayEstimate() ? 16 : Math.max(64, table.shape.width / 2);
-    const width = Math.max(2 * query.wanted + spare, WIDENING * this.width, hasStreamed ? STREAM_WIDTH : 0);
-    this.width = shortlist.width = Math.min(SCANNING.widest, Math.ceil(width));
-    const isSifted = !isLookedUp && this.mayEstimate() && this.width <= table.vectors * SIFTED_SHARE;
+    const least = Math.max(WIDENING * (this.list?.width ?? 0), hasStreamed ? STREAM_WIDTH : 0);
+    shortlist.width = Math.min(SCANNING.widest, Math.max(least, Math.ceil(2 * query.wanted + spare)));
+    const isSifted = !isLookedUp && this.mayEstimate() && shortlist.width <= table.vectors * SIFTED_SHARE;
     // The first search of a table has waited long enough for the load.
     if (isSifted && this.counts.passes === 1 && table.estimates++ > 0) yield* this.makeSigns();
     const probe = this.prober(isSifted ? query.effort : undefined);
@@ -127,8 +125,8 @@ export class Nearest {
         const sifting = slots === 'all' ? 0 : block.labels.length * table.shape.signBytes * COST.signByte;
         yield* this.spend(sifting + this.scan(block, probe(block.frame), slots, shortlist));
       }
-    this.list = shortlist.sorted();
-    this.leftOut = shortlist.isPartial ? shortlist.cut : null;
+    shortlist.close();
+    return shortlist;
   }
 
   private mayEstimate(): boolean {
