@@ -1,0 +1,44 @@
+// REDUCE multiplies by a matrix. Redis's is a corner of a Hadamard matrix, and so needs no storing.
+
+import { floatsOf } from './floats.js';
+import type { Header } from './layout.js';
+
+const { fround } = Math;
+
+interface Projecting {
+  readonly header: Header;
+  foreignRows(): Iterable<readonly [row: number, bytes: string]>;
+}
+
+/** Returns the vector that the set stores for one of its `inputDimensions`. */
+export function project(set: Projecting, input: Float32Array): Float32Array {
+  const output = new Float32Array(set.header.dimensions);
+  const scale = scaleOf(input.length);
+  const scaled = input.map((value) => value * scale);
+  const signs = signsUpTo(output.length);
+  for (let row = 0; row < output.length; row++) {
+    let sum = 0;
+    for (let i = 0; i < scaled.length; i++) sum = fround(sum + signs[row & i] * scaled[i]);
+    output[row] = sum;
+  }
+  for (const [row, bytes] of set.foreignRows())
+    output[row] = floatsOf(bytes).reduce((sum, entry, i) => fround(sum + fround(entry * input[i])), 0);
+  return output;
+}
+
+export function standardRow(row: number, inputDimensions: number): Float32Array {
+  const scale = scaleOf(inputDimensions);
+  const signs = signsUpTo(row + 1);
+  return new Float32Array(inputDimensions).map((_, i) => signs[row & i] * scale);
+}
+
+function scaleOf(inputDimensions: number): number {
+  return fround(1 / Math.sqrt(inputDimensions));
+}
+
+/** For each number, -1 if an odd number of its bits are set, and otherwise 1. */
+function signsUpTo(count: number): Int8Array {
+  const signs = new Int8Array(count).fill(1, 0, 1);
+  for (let i = 1; i < count; i++) signs[i] = -signs[i & (i - 1)];
+  return signs;
+}
