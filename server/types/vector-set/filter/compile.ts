@@ -1,0 +1,56 @@
+// Orders the tokens for a stack machine, by Dijkstra's shunting yard. Nothing recurses, so any depth is safe.
+
+import { type Operator, POWER } from './operators.js';
+import { Tokens } from './tokens.js';
+import type { Value } from './values.js';
+
+/** Applies the operator if there is one. Otherwise it pushes a field, or the value if `field` is -1. */
+interface Instruction {
+  readonly operator: Operator | undefined;
+  readonly field: number;
+  readonly value: Value;
+}
+
+export interface Program {
+  /** The names of the fields, each once. */
+  readonly names: readonly string[];
+  readonly instructions: readonly Instruction[];
+}
+
+/** Like Redis, it only counts the operands, and so takes `1 2 +` for `1 + 2`. */
+export function compile(expression: string): Program {
+  const tokens = new Tokens(expression);
+  const fields = new Map<string, number>();
+  const instructions: Instruction[] = [];
+  const waiting: (Operator | '(')[] = [];
+  let depth = 0;
+  const push = (field: number, value: Value): void => {
+    instructions.push({ operator: undefined, field, value });
+    depth++;
+  };
+  /** Emits the waiting operators of at least this precedence, back to the last open parenthesis. */
+  const release = (precedence: number): void => {
+    for (let top = waiting.at(-1); top && top !== '(' && top.precedence >= precedence; top = waiting.at(-1)) {
+      if (depth < top.operands) tokens.fail();
+      depth -= top.operands - 1;
+      instructions.push({ operator: top, field: -1, value: null });
+      waiting.pop();
+    }
+  };
+  for (const token of tokens.all()) {
+    if (token === '(') waiting.push(token);
+    else if (token === ')') {
+      release(0);
+      if (waiting.pop() === undefined) tokens.fail();
+    } else if ('apply' in token) {
+      release(token.precedence + Number(token === POWER));
+      waiting.push(token);
+    } else if ('name' in token) {
+      if (!fields.has(token.name)) fields.set(token.name, fields.size);
+      push(fields.get(token.name)!, null);
+    } else push(-1, token.value);
+  }
+  release(0);
+  if (waiting.length > 0 || depth !== 1) tokens.fail();
+  return { names: [...fields.keys()], instructions };
+}
