@@ -32,7 +32,7 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
   for (const part of stringDumpParts(payload, kind, context)) {
     if (typeof part === 'number') continue;
     dump += part;
-    if (out.shouldPause(part.length)) yield;
+    if (part === '' || out.shouldPause(part.length)) yield;
   }
   out.send('RESTORE', '0', dump, 'REPLACE');
 }

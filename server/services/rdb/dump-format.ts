@@ -25,8 +25,12 @@ import {
 
 /** Most bytes that a dump adds to a string: the type, the length and the footer. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
-/** A value of more texts is encoded twice: to measure it, and to write it. */
-const MOST_KEPT_TEXTS = 256;
+/** A value whose texts take more memory is encoded twice: to measure it, and to write it. */
+const MOST_KEPT_BYTES = 4 * 1024 * 1024;
+/** The memory of a text that is a window on the stored value, and so has no bytes of its own. */
+const WINDOW_BYTES = 64;
+/** Once so many bytes are encoded, the caller may pause after each text. */
+const UNPAUSED_BYTES = 32 * 1024;
 
 /** Whether the dump of a string of this length fits into V8's longest string. */
 export function canDump(length: number): boolean {
@@ -56,19 +60,24 @@ function* unframedString(text: Payload, kind: Kind | undefined, context: WriteCo
 /** Encodes the dump of a string, perhaps with a kind, in parts like those of `collectionDumpParts`. */
 export function* stringDumpParts(text: Payload, kind?: Kind, context = AMONG_ALL): Iterable<string | number> {
   let length = CHECKSUM_BYTES;
+  let bytes = 0;
   let kept: Text[] | undefined = [];
   for (const one of unframedString(text, kind, context)) {
     length += one.length;
-    if (kept === undefined) yield '';
-    else if (kept.push(one) > MOST_KEPT_TEXTS) kept = undefined;
+    bytes += typeof one === 'string' ? one.length : WINDOW_BYTES;
+    if (bytes > MOST_KEPT_BYTES) kept = undefined;
+    if (one !== '') kept?.push(one);
+    if (one === '' || bytes > UNPAUSED_BYTES) yield '';
   }
   yield length;
   let sum: Buffer | undefined;
-  for (const one of kept ?? unframedString(text, kind, context))
+  for (const one of kept ?? unframedString(text, kind, context)) {
+    if (one === '') yield '';
     for (const [slice] of slicesOf(one, 0, one.length)) {
       sum = crc64(Buffer.from(slice, 'latin1'), sum);
       yield slice;
     }
+  }
   yield sum!.latin1Slice();
 }
 

@@ -91,11 +91,13 @@ export class RdbWriter {
     const { out } = this;
     this.beforeKey(db, expireAt);
     out.head(RDB_MODULE, key);
-    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true, canReach }))
+    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true, canReach })) {
+      if (text === '') yield;
       for (const [slice] of slicesOf(text, 0, text.length)) {
         out.raw(slice);
         if (out.isFull) yield;
       }
+    }
   }
 
   /** Writes a collection, and yields every few milliseconds. */

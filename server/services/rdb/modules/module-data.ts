@@ -10,6 +10,8 @@ import type { Reader, Reading } from '../reader.js';
 const NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 /** Estimated memory that a part takes besides its string. */
 const PART_BYTES = 32;
+/** A string of up to this length joins the text around it, since each text costs its reader a step. */
+const COPIED_BYTES = 16 * 1024;
 
 /** The tags that precede each part. */
 const TAG = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
@@ -112,7 +114,8 @@ export class ModuleWriter implements ModuleOutput {
   string(text: Text): void {
     this.out.byte(TAG.string);
     this.out.length(text.length);
-    this.texts.push(this.out.takeText(), text);
+    if (typeof text === 'string' && text.length <= COPIED_BYTES) this.out.raw(text);
+    else this.texts.push(this.out.takeText(), text);
   }
 
   end(): void {

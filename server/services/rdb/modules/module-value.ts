@@ -71,7 +71,10 @@ export function* piecesIn(
   return last;
 }
 
-/** Yields the bytes that follow the RDB type and the key. Each text takes little time to make. */
+/**
+ * Yields the bytes that follow the RDB type and the key. Each text takes little time to make. An empty one
+ * stands for work without output, and asks for a pause.
+ */
 export function* moduleTexts(kind: Kind, payload: Payload, context: WriteContext): Generator<Text> {
   const {
     codec,
