@@ -15,7 +15,7 @@ export function quantize(values: Float32Array, quantization: Quantization): Stor
   return { bytes: quantization === 'f32' ? bytesOf(unit) : signsOf(unit), norm, range: 0 };
 }
 
-function normOf(values: Float32Array): number {
+export function normOf(values: Float32Array): number {
   const { length } = values;
   let sum = 0;
   let i = 0;

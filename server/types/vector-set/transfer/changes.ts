@@ -1,0 +1,86 @@
+// The commands that tell a set's change to a replica. README.md has the rules.
+
+import { NamedElements } from '../../../../storage/values/index.js';
+import type { KeyCommands, Payload, Steps } from '../../../services/data-types/index.js';
+import { bytesOf, floatsOf } from '../floats.js';
+import { ATTRIBUTES, decodeVector, encodeVector, HEADER, type Header, MATRIX_ROW, VECTOR } from '../layout.js';
+import { project } from '../projection.js';
+import { quantize } from '../quantization.js';
+import { VectorSet } from '../vector-set.js';
+import { inputFor } from './input.js';
+import { inputsBetween } from './recent-inputs.js';
+
+type Command = readonly [name: string, ...afterKey: string[]];
+
+/**
+ * A set is sent whole if more than this share of its members have changed, since Redis needs a millisecond
+ * for each VADD. `bytes` bounds the memory of the commands.
+ */
+const CHANGES = { always: 4096, share: 1, bytes: 64 * 1024 * 1024 };
+/** Working out one component of an input takes about as long as copying this many bytes. */
+const COMPONENT_WORK = 32;
+const OPTIONS = { f32: 'NOQUANT', int8: 'Q8', bin: 'BIN' };
+
+/** Returns false if the set should be sent whole. */
+export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payload): Steps<boolean> {
+  const [before, after] = [oldPayload, newPayload].map((one) => new VectorSet(NamedElements.in(one)));
+  if (before.elements.get(HEADER) !== after.elements.get(HEADER)) return false;
+  const { header } = after;
+  const inputs = header.inputDimensions > 0 ? yield* reducedInputs(out, before, after) : undefined;
+  const [adds, attributes, removals]: Command[][] = [[], [], []];
+  let [left, bytes] = [CHANGES.always + CHANGES.share * after.size, 0];
+  for (const change of after.elements.changesFrom(before.elements)) {
+    if (out.shouldPause()) yield;
+    if (change === undefined) continue;
+    const [prefix, member] = [change.name[0], change.name.slice(1)];
+    if (prefix === MATRIX_ROW || left < 0 || bytes > CHANGES.bytes) return false;
+    if (prefix === ATTRIBUTES && (change.after !== undefined || after.has(member)))
+      attributes.push(['VSETATTR', member, change.after ?? '']);
+    else if (prefix !== VECTOR) continue;
+    else if (change.after === undefined) removals.push(['VREM', member]);
+    else {
+      const add = addition(out, header, member, change.after, inputs);
+      if (add === undefined) return false;
+      adds.push(add);
+      bytes += 4 * Math.max(header.dimensions, header.inputDimensions);
+      if (out.shouldPause(COMPONENT_WORK * header.dimensions)) yield;
+    }
+    left -= Number(prefix === VECTOR);
+    bytes += member.length + (change.after?.length ?? 0);
+  }
+  // Removals come last, or the replica's key could vanish on the way, and its expiry with it.
+  for (const [name, ...args] of [...adds, ...attributes, ...removals]) {
+    if (name === 'KV.PATCH') out.sink.needs('patches');
+    out.send(name, ...args);
+    if (out.shouldPause()) yield;
+  }
+  return true;
+}
+
+/** Returns the new inputs of a set with REDUCE, each under the stored form that it gives. */
+function* reducedInputs(out: KeyCommands, before: VectorSet, after: VectorSet): Steps<Map<string, string>> {
+  const { quantization, dimensions, inputDimensions } = after.header;
+  const inputs = new Map<string, string>();
+  for (const input of inputsBetween(before, after)) {
+    inputs.set(encodeVector(quantize(project(after, floatsOf(input)), quantization)), input);
+    if (out.shouldPause(dimensions * inputDimensions)) yield;
+  }
+  return inputs;
+}
+
+/** Returns the command that stores exactly this vector, if the readers of the stream have one. */
+function addition(
+  { sink }: KeyCommands,
+  header: Header,
+  member: string,
+  stored: string,
+  reduced: ReadonlyMap<string, string> | undefined,
+): Command | undefined {
+  const floats = reduced ? undefined : inputFor(decodeVector(stored), header);
+  const input = floats ? bytesOf(floats) : reduced?.get(stored);
+  // Unless the type is declared, all readers are RingKV's own.
+  if (input === undefined)
+    return sink.isDeclared('vectorset') ? undefined : ['KV.PATCH', 'vectorset', VECTOR + member, stored];
+  const reduce = reduced ? ['REDUCE', String(header.dimensions)] : [];
+  return ['VADD', ...reduce, 'FP32', input, member, OPTIONS[header.quantization], 'M', String(header.links)];
+}

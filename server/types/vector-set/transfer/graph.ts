@@ -1,0 +1,89 @@
+// Redis searches only along the links in a payload, so the codec builds a graph for each one that it writes:
+// HNSW (Malkov and Yashunin, 2018), with short codes and little effort. The same set gives the same graph.
+
+import type { Steps } from '../../../services/data-types/index.js';
+import type { VectorSet } from '../vector-set.js';
+import { Layer } from './layer.js';
+import { Points } from './points.js';
+
+/** A layer has one in so many nodes of the layer below. */
+const THINNING = Number(process.env['THIN'] ?? 4);
+/** How many candidates an insertion keeps in the layers where the node gets links, and in those above. */
+const EFFORT = { linking: Number(process.env['EFL'] ?? 40), descending: Number(process.env['EFD'] ?? 2) };
+/** A node gets at most this many links in the lowest layer, whatever M allows. */
+const MOST_LINKS = 32;
+/** The widths of the codes and the links of a node. A set gets the first pair that fits `MEMORY`, or the last. */
+const GRADES = [
+  [256, MOST_LINKS],
+  [128, MOST_LINKS],
+  [128, 16],
+  [64, 12],
+] as const;
+const MEMORY = 128 * 1024 * 1024;
+/** Comparing this many bytes of codes takes a few milliseconds. */
+const STEP_WORK = 2_000_000;
+
+export class Graph {
+  /** The lowest first. The nodes of each are those with the lowest numbers, so node 0 is in all. */
+  private readonly layers: Layer[] = [];
+  private readonly points: Points;
+  private readonly stride: number;
+
+  private constructor(
+    set: VectorSet,
+    private readonly count: number,
+  ) {
+    const { dimensions, links } = set.header;
+    const [width, mostLinks] =
+      GRADES.find(([bytes, room]) => count * (Math.min(bytes, dimensions) + 5 * room + 24) <= MEMORY) ??
+      GRADES.at(-1)!;
+    this.points = new Points(count, set.header, width);
+    this.stride = strideFor(count);
+    for (let size = count, room = Math.min(2 * links, mostLinks); size > 1 || this.layers.length === 0; ) {
+      this.layers.push(new Layer(this.points, size, room));
+      size = Math.floor(size / THINNING);
+      room = Math.min(links, Math.max(mostLinks / 2, Number(process.env['UP'] ?? 0)));
+    }
+  }
+
+  static *of(set: VectorSet): Steps<Graph> {
+    const graph = new Graph(set, set.size);
+    const { points, count } = graph;
+    yield* points.fill(set, (index) => graph.nodeOf(index));
+    for (let node = 1; node < count; node++) {
+      graph.insert(node);
+      if (points.work < STEP_WORK) continue;
+      points.work = 0;
+      yield;
+    }
+    return graph;
+  }
+
+  /** Numbers the members in a scattered order, because similar names often have similar vectors. */
+  nodeOf(index: number): number {
+    return Number((BigInt(index) * BigInt(this.stride)) % BigInt(this.count));
+  }
+
+  /** Returns the node's links in each of its layers, the lowest first. */
+  linksOf(node: number): Int32Array[] {
+    return this.layers.filter(({ size }) => node < size).map((layer) => layer.linksOf(node));
+  }
+
+  private insert(node: number): void {
+    let entries = [0];
+    for (let level = this.layers.length - 1; level >= 0; level--) {
+      const layer = this.layers[level];
+      const isInLayer = node < layer.size;
+      entries = layer.nearest(node, entries, isInLayer ? EFFORT.linking : EFFORT.descending);
+      if (isInLayer) layer.link(node, entries);
+    }
+  }
+}
+
+/** Returns a step near the golden section of `count` that reaches each number below it once. */
+function strideFor(count: number): number {
+  const divisor = (a: number, b: number): number => (b === 0 ? a : divisor(b, a % b));
+  let stride = Math.ceil(count * 0.618034);
+  while (divisor(count, stride) > 1) stride++;
+  return stride;
+}
