@@ -14,7 +14,7 @@ import {
   typeOfKind,
 } from '../data-types/index.js';
 import { stringDumpParts } from '../rdb/index.js';
-import { bytePatches } from './patches.js';
+import { bytePatches, creatingPatches } from './patches.js';
 
 /** A shorter value is not worth patches, and its RESTORE keeps a continuous backup readable for Redis. */
 const PATCHED_ABOVE_BYTES = 16 * 1024;
@@ -25,7 +25,7 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
   const type = typeOfKind(kind);
   out.sink.needs(type.feature);
   out.sink.hasSameBytes = isPatched(out, type, payload);
-  if (out.sink.hasSameBytes) return yield* patch(out, type, '', payload);
+  if (out.sink.hasSameBytes) return yield* send(out, creatingPatches(out.key, type.kind, payload));
   if (type.changes?.write !== undefined) return yield* type.changes.write(out, payload);
   let dump = '';
   const context = { key: out.key, isWholeFile: true, canReach: out.sink.canReach };
@@ -41,9 +41,10 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
 export function* editKind(out: KeyCommands, kind: Kind, before: Payload, after: Payload): Steps<boolean> {
   const type = typeOfKind(kind);
   out.sink.needs(type.feature);
-  if (type.kind.form === 'bytes' && areSame(before, after)) return true;
-  if (out.sink.hasSameBytes && isPatched(out, type, after) && after.length >= before.length) {
-    yield* patch(out, type, before, after);
+  const isBytes = type.kind.form === 'bytes';
+  if (isBytes && areSame(before, after)) return true;
+  if (isBytes && out.sink.hasSameBytes && isPatched(out, type, after) && after.length >= before.length) {
+    yield* send(out, bytePatches(out.key, type.kind, before, after));
     return true;
   }
   out.sink.hasSameBytes = false;
@@ -52,13 +53,14 @@ export function* editKind(out: KeyCommands, kind: Kind, before: Payload, after: 
 
 /** A Redis gets a type only if `replica-features` names it. Otherwise all readers are RingKV's own. */
 function isPatched({ sink }: KeyCommands, type: DataType, { length }: Payload): boolean {
-  const isLong = type.kind.form === 'bytes' && length > PATCHED_ABOVE_BYTES;
-  return isLong && type.changes?.write === undefined && isPatchable(type) && !sink.isDeclared(type.feature);
+  // Only the codec leaves out the links that are dead.
+  if (length <= PATCHED_ABOVE_BYTES || type.links !== undefined) return false;
+  return type.changes?.write === undefined && isPatchable(type) && !sink.isDeclared(type.feature);
 }
 
-function* patch(out: KeyCommands, { kind }: DataType, before: Payload, after: Payload): Steps {
+function* send(out: KeyCommands, patches: Iterable<readonly string[] | undefined>): Steps {
   out.sink.needs('patches');
-  for (const argv of bytePatches(out.key, kind, before, after)) {
+  for (const argv of patches) {
     if (argv !== undefined) out.command(argv);
     if (out.shouldPause(COMPARED_BYTES)) yield;
   }
