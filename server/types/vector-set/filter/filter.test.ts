@@ -1,0 +1,44 @@
+// compat-tests/vector-filters.test.ts compares the language with Redis. These are RingKV's own bounds.
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { Refusal } from '../../../protocol/resp/index.js';
+import { compileFilter } from './index.js';
+
+const DEEP = 200_000;
+
+it('no depth of an expression or of attributes overflows the stack', () => {
+  expect(compileFilter(`${'('.repeat(DEEP)}.a${')'.repeat(DEEP)}`).matches('{"a":1}')).toBe(true);
+  expect(compileFilter(`${'1**'.repeat(DEEP)}1`).matches('{}')).toBe(true);
+  const nested = `${'['.repeat(DEEP)}${']'.repeat(DEEP)}`;
+  expect(compileFilter('0 in .a and .b').matches(`{"a":${nested},"b":1}`)).toBe(true);
+});
+
+it('an element without attributes matches nothing', () => {
+  expect(compileFilter('1').matches('')).toBe(false);
+});
+
+it('a list in the expression adds no work for an element', () => {
+  const long = compileFilter(`.id in [${Array.from({ length: 50_000 }, (_, i) => `"id${i}"`)}]`);
+  expect(['{"id":"id49999"}', '{"id":"id50000"}'].map((one) => long.matches(one))).toEqual([true, false]);
+  expect(long.workOf('{}')).toBe(compileFilter('.id in []').workOf('{}'));
+});
+
+it('too long an expression, and too much work for one element, are refused', () => {
+  expect(() => compileFilter(`1${' '.repeat(2 ** 20)}`)).toThrow(Refusal);
+  const filter = compileFilter(`${'"b" in .a or '.repeat(1000)}1`);
+  expect(filter.matches('{"a":"a"}')).toBe(true);
+  expect(() => filter.matches(`{"a":"${'a'.repeat(100_000)}"}`)).toThrow(Refusal);
+});
+
+it('a long text is found within another exactly if it is there', () => {
+  const runs = (most: number) =>
+    fc
+      .array(fc.constantFrom(130, 131, 260), { minLength: 1, maxLength: most })
+      .map((lengths) => lengths.map((length) => 'a'.repeat(length)).join('b'));
+  const filter = compileFilter('.part in .whole');
+  fc.assert(
+    fc.property(runs(4), runs(12), (part, whole) => {
+      expect(filter.matches(JSON.stringify({ part, whole }))).toBe(whole.includes(part));
+    }),
+  );
+});
