@@ -14,7 +14,7 @@ afterAll(() => cluster?.stop());
 
 it('MODULE LIST, HELLO and INFO name the same modules, and COMMAND their commands', async () => {
   const modules = (await ask('MODULE LIST')) as string[][];
-  expect(modules.map(([, name]) => name)).toEqual(['ReJSON', 'search', 'bf', 'timeseries']);
+  expect(modules.map(([, name]) => name)).toEqual(['ReJSON', 'search', 'bf', 'timeseries', 'vectorset']);
   expect(((await ask('HELLO')) as unknown[]).at(-1)).toEqual(modules);
   expect((await send('INFO')).match(/^module:name=\w+,ver=\d+/gm)).toEqual(
     modules.map(([, name, , version]) => `module:name=${name},ver=${version}`),
@@ -36,6 +36,7 @@ it('a sharded server does not offer search', async () => {
     'ReJSON',
     'bf',
     'timeseries',
+    'vectorset',
   ]);
 });
 

@@ -72,6 +72,9 @@ export const WALK: readonly string[] = `
   TS.INFO @series DEBUG | TS.DEL !series - + | TS.CREATE ~out LABELS <l# v>; TS.ALTER ~out LABELS <m# v>
   <TS.CREATE meter# LABELS a 1; TS.MADD meter# 1 1;> TS.QUERYINDEX a=1; TS.MGET FILTER a=1; TS.MRANGE - + FILTER a=1; TS.MREVRANGE - + FILTER a=1 GROUPBY a REDUCE sum; DEL <meter#>
 
+  VRANGE @vectors - + | VRANDMEMBER @vectors $N | VSIM @vectors ELE e1 COUNT $N WITHSCORES | VLINKS @vectors e1
+  VSIM @vectors ELE e1 FILTER .n<0
+
   PFADD ~out <e#> | PFCOUNT <{w}none#> | PFMERGE ~out <{w}none#> | PFSELFTEST
   <HSET doc# t e#;> FT.CREATE i PREFIX 1 doc SCHEMA t TAG; FT.SEARCH i *; FT.AGGREGATE i * LOAD 1 t; FT.TAGVALS i t; FT.INFO i; FT.DROPINDEX i DD
   BF.MADD ~out <e#>; BF.SCANDUMP ~out 1 | BF.INSERT ~out CAPACITY $N ITEMS <e#>; BF.MEXISTS ~out <e#>
@@ -115,6 +118,7 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   tasks: '<XADD =tasks #-0 f v;> XGROUP CREATE =tasks team 0; XREADGROUP GROUP team ann STREAMS =tasks >',
   doc: 'JSON.SET =doc $ []; JSON.ARRAPPEND =doc $ <#>',
   series: 'TS.CREATE =series; TS.MADD <=series # #>',
+  vectors: '<VADD =vectors VALUES 3 # 1000 -9 e# SETATTR {"n":#};>',
   key: 'MSET <=key# v>',
 };
 
@@ -132,6 +136,8 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     'ts.add ts.incrby ts.decrby ts.get ts.createrule ts.deleterule',
   'they touch one item, the header or one piece of a cuckoo filter or count-min sketch':
     'cf.reserve cf.add cf.addnx cf.exists cf.count cf.del cf.info cf.debug cf.loadchunk cms.initbyprob cms.info',
+  'they touch one member or the header of a vector set':
+    'vadd vrem vemb vcard vdim vinfo vismember vgetattr vsetattr',
   'they only change or list the definitions of indexes': `
     ft._createifnx ft.alter ft._alterifnx ft.aliasadd ft._aliasaddifnx ft.aliasdel ft._aliasdelifx ft.aliasupdate
     ft._list`,

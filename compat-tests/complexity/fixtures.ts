@@ -60,6 +60,10 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
     fill: '<TS.ADD =labelled# 1 1 LABELS kind 1 number #;>',
     touch: 'TS.INCRBY =labelled1 1',
   },
+  vectors: {
+    fill: '<VADD =vectors VALUES 3 # 1000 -9 e# SETATTR {"n":#};>',
+    touch: 'VADD =vectors VALUES 3 1 2 3 other; VREM =vectors other',
+  },
   cuckoo: { fill: 'CF.INSERT =cuckoo CAPACITY $CAPACITY ITEMS <e#>' },
   counts: { fill: 'CMS.INITBYDIM =counts $CAPACITY 2; CMS.INCRBY =counts <e# 1>' },
   top: { fill: 'TOPK.RESERVE =top $N $N 3 0.9; TOPK.ADD =top <e#>' },

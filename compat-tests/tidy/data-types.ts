@@ -15,7 +15,10 @@ const folderOf = (path: string): string | undefined => /^server\/types\/[\w-]+\/
 /** Matches a type's name, its ACL category, and its commands where they are text and no call. */
 const NAMES = DATA_TYPES.map(({ kind, category, commands }) => {
   const names = commands.map(({ name }) => name.replace('.', '\\\\?\\.'));
-  return new RegExp(`${kind.name}|${category}\\b|(?<![\\w.])(${names.join('|')})(?![\\w(])`, 'i');
+  return new RegExp(
+    `${kind.name}|${category ?? kind.name}\\b|(?<![\\w.])(${names.join('|')})(?![\\w(])`,
+    'i',
+  );
 });
 
 /** Returns the place in the table of the type whose folder holds this file, or -1. */

@@ -86,6 +86,8 @@ export {
 export { lastMove, NAMED_ONLY, naming, withMove } from './collections/inherited.js';
 export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
 export { lazyComparison, lazyDifferences } from './collections/lazy-differences.js';
+export { MinHeap } from './collections/min-heap.js';
+export { type Follower, Outline } from './collections/outline.js';
 export {
   type Counting,
   countPending,
@@ -171,6 +173,7 @@ export {
 } from './context.js';
 export { addShare, baseAt, type Counter, counterText, encodeCounter, nothingAt } from './counter.js';
 export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
+export type { NamedElement } from './element-string.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { freeMemory } from './free-memory.js';
 export { hlcFromMs, hlcToMs, isSlew, type Slew, TimeScale } from './hlc-time.js';

@@ -84,6 +84,16 @@ export class NamedElements {
     return edit?.name === name ? edit.payload : this.stored?.get(name)?.payload;
   }
 
+  /** Returns the element that has so many before it. A paged value must have no edits. */
+  at(index: number): NamedElement | undefined {
+    return this.stored === undefined ? (this.edits.at(index) as NamedElement) : this.version!.tree.at(index);
+  }
+
+  /** The paged version, unless the value is short or has edits. */
+  get version(): LargeElements | undefined {
+    return this.edits.length === 0 ? this.stored : undefined;
+  }
+
   /** Returns how many elements `ascending` would yield. It reads only the pages at the ends of the range. */
   count(from: string, before?: string): number {
     const stored = Math.max(0, this.storedBefore(before) - this.storedBefore(from));

@@ -94,7 +94,7 @@ const dryrun = aclAdminRow({
     const inner = argv.slice(3);
     const row = server.table.names.find(inner);
     if (row === undefined) return reply.error(`ERR Command '${beforeNul(inner[0])}' not found`);
-    if (!row.arityFits(inner.length)) return reply.error(Errors.arity(row.spec.name));
+    if (!row.arityFits(inner.length)) return reply.error(Errors.arity(row.shownName));
     const denial = denialOf(user, row, inner, server.table);
     if (denial === null || denial.reason === 'pattern') reply.ok();
     else reply.bulk(denialText(denial, user.name));

@@ -1,15 +1,17 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, Refusal } from '../../protocol/resp/index.js';
-import { copies, type Elements, walk } from '../../services/table/index.js';
+import {
+  copies,
+  type Elements,
+  MAX_REPEATED,
+  randomIndexes,
+  TOO_MANY_REPEATED,
+  walk,
+} from '../../services/table/index.js';
 
 /** Redis accepts counts from -LONG_MAX to LONG_MAX. */
 const MAX_COUNT = 2n ** 63n - 1n;
-/**
- * The most elements that a negative count may ask for. The node serves no other client while it picks them.
- */
-const MAX_REPEATED = 1 << 20;
 const MAX_REPEATED_BYTES = 512 << 20;
-const TOO_MANY = `ERR value is out of range, a negative count may ask for at most ${MAX_REPEATED} elements and 512 MB`;
 
 /**
  * Parses the count of SRANDMEMBER and similar commands, or returns an error line. A negative count allows
@@ -36,29 +38,17 @@ export function chosen(
   const all = elements.large === undefined ? elements.slice(0, size) : undefined;
   const at = (index: number) => (all === undefined ? [...walk(elements, index, index + 1)][0] : all[index]);
   if (count < 0 && all !== undefined) return repeated(-count, () => at(Math.floor(Math.random() * size)));
-  if (-count > MAX_REPEATED) throw new Refusal(TOO_MANY);
+  if (-count > MAX_REPEATED) throw new Refusal(TOO_MANY_REPEATED);
   function* picks(): Iterable<readonly [string, string]> {
-    for (const index of randomIndexes(size, count)) yield at(index);
+    for (const index of randomIndexes(size, count, Math.random)) yield at(index);
   }
   return copies(elements, Math.abs(count), picks());
 }
 
-function* randomIndexes(size: number, count: number): Iterable<number> {
-  for (let i = 0; i < -count; i++) yield Math.floor(Math.random() * size);
-  // A partial Fisher-Yates shuffle of the indexes. The map holds only the positions that a swap has changed.
-  const moved = new Map<number, number>();
-  for (let i = 0; i < count; i++) {
-    const at = i + Math.floor(Math.random() * (size - i));
-    const found = moved.get(at) ?? at;
-    moved.set(at, moved.get(i) ?? i);
-    yield found;
-  }
-}
-
 function repeated<Element extends readonly [string, string]>(count: number, one: () => Element): Element[] {
-  if (count > MAX_REPEATED) throw new Refusal(TOO_MANY);
+  if (count > MAX_REPEATED) throw new Refusal(TOO_MANY_REPEATED);
   const found = Array.from({ length: count }, one);
   const bytes = found.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
-  if (bytes > MAX_REPEATED_BYTES) throw new Refusal(TOO_MANY);
+  if (bytes > MAX_REPEATED_BYTES) throw new Refusal(TOO_MANY_REPEATED);
   return found;
 }

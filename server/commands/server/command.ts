@@ -73,7 +73,7 @@ const list: ServerCommandSpec = {
     const filter = listFilter(argv.slice(2));
     if (filter === undefined) return reply.error('ERR syntax error');
     const rows = server.table.names.rows.flatMap((row) => [row, ...row.subcommands]);
-    const names = rows.filter(filter).map((row) => row.spec.name);
+    const names = rows.filter(filter).map((row) => row.shownName);
     reply.array(names.length);
     for (const name of names) reply.bulk(name);
   },
@@ -235,9 +235,9 @@ function writeRows(reply: ReplyWriter, rows: readonly (CommandRow | undefined)[]
 }
 
 function writeInfo(reply: ReplyWriter, row: CommandRow): void {
-  const { name, arity, flags, keys } = row.spec;
+  const { arity, flags, keys } = row.spec;
   reply.array(10);
-  reply.bulk(name);
+  reply.bulk(row.shownName);
   reply.integer(arity);
   writeSet(reply, flags);
   reply.integer(keys.first);
@@ -316,7 +316,7 @@ function writeSet(reply: ReplyWriter, names: readonly string[]): void {
 }
 
 function writeDocs(reply: ReplyWriter, row: CommandRow): void {
-  const { name, summary, since, group, complexity } = row.spec;
+  const { summary, since, group, complexity } = row.spec;
   const module = moduleOfGroup(group);
   // Redis puts the commands of all modules into one group.
   const facts = {
@@ -327,7 +327,7 @@ function writeDocs(reply: ReplyWriter, row: CommandRow): void {
     ...(module !== undefined && { group: 'module', module }),
   };
   const fields = Object.entries(facts);
-  reply.bulk(name);
+  reply.bulk(row.shownName);
   reply.map(fields.length + (row.subcommands.length > 0 ? 1 : 0));
   for (const [field, value] of fields) {
     reply.bulk(field);

@@ -105,7 +105,7 @@ export class Rights {
     const keys = row.hasKeys ? neededKeys(row, specs, argv) : [];
     const channels = row.spec.group === 'pubsub' ? neededChannels(row, argv) : [];
     const option = name === 'sort' || name === 'sort_ro' ? patternOption(row, argv) : null;
-    let denial: Denial = { reason: 'command', object: name };
+    let denial: Denial = { reason: 'command', object: row.shownName };
     let place = 0;
     const object = (reason: Denial['reason'], at: number, what: string): void => {
       if ((RANK[reason] - RANK[denial.reason] || at - place) > 0)

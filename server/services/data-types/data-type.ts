@@ -19,11 +19,11 @@ export interface DataType {
   readonly commands: readonly RowSpec[];
   /** The `group` of all its commands. */
   readonly group: string;
-  /** The ACL category of all its commands, with the leading `@`. */
-  readonly category: string;
+  /** The ACL category of all its commands, with the leading `@`. Without it they are in no category. */
+  readonly category?: string;
   /** The entry of MODULE LIST. Several types may share one. */
   readonly module: { readonly name: string; readonly version: number };
-  /** The word of `replica-features` for a Redis replica that can hold this type: the category's name. */
+  /** The word of `replica-features` for a Redis replica that can hold this type. */
   readonly feature: string;
   /** If set, each write is linearizable at any consistency level, so that no two are concurrent. */
   readonly needsMajority: boolean;

@@ -51,7 +51,9 @@ export function commandsOf({ commands, group, category, needsMajority }: DataTyp
     ...spec,
     ...(spec.group === group && {
       isOfDataType: true,
-      extraCategories: [...(spec.extraCategories ?? []), category],
+      ...(category === undefined
+        ? { hasNoCategories: true }
+        : { extraCategories: [...(spec.extraCategories ?? []), category] }),
     }),
     ...(needsMajority && spec.flags.includes('write') && { serial: true }),
     ...(spec.subcommands && { subcommands: spec.subcommands.map(completed) }),

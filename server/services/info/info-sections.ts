@@ -224,7 +224,7 @@ function commandStats({ server }: InfoSources): InfoFields {
   for (const row of server.table.everyRow()) {
     if (row.calls + row.rejectedCalls === 0) continue;
     const perCall = row.calls === 0 ? 0 : row.usec / row.calls;
-    fields[`cmdstat_${row.spec.name}`] =
+    fields[`cmdstat_${row.shownName}`] =
       `calls=${row.calls},usec=${row.usec},usec_per_call=${perCall.toFixed(2)},` +
       `rejected_calls=${row.rejectedCalls},failed_calls=${row.ran.failed}`;
   }
@@ -239,7 +239,7 @@ function latencyStats({ server }: InfoSources): InfoFields {
     const shown = latencyTrackingInfoPercentiles.map(
       (percent) => `p${percent}=${percentile(row.histogram, percent).toFixed(3)}`,
     );
-    fields[`latency_percentiles_usec_${row.spec.name}`] = shown.join(',');
+    fields[`latency_percentiles_usec_${row.shownName}`] = shown.join(',');
   }
   return fields;
 }

@@ -8,15 +8,11 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
   [
     'module|load module|loadex module|unload',
-    'the modules of Redis 8 are built in, apart from vector sets, and no other can be loaded',
+    'the modules of Redis 8 are built in, and no other can be loaded',
   ],
   [
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
     'arrays: not yet',
-  ],
-  [
-    'vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim',
-    'vector sets: not yet',
   ],
   [
     'ft.dictadd ft.dictdel ft.dictdump ft.explain ft.explaincli ft.hybrid ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.syndump ft.synupdate',

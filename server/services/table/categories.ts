@@ -54,6 +54,7 @@ export const CATEGORIES: readonly string[] = [
 
 /** Returns a command's ACL categories: those that its flags and group imply, and its `extraCategories`. */
 export function categoriesOf(spec: CommandSpec<never>): string[] {
+  if (spec.hasNoCategories) return [];
   const found = new Set<string>(spec.extraCategories ?? []);
   for (const flag of spec.flags) for (const category of BY_FLAG[flag] ?? []) found.add(category);
   // Redis does not count scripts as reads, whatever they do.

@@ -29,6 +29,7 @@ export {
   usecOf,
 } from './latency-histogram.js';
 export { PatchedBytes } from './patched-bytes.js';
+export { MAX_REPEATED, randomIndexes, TOO_MANY_REPEATED } from './random-indexes.js';
 export { isSerial, type Levels, levelOf } from './serial.js';
 export { ShortView } from './short-view.js';
 export { storeKeyOf } from './sort-store-key.js';

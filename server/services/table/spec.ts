@@ -387,6 +387,10 @@ export interface CommandSpec<C extends Call = Call> {
   readonly complexity?: string;
   /** Redis's ACL categories beyond what flags and group imply (with the leading `@`). */
   readonly extraCategories?: readonly string[];
+  /** Set if Redis gives the command no ACL category at all, not even those of its flags. */
+  readonly hasNoCategories?: true;
+  /** Set if Redis shows the command's name in capitals, because its module registers it so. */
+  readonly isInCapitals?: true;
   /** Set if Redis does not give the command the ACL category of its group. */
   readonly notInGroup?: true;
   /** The command's syntax in one line, for the reference page and the `arguments` of COMMAND DOCS. */

@@ -137,6 +137,11 @@ export class CommandRow {
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandRow(sub, this));
   }
 
+  /** The name in replies and errors. */
+  get shownName(): string {
+    return this.spec.isInCapitals ? this.name.toUpperCase() : this.name;
+  }
+
   get calls(): number {
     return this.ran.all;
   }
@@ -256,7 +261,7 @@ export class CommandTable {
     if (target === undefined) return unknownSubcommand(row.spec.name, argv[1]);
     if (target.arityFits(argv.length)) return target;
     target.rejectedCalls++;
-    return Errors.arity(target.spec.name);
+    return Errors.arity(target.shownName);
   }
 }
 

@@ -19,8 +19,10 @@ describe('the reference pages', () => {
   });
 
   it('may leave @slow out, because exactly the commands without @fast have it', () => {
-    for (const { spec } of commandTable().rows.flatMap((row) => [row, ...row.subcommands]))
-      expect(categoriesOf(spec).includes('@slow'), spec.syntax).toBe(!categoriesOf(spec).includes('@fast'));
+    for (const { spec } of commandTable().rows.flatMap((row) => [row, ...row.subcommands])) {
+      const speeds = categoriesOf(spec).filter((name) => name === '@slow' || name === '@fast');
+      expect(speeds, spec.syntax).toHaveLength(spec.hasNoCategories ? 0 : 1);
+    }
   });
 
   it('gives a note of several commands once, with their names', () => {

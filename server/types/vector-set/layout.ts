@@ -6,14 +6,17 @@ export const VECTOR_SET = 15;
  * over the ones reads no page of the others. Names and payloads are stored: never change them.
  */
 export const ATTRIBUTES = 'a';
-export const HEADER = 'h';
 export const MATRIX_ROW = 'p';
 export const VECTOR = 'v';
+/** A long value is imported from its last elements to its first, and may be read meanwhile. */
+export const HEADER = 'z';
 
 /** The first name after all that begin with this byte. */
 export function endOf(prefix: string): string {
   return String.fromCharCode(prefix.charCodeAt(0) + 1);
 }
+
+export const VECTORS_END = endOf(VECTOR);
 
 /** The names that VINFO shows. Their indexes are stored, and are also Redis's numbers. */
 export const QUANTIZATIONS = ['f32', 'int8', 'bin'] as const;

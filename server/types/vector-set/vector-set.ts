@@ -14,6 +14,7 @@ import {
   matrixRowOf,
   type StoredVector,
   VECTOR,
+  VECTORS_END,
 } from './layout.js';
 import { standardRow } from './projection.js';
 
@@ -39,7 +40,7 @@ export class VectorSet {
   }
 
   get size(): number {
-    return this.elements.count(VECTOR);
+    return this.elements.count(VECTOR, VECTORS_END);
   }
 
   get attributeCount(): number {
@@ -63,7 +64,7 @@ export class VectorSet {
   *members(from = ''): Generator<Member, void> {
     const allAttributes = this.elements.ascending(ATTRIBUTES + from, endOf(ATTRIBUTES));
     let next = allAttributes.next().value;
-    for (const element of this.elements.ascending(VECTOR + from)) {
+    for (const element of this.elements.ascending(VECTOR + from, VECTORS_END)) {
       const name = element.name.slice(1);
       let attributes = '';
       if (next && next.name.slice(1) === name) {

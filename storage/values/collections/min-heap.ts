@@ -4,6 +4,14 @@ export class MinHeap<T> {
 
   constructor(private readonly precedes: (a: T, b: T) => boolean) {}
 
+  get size(): number {
+    return this.items.length;
+  }
+
+  get first(): T | undefined {
+    return this.items[0];
+  }
+
   push(item: T): void {
     const { items } = this;
     let at = items.length;

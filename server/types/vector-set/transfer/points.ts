@@ -1,6 +1,6 @@
 import { compiledModule } from '../../../compiled-loops.js';
 import { PIECE_BYTES, type Steps } from '../../../services/data-types/index.js';
-import { decodeVector, type Header, VECTOR } from '../layout.js';
+import { decodeVector, type Header, VECTOR, VECTORS_END } from '../layout.js';
 import { restore } from '../quantization.js';
 import type { VectorSet } from '../vector-set.js';
 
@@ -45,13 +45,13 @@ export class Points {
     const centre = new Float64Array(this.width);
     const folded = new Float64Array(this.width);
     let [index, work] = [0, 0];
-    for (const { payload } of set.elements.ascending(VECTOR)) {
+    for (const { payload } of set.elements.ascending(VECTOR, VECTORS_END)) {
       this.fold(payload, signs, centre);
       if (++index === CENTRE_SAMPLE) break;
     }
     for (let i = 0; i < centre.length; i++) centre[i] /= -index;
     index = 0;
-    for (const { payload } of set.elements.ascending(VECTOR)) {
+    for (const { payload } of set.elements.ascending(VECTOR, VECTORS_END)) {
       folded.set(centre);
       this.fold(payload, signs, folded);
       this.put(nodeOf(index++), folded);
@@ -121,7 +121,8 @@ export function plainCodes(bytes: number): [Int8Array, Product] {
 /** Returns undefined if the processor has no SIMD that WebAssembly accepts, or no such memory can be had. */
 export function compiledCodes(bytes: number): [Int8Array, Product] | undefined {
   try {
-    const memory = new WebAssembly.Memory({ initial: Math.ceil(bytes / PAGE_BYTES) });
+    const pages = Math.ceil(bytes / PAGE_BYTES);
+    const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
     const { exports } = new WebAssembly.Instance(compiledModule('code-products'), { points: { memory } });
     return [new Int8Array(memory.buffer), exports['product'] as Product];
   } catch (error) {

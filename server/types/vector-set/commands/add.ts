@@ -1,0 +1,107 @@
+import { parseInt64 } from '../../../protocol/formats/index.js';
+import { Refusal } from '../../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { type Header, MOST_MATRIX_ENTRIES, type Quantization, VECTOR_SET } from '../layout.js';
+import { quantize } from '../quantization.js';
+import { noteInput } from '../transfer/recent-inputs.js';
+import { VectorSet } from '../vector-set.js';
+import {
+  fail,
+  integerOption,
+  invalidVector,
+  MOST_EF,
+  parseVector,
+  reduced,
+  setOf,
+  wordAt,
+  wrongArity,
+  wrongDimensions,
+} from './arguments.js';
+import { WRITE } from './row.js';
+
+const LINKS = { least: 4, usual: 16, most: 4096 };
+const QUANTIZATION_WORDS = new Map<string, Quantization>([
+  ['NOQUANT', 'f32'],
+  ['Q8', 'int8'],
+  ['BIN', 'bin'],
+]);
+
+interface Addition {
+  readonly values: Float32Array;
+  /** The argument of REDUCE, or 0. */
+  readonly reduceTo: number;
+  readonly name: string;
+  quantization: Quantization;
+  links: number;
+  attributes?: string;
+}
+
+function parseReduce(text: string): number {
+  const dimensions = parseInt64(text) ?? 0;
+  // Redis keeps only the low 32 bits.
+  return dimensions > 0 ? Number(BigInt.asUintN(32, BigInt(dimensions))) : invalidVector();
+}
+
+function parseAddition(call: ServerCall): Addition {
+  const { argv } = call;
+  const hasReduce = wordAt(argv, 2) === 'REDUCE';
+  const reduceTo = hasReduce ? parseReduce(argv[3]) : 0;
+  const { values, end } = parseVector(argv, hasReduce ? 4 : 2);
+  if (reduceTo > values.length) invalidVector();
+  const name = argv.at(end) ?? wrongArity(call);
+  const addition: Addition = { values, reduceTo, name, quantization: 'int8', links: LINKS.usual };
+  for (let at = end + 1; at < argv.length; at++) {
+    const word = wordAt(argv, at);
+    const hasValue = at + 1 < argv.length;
+    if (QUANTIZATION_WORDS.has(word)) addition.quantization = QUANTIZATION_WORDS.get(word)!;
+    else if (word === 'SETATTR' && hasValue) addition.attributes = argv[++at];
+    else if (word === 'M' && hasValue)
+      addition.links = integerOption(word, argv[++at], LINKS.least, LINKS.most);
+    // EF and CAS only concern the building of Redis's graph.
+    else if (word === 'EF' && hasValue) integerOption(word, argv[++at], 1, MOST_EF);
+    else if (word !== 'CAS') fail('invalid option after element');
+  }
+  return addition;
+}
+
+function headerFor({ values, reduceTo, quantization, links }: Addition): Header {
+  if (reduceTo * values.length > MOST_MATRIX_ENTRIES)
+    throw new Refusal(
+      `ERR REDUCE: the dimensions before and after may have a product of at most ${MOST_MATRIX_ENTRIES}`,
+    );
+  const dimensions = reduceTo || values.length;
+  return { quantization, links, dimensions, inputDimensions: reduceTo > 0 ? values.length : 0 };
+}
+
+function checkFit({ values, reduceTo, quantization, links }: Addition, set: VectorSet): void {
+  const { header } = set;
+  const isReduced = header.inputDimensions > 0;
+  if (quantization !== header.quantization) fail('asked quantization mismatch with existing vector set');
+  if (links !== header.links) fail('asked M value mismatch with existing vector set');
+  if (header.dimensions !== (isReduced ? reduceTo : values.length)) wrongDimensions(values, set);
+  if (reduceTo > 0 && !isReduced) fail('cannot add projection to existing set without projection');
+}
+
+export const addCommand: ServerCommandSpec = {
+  ...WRITE,
+  name: 'vadd',
+  arity: -5,
+  flags: ['write', 'denyoom', 'module'],
+  summary: 'Puts a member into a vector set, or gives it a new vector',
+  note: 'No graph is built, so `CAS` and `EF` have no effect, and `M` only sets the length of `VLINKS`.',
+  complexity: 'O(D) for D dimensions',
+  syntax:
+    'VADD key [REDUCE dimensions] <FP32 blob | VALUES count value [value ...]> member [CAS] [NOQUANT | Q8 | BIN] [EF effort] [SETATTR attributes] [M links]',
+  run(call) {
+    const addition = parseAddition(call);
+    const { values, reduceTo, name, quantization, attributes } = addition;
+    const set = setOf(call) ?? VectorSet.create(headerFor(addition));
+    checkFit(addition, set);
+    const isNew = !set.has(name);
+    set.setVector(name, quantize(reduceTo > 0 ? reduced(values, set) : values, quantization));
+    if (reduceTo > 0) noteInput(set, values);
+    if (attributes !== undefined) set.setAttributes(name, attributes);
+    call.writeElements(call.argv[1], VECTOR_SET, set.elements);
+    call.reply.boolean(isNew);
+  },
+};

@@ -1,0 +1,97 @@
+// The commands that read or change one member.
+
+import type { ServerCommandSpec } from '../../../services/call/index.js';
+import { VECTOR_SET } from '../layout.js';
+import { restore } from '../quantization.js';
+import { fail, setOf, wordAt } from './arguments.js';
+import { writeDouble } from './replies.js';
+import { FAST_READ, READ, WRITE } from './row.js';
+
+const remove: ServerCommandSpec = {
+  ...WRITE,
+  name: 'vrem',
+  arity: 3,
+  summary: 'Takes a member out of a vector set',
+  complexity: 'O(1)',
+  syntax: 'VREM key member',
+  run(call) {
+    const [, key, name] = call.argv;
+    const set = setOf(call);
+    if (!set?.has(name)) return call.reply.boolean(false);
+    if (set.size === 1) call.remove(key);
+    else {
+      set.remove(name);
+      call.writeElements(key, VECTOR_SET, set.elements);
+    }
+    call.reply.boolean(true);
+  },
+};
+
+const embedding: ServerCommandSpec = {
+  ...FAST_READ,
+  name: 'vemb',
+  arity: -3,
+  summary: "Returns a member's vector, as far as quantization has kept it",
+  complexity: 'O(D) for D dimensions',
+  syntax: 'VEMB key member [RAW]',
+  run(call) {
+    const { argv, reply } = call;
+    for (let at = 3; at < argv.length; at++) if (wordAt(argv, at) !== 'RAW') fail('invalid option');
+    const set = setOf(call);
+    const vector = set?.vectorOf(argv[2]);
+    if (set === undefined || vector === undefined) return reply.null();
+    const { quantization, dimensions } = set.header;
+    if (argv.length === 3) {
+      reply.array(dimensions);
+      for (const value of restore(vector, set.header)) writeDouble(reply, value);
+      return;
+    }
+    reply.array(quantization === 'int8' ? 4 : 3);
+    reply.simple(quantization);
+    reply.bulk(vector.bytes);
+    writeDouble(reply, vector.norm);
+    if (quantization === 'int8') writeDouble(reply, vector.range);
+  },
+};
+
+const isMember: ServerCommandSpec = {
+  ...READ,
+  name: 'vismember',
+  arity: 3,
+  since: '8.2.0',
+  hasShortReply: true,
+  summary: 'Tells whether a vector set has a member',
+  complexity: 'O(1)',
+  syntax: 'VISMEMBER key member',
+  run: (call) => call.reply.boolean(setOf(call)?.has(call.argv[2]) === true),
+};
+
+const getAttributes: ServerCommandSpec = {
+  ...FAST_READ,
+  name: 'vgetattr',
+  arity: 3,
+  summary: "Returns a member's attributes",
+  complexity: 'O(1)',
+  syntax: 'VGETATTR key member',
+  run: (call) => call.reply.bulk(setOf(call)?.attributesOf(call.argv[2])),
+};
+
+const setAttributes: ServerCommandSpec = {
+  ...WRITE,
+  name: 'vsetattr',
+  arity: 4,
+  flags: ['write', 'module', 'fast'],
+  summary: "Replaces a member's attributes; an empty string deletes them",
+  complexity: 'O(1)',
+  syntax: 'VSETATTR key member attributes',
+  run(call) {
+    const [, key, name, attributes] = call.argv;
+    const set = setOf(call);
+    if (!set?.has(name)) return call.reply.boolean(false);
+    set.setAttributes(name, attributes);
+    call.writeElements(key, VECTOR_SET, set.elements);
+    call.reply.boolean(true);
+  },
+};
+
+export const memberCommands = [remove, embedding, isMember, getAttributes, setAttributes];

@@ -1,0 +1,32 @@
+import { scoreText } from '../../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import { type Call, TEXT_SLICE } from '../../../services/table/index.js';
+import { vectorBytes } from '../layout.js';
+import type { Sliced } from '../pace.js';
+import type { VectorSet } from '../vector-set.js';
+
+/** A reply of up to this many bytes needs no room of its own while it is sent. */
+const SHORT_REPLY = 64 * 1024;
+/** The bytes of a reply for each member, besides its name and attributes. */
+const FRAME_BYTES = 32;
+
+export function writeDouble(reply: ReplyWriter, value: number): void {
+  reply.double(Number.isNaN(value) ? 'nan' : scoreText(value));
+}
+
+/**
+ * Has `slices` write a reply with about `shown` members, for which it may read `read` members. Other clients
+ * run in between if that is much.
+ */
+export function replyWithMembers(
+  call: Call,
+  set: VectorSet,
+  { shown, read }: { readonly shown: number; readonly read: number },
+  slices: Sliced,
+): void {
+  const memberBytes = set.elements.bytes / Math.max(1, set.size);
+  const replyBytes = shown * (memberBytes - vectorBytes(set.header) + FRAME_BYTES);
+  // Beyond what makes it run in slices, the work must not count as a long reply.
+  const workBytes = Math.min(read * memberBytes, 2 * TEXT_SLICE.bytes);
+  call.replyFromText(Math.max(replyBytes, workBytes), slices as Iterator<void>, replyBytes <= SHORT_REPLY);
+}

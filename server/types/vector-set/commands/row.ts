@@ -1,0 +1,15 @@
+import { ONE_KEY } from '../../../services/table/index.js';
+
+/** The module does not describe its keys, so Redis asks for the rights to read and to write, also of a read. */
+const ROW = {
+  keys: ONE_KEY,
+  keyFlags: ['RW access update'],
+  since: '8.0.0',
+  group: 'vectorset',
+  isInCapitals: true,
+} as const;
+
+/** What the rows of the commands have in common. */
+export const READ = { ...ROW, flags: ['readonly', 'module'] } as const;
+export const FAST_READ = { ...ROW, flags: ['readonly', 'module', 'fast'] } as const;
+export const WRITE = { ...ROW, flags: ['write', 'module'] } as const;

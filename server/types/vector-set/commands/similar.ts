@@ -1,0 +1,165 @@
+// The commands that search.
+
+import { parseScore } from '../../../protocol/formats/index.js';
+import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { effortOf } from '../../../services/nearest/index.js';
+import { scoreOf } from '../distance.js';
+import { compileFilter, type Filter } from '../filter/index.js';
+import { Pace, type Sliced } from '../pace.js';
+import { quantize, restore } from '../quantization.js';
+import { HIT_BYTES, type Hit } from '../search/best.js';
+import { type Query, Search } from '../search/search.js';
+import { SetTable } from '../search/set-table.js';
+import type { VectorSet } from '../vector-set.js';
+import {
+  fail,
+  integerOption,
+  MOST_EF,
+  parseVector,
+  reduced,
+  setOf,
+  wordAt,
+  wrongArity,
+  wrongDimensions,
+} from './arguments.js';
+import { replyWithMembers, writeDouble } from './replies.js';
+import { FAST_READ, READ } from './row.js';
+
+interface Options {
+  count: number;
+  epsilon: number;
+  ef?: number;
+  filter?: Filter;
+  isExact?: true;
+  withScores?: true;
+  withAttributes?: true;
+}
+
+function parseQueryVector(argv: readonly string[], set: VectorSet): { values: Float32Array; end: number } {
+  const { header } = set;
+  if (wordAt(argv, 2) === 'ELE')
+    return { values: restore(set.vectorOf(argv[3]) ?? fail('element not found in set'), header), end: 4 };
+  const { values, end } = parseVector(argv, 2);
+  if (values.length === header.dimensions) return { values, end };
+  return { values: header.inputDimensions > 0 ? reduced(values, set) : wrongDimensions(values, set), end };
+}
+
+function parseEpsilon(text: string): number {
+  const epsilon = parseScore(text) ?? 0;
+  return epsilon > 0 ? Math.fround(epsilon) : fail('invalid EPSILON');
+}
+
+function parseOptions(argv: readonly string[], from: number): Options {
+  const options: Options = { count: 10, epsilon: 2 };
+  for (let at = from; at < argv.length; at++) {
+    const word = wordAt(argv, at);
+    const hasValue = at + 1 < argv.length;
+    if (word === 'WITHSCORES') options.withScores = true;
+    else if (word === 'WITHATTRIBS') options.withAttributes = true;
+    else if (word === 'TRUTH') options.isExact = true;
+    else if (word === 'COUNT' && hasValue) options.count = integerOption(word, argv[++at], 1);
+    else if (word === 'EPSILON' && hasValue) options.epsilon = parseEpsilon(argv[++at]);
+    else if (word === 'EF' && hasValue) options.ef = integerOption(word, argv[++at], 1, MOST_EF);
+    else if (word === 'FILTER' && hasValue) options.filter = compileFilter(argv[++at]);
+    // A filter never gives up, so FILTER-EF has nothing to raise.
+    else if (word === 'FILTER-EF' && hasValue) integerOption(word, argv[++at], 1);
+    else if (word !== 'NOTHREAD') fail('syntax error in VSIM command');
+  }
+  return options;
+}
+
+/** Runs the search, and has `write` reply with its hits. */
+function replyWithSearch(
+  call: ServerCall,
+  set: VectorSet,
+  query: Query,
+  write: (hits: Hit[]) => Sliced,
+): void {
+  const { size } = set;
+  const shown = Math.min(query.count, size);
+  call.meterOf(call.argv[1]).expect(shown * HIT_BYTES);
+  const search = new Search(set, { ...query, count: shown }, SetTable.finder(call, set.header));
+  function* slices(): Sliced {
+    yield* write(yield* search.run());
+  }
+  replyWithMembers(call, set, { shown, read: size }, slices());
+}
+
+function* writeHits(reply: ReplyWriter, set: VectorSet, hits: readonly Hit[], options: Options): Sliced {
+  const { withScores, withAttributes } = options;
+  const extras = (withScores ? 1 : 0) + (withAttributes ? 1 : 0);
+  const isMap = reply.resp === 3 && extras > 0;
+  if (isMap) reply.map(hits.length);
+  else reply.array(hits.length * (1 + extras));
+  const pace = new Pace();
+  for (const { name, distance } of hits) {
+    const attributes = withAttributes && set.attributesOf(name);
+    reply.bulk(name);
+    if (isMap && extras === 2) reply.array(2);
+    if (withScores) writeDouble(reply, scoreOf(distance));
+    if (withAttributes) reply.bulk(attributes);
+    if (pace.isDueAfter(name.length + (attributes?.length ?? 0))) yield;
+  }
+}
+
+const similar: ServerCommandSpec = {
+  ...READ,
+  name: 'vsim',
+  arity: -4,
+  summary: 'Finds the members whose vectors point most nearly in a given direction',
+  note: 'A search with `TRUTH` or `FILTER` is exact. `FILTER-EF` and `NOTHREAD` have no effect.',
+  complexity: 'O(N) for N members, with a very small factor',
+  syntax:
+    'VSIM key <ELE member | FP32 blob | VALUES count value [value ...]> [WITHSCORES] [WITHATTRIBS] [COUNT count] [EPSILON delta] [EF effort] [FILTER expression] [FILTER-EF effort] [TRUTH] [NOTHREAD]',
+  run(call) {
+    const { argv, reply } = call;
+    const set = setOf(call);
+    if (set === undefined) return reply.array(0);
+    const { values, end } = parseQueryVector(argv, set);
+    const options = parseOptions(argv, end);
+    const { count, epsilon, ef, filter, isExact } = options;
+    const query: Query = {
+      vector: quantize(values, set.header.quantization),
+      count,
+      radius: 2 * epsilon,
+      filter,
+      effort: isExact || filter ? undefined : ef === undefined ? 1 : effortOf(ef, count),
+    };
+    replyWithSearch(call, set, query, (hits) => writeHits(reply, set, hits, options));
+  },
+};
+
+const links: ServerCommandSpec = {
+  ...FAST_READ,
+  name: 'vlinks',
+  arity: -3,
+  summary: "Lists a member's nearest neighbours",
+  note: 'There is no graph. The reply has one level, with the `M` nearest other members, and costs an exact search.',
+  complexity: 'O(N) for N members, with a very small factor',
+  syntax: 'VLINKS key member [WITHSCORES]',
+  run(call) {
+    const { argv, reply } = call;
+    const withScores = argv.length === 4;
+    if (argv.length > 4 || (withScores && wordAt(argv, 3) !== 'WITHSCORES')) wrongArity(call);
+    const set = setOf(call);
+    const vector = set?.vectorOf(argv[2]);
+    if (set === undefined || vector === undefined) return reply.null();
+    const most = set.header.links;
+    const query = { vector, count: most + 1, radius: Number.POSITIVE_INFINITY };
+    replyWithSearch(call, set, query, function* (hits) {
+      const others = hits.filter(({ name }) => name !== argv[2]).slice(0, most);
+      const pace = new Pace();
+      reply.array(1);
+      if (withScores) reply.map(others.length);
+      else reply.array(others.length);
+      for (const { name, distance } of others) {
+        reply.bulk(name);
+        if (withScores) writeDouble(reply, Math.fround(scoreOf(distance)));
+        if (pace.isDueAfter(name.length)) yield;
+      }
+    });
+  },
+};
+
+export const similarityCommands = [similar, links];

@@ -1,0 +1,33 @@
+// The vector sets of Redis 8.8. README.md describes how they are stored and searched.
+
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import type { DataType } from '../../services/data-types/index.js';
+import { addCommand } from './commands/add.js';
+import { infoCommands } from './commands/info.js';
+import { listCommands } from './commands/lists.js';
+import { memberCommands } from './commands/members.js';
+import { similarityCommands } from './commands/similar.js';
+import { VECTOR_SET } from './layout.js';
+import { editSet } from './transfer/changes.js';
+import { codec } from './transfer/codec.js';
+import { probe } from './transfer/probe.js';
+
+export const vectorSet: DataType = {
+  kind: {
+    number: VECTOR_SET,
+    name: 'vectorset',
+    form: 'elements',
+    clusterLevel: ClusterLevel.VectorSets,
+    folderFormat: 9,
+  },
+  noun: 'a vector set',
+  heading: 'Vector sets',
+  commands: [addCommand, ...similarityCommands, ...memberCommands, ...listCommands, ...infoCommands],
+  group: 'vectorset',
+  module: { name: 'vectorset', version: 1 },
+  feature: 'vectorset',
+  needsMajority: true,
+  codec,
+  changes: { edit: editSet },
+  probe,
+};

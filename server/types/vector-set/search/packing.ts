@@ -1,0 +1,22 @@
+// Describes stored vectors to `services/nearest`, whose inner product is then their distance.
+
+import type { PackedVector } from '../../../services/nearest/index.js';
+import type { Header, StoredVector } from '../layout.js';
+import { restore } from '../quantization.js';
+
+export function packed({ bytes, range }: StoredVector, { quantization, dimensions }: Header): PackedVector {
+  if (quantization === 'bin') return { type: 'bits', data: bytes, scale: 1 / Math.sqrt(dimensions) };
+  if (quantization === 'f32') return { type: 'f32', data: bytes, scale: 1 };
+  return { type: 'i8', data: bytes, scale: range / 127 };
+}
+
+/** Returns the components that `packed` stands for. */
+export function unpacked(vector: StoredVector, header: Header): Float32Array {
+  const values = restore({ ...vector, norm: 1 }, header);
+  return header.quantization === 'bin' ? values.map((sign) => sign / Math.sqrt(values.length)) : values;
+}
+
+/** How far Redis's rounded distance may lie from the true one. Only floats are rounded at each sum. */
+export function slackOf({ quantization, dimensions }: Header): number {
+  return (16 + (quantization === 'f32' ? dimensions : 0)) * 2 ** -23;
+}

@@ -1,0 +1,146 @@
+import type { LargeElements } from '../../../../storage/values/index.js';
+import { Nearest } from '../../../services/nearest/index.js';
+import { type Distance, distanceFrom } from '../distance.js';
+import type { Filter } from '../filter/index.js';
+import { ATTRIBUTES, decodeVector, endOf, type StoredVector, VECTOR, VECTORS_END } from '../layout.js';
+import { Pace, type Sliced } from '../pace.js';
+import type { VectorSet } from '../vector-set.js';
+import { Best, type Hit } from './best.js';
+import { slackOf, unpacked } from './packing.js';
+import { type SetTable, TableUse } from './set-table.js';
+
+export interface Query {
+  readonly vector: StoredVector;
+  readonly count: number;
+  /** The greatest distance of a hit. */
+  readonly radius: number;
+  readonly filter?: Filter | undefined;
+  /** Without it the search is exact. */
+  readonly effort?: number | undefined;
+}
+
+/** A set of up to this many members gets no table. */
+const FEW_MEMBERS = 128;
+/** Looking members up one by one costs more than a walk, once they are this share of all. */
+const LOOKUP_SHARE = 1 / 8;
+/** The pages of so many members are read together. */
+const BATCH = { least: 16, most: 128 };
+
+/** One search of one version of a set. Codes only propose members: each hit is measured in that version. */
+export class Search {
+  private readonly distanceTo: Distance;
+  private readonly pace = new Pace();
+  private best: Best;
+  /** The members that the filter has rejected. */
+  private rejected = 0;
+
+  constructor(
+    private readonly set: VectorSet,
+    private readonly query: Query,
+    private readonly findTable: () => SetTable,
+  ) {
+    this.distanceTo = distanceFrom(query.vector, set.header);
+    this.best = new Best(query.count, query.radius);
+  }
+
+  *run(): Sliced<Hit[]> {
+    const { count, radius, filter } = this.query;
+    if (!(yield* this.byTable())) {
+      this.best = new Best(count, radius);
+      yield* filter === undefined ? this.byVectors() : this.byAttributes(filter);
+    }
+    return yield* this.best.take();
+  }
+
+  private *byVectors(): Sliced {
+    for (const { name, payload } of this.set.elements.ascending(VECTOR, VECTORS_END)) {
+      this.best.offer(name.slice(1), this.distanceTo(decodeVector(payload)));
+      if (this.pace.isDueAfter(payload.length)) yield;
+    }
+  }
+
+  private *byAttributes(filter: Filter): Sliced {
+    const matches: string[] = [];
+    for (const { name, payload } of this.set.elements.ascending(ATTRIBUTES, endOf(ATTRIBUTES))) {
+      if (filter.matches(payload)) matches.push(name.slice(1));
+      if (this.pace.isDueAfter(filter.workOf(payload))) yield;
+      if (matches.length === BATCH.most) yield* this.measure(matches.splice(0));
+    }
+    yield* this.measure(matches);
+  }
+
+  /** Returns false if a walk is the better way, which a narrow filter may show only after a while. */
+  private *byTable(): Sliced<boolean> {
+    const { set, query, best } = this;
+    const { size, header } = set;
+    const { version } = set.elements;
+    if (version === undefined || size <= FEW_MEMBERS) return false;
+    const mostLookups = size * LOOKUP_SHARE;
+    if (query.count > mostLookups || (query.filter && set.attributeCount < mostLookups)) return false;
+    const vector = unpacked(query.vector, header);
+    // To such a vector all members are equally near.
+    if (!vector.every(Number.isFinite) || !vector.some((value) => value !== 0)) return false;
+    const { nearest, use } = this.begin(vector, version);
+    const judged = new Set<string>();
+    while (!nearest.isDone) {
+      if (this.rejected > mostLookups) return false;
+      const wanted = Math.min(BATCH.most, Math.max(BATCH.least, best.missing, this.rejected));
+      // Distances of bytes are cut off at 2, so their bounds may lie beyond it.
+      const reach = best.reach < 2 ? best.reach + slackOf(header) : Number.POSITIVE_INFINITY;
+      yield* this.judge(yield* nearest.next(wanted, reach), judged);
+    }
+    const unsure = use.unsureLabels();
+    for (let at = 0; at < unsure.length; at += BATCH.most)
+      yield* this.judge(unsure.slice(at, at + BATCH.most), judged);
+    return true;
+  }
+
+  private begin(vector: Float32Array, version: LargeElements): { nearest: Nearest; use: TableUse } {
+    const { count, effort } = this.query;
+    const table = this.findTable();
+    const use = new TableUse(table, version);
+    // The caller of `run` decides what a pause is, and ignores what a task yields.
+    const nearest = new Nearest(table.codes, {
+      vector,
+      metric: 'IP',
+      wanted: count,
+      effort,
+      *pause() {
+        yield () => {};
+      },
+      *rest(measure) {
+        for (const _ of use.update(measure)) yield () => {};
+      },
+    });
+    return { nearest, use };
+  }
+
+  /** Offers the labelled members that are not `judged` yet, if they pass the filter. */
+  private *judge(labels: readonly string[], judged: Set<string>): Sliced {
+    const { set } = this;
+    const { filter } = this.query;
+    const names = labels
+      .filter((label) => !judged.has(label) && judged.add(label))
+      .map((label) => label.slice(1));
+    if (filter === undefined) return yield* this.measure(names);
+    set.elements.version?.fetch(names.map((name) => ATTRIBUTES + name));
+    const matches: string[] = [];
+    for (const name of names) {
+      const attributes = set.attributesOf(name) ?? '';
+      if (filter.matches(attributes)) matches.push(name);
+      else this.rejected++;
+      if (this.pace.isDueAfter(filter.workOf(attributes))) yield;
+    }
+    yield* this.measure(matches);
+  }
+
+  private *measure(names: readonly string[]): Sliced {
+    const { set } = this;
+    set.elements.version?.fetch(names.map((name) => VECTOR + name));
+    for (const name of names) {
+      const vector = set.vectorOf(name);
+      if (vector !== undefined) this.best.offer(name, this.distanceTo(vector));
+      if (this.pace.isDueAfter(vector?.bytes.length ?? 0)) yield;
+    }
+  }
+}
