@@ -20,7 +20,7 @@ const WORTH_COPYING = 1 / 8;
 
 /**
  * For a reply that is sent in slices: the iterator that writes the rest of it, the records that it reads, and
- * its approximate length. The session runs the iterator.
+ * its approximate length. The session runs the iterator, or `RemoteCommands` for another node.
  */
 export interface RestOfReply {
   readonly slices: Iterator<void>;
@@ -95,13 +95,18 @@ function replyWhole(
   }
 }
 
+/** Such a read is answered in one message. Only a short reply may wait in memory while its work pauses. */
+function isForwardedPlainRead({ call }: Replying): boolean {
+  return call?.incoming !== undefined && call.incoming.step === undefined && !call.isWrite && !call.serial;
+}
+
 export function replyLater(
   command: Replying,
   bytes: number,
   slices: Iterator<void>,
   release?: () => void,
 ): boolean {
-  if (!command.call?.maySlice) return false;
+  if (!command.call?.maySlice && !(bytes === 0 && isForwardedPlainRead(command))) return false;
   const all = Array.from({ length: command.keys.count }, (_, i) => command.record(i));
   command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes, release };
   return true;

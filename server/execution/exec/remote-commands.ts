@@ -8,6 +8,7 @@ import { decodeRequest, encodeOutcome, encodeReply, type RemoteRequest } from '.
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { erases } from './flush.js';
+import type { RestOfReply } from './long-reply.js';
 import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
@@ -64,6 +65,33 @@ export class RemoteCommands implements CallOwner {
   }
 
   finished(call: CommandCall): void {
+    if (call.command.restOfReply === null) this.answer(call);
+    else this.answerAfterSlices(call, call.command.restOfReply);
+  }
+
+  /** Lets other requests run between the slices of a read that takes long. */
+  private answerAfterSlices(call: CommandCall, { slices, records, release }: RestOfReply): void {
+    const { server, node, coordinator, work } = this.executor;
+    const { reply, row } = call.command;
+    const releases = [...records.map((record) => coordinator.hold(record)), release];
+    const next = (): void => {
+      try {
+        // Progress keeps the sender waiting beyond `request-timeout`.
+        node.progress.made();
+        if (!slices.next().done) return work.soon(next);
+      } catch (error) {
+        server.failed(row.name, error as Error);
+        reply.take();
+        reply.error(`ERR ${row.name} failed: ${(error as Error).message}`);
+      }
+      for (const one of releases) one?.();
+      call.command.restOfReply = null;
+      this.answer(call);
+    };
+    work.soon(next);
+  }
+
+  private answer(call: CommandCall): void {
     call.incoming!.reply(withUses(encodeReply(call.command.reply.take()), call.uses));
     if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;
     call.letGo();
