@@ -338,13 +338,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /\r\n0\r\n\*2\r\n/,
   },
   {
-    what: 'SWAPDB inside MULTI holds for what follows the transaction',
-    reason: 'the keys of a transaction are fetched before it runs',
-    script: 'SET k 1\nMULTI\nSWAPDB 0 1\nGET k\nEXEC',
-    redis: /\$-1/,
-    ringkv: /\$1\r\n1/,
-  },
-  {
     what: 'HELLO inside MULTI holds for what follows the transaction',
     reason: 'the replies of a transaction have one protocol',
     script: 'MULTI\nHELLO 3\nGET k\nEXEC',

@@ -296,6 +296,10 @@ export const genericCases: Cases = {
     SWAPDB 0 0
     SWAPDB 1 0
     GET a
+    MULTI
+    SWAPDB 0 1
+    GET a
+    EXEC
     SWAPDB 0 16
     SWAPDB -1 0
     SWAPDB x 0
