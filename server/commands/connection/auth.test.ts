@@ -4,13 +4,14 @@ import { TestDesk } from '../server-bench.test-support.js';
 import { connectionCommands } from './connection.js';
 
 const WRONG = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
-const MODULES = Object.entries({ ReJSON: 20803, search: 21005, bf: 20802 }).map(
+const VERSIONS = { ReJSON: 20803, search: 21005, bf: 20802, timeseries: 80800, vectorset: 1 };
+const MODULES = Object.entries(VERSIONS).map(
   ([name, version]) =>
     `%4\r\n$4\r\nname\r\n$${name.length}\r\n${name}\r\n$3\r\nver\r\n:${version}\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n`,
 );
 const GREETING =
   '%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n' +
-  '$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*3\r\n' +
+  '$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*5\r\n' +
   MODULES.join('');
 
 /** One client of a server with or without a password. */
