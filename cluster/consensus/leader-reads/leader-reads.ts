@@ -37,6 +37,8 @@ interface LeaderRead {
   readonly isMiss?: ((result: string) => boolean) | undefined;
   /** Returns false once the client has left. */
   isWanted(): boolean;
+  /** Whether the client has closed its sending side. After `request-timeout` the leader is told so. */
+  hasLeft?(): boolean;
   done(failure: string | null, result: string | string[]): void;
 }
 
@@ -108,9 +110,12 @@ export class LeaderReads implements NodePart {
     this.send(asking, member, question, (answer) => this.take(asking, member, answer));
   }
 
-  private send({ read, miss }: Asking, member: PeerId, text: string, take: (answer: string) => void): void {
-    const { node } = this.world;
-    const question = (miss === undefined ? Asked.Directly : Asked.AsFormerLeader) + text;
+  private send(asking: Asking, member: PeerId, text: string, take: (answer: string) => void): void {
+    const { node, clock, requestTimeout } = this.world;
+    const { read, miss, sinceMs } = asking;
+    const mayBeUnwanted = read.hasLeft?.() === true && clock.elapsed() - sinceMs > requestTimeout();
+    const directly = mayBeUnwanted ? Asked.Directly.toUpperCase() : Asked.Directly;
+    const question = (miss === undefined ? directly : Asked.AsFormerLeader) + text;
     if (member === NOBODY) take(Told.NotBegun);
     else if (member === node.topology.self) this.jobs.answer(question, take);
     else

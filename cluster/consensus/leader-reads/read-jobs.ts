@@ -13,6 +13,8 @@ export const LEADER_READ_QUERY = 33;
  * The first character of a question. The read's name, a space and the request follow. `AsFormerLeader` runs
  * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`. The question for
  * a further piece has an empty request. The name of a read of some slots begins with them and an `@`.
+ *
+ * A capital letter adds that the client may be gone. 0.34.0 and earlier take it for `ThroughPeer`.
  */
 export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as const;
 /**
@@ -37,6 +39,8 @@ export interface ReadJob {
   readonly slots: SlotRanges | undefined;
   /** True once no node waits for the result. */
   readonly isAbandoned: boolean;
+  /** True once the client has long closed its sending side. It may be gone, or still wait for the reply. */
+  readonly mayBeUnwanted: boolean;
   /** Calls `freed` once this node holds no more than a piece of the result. */
   done(result: TextParts, freed?: () => void): void;
   /**
@@ -51,6 +55,7 @@ export interface ReadJob {
 interface Job extends ReadJob {
   name: string;
   isAbandoned: boolean;
+  mayBeUnwanted: boolean;
   /** The answer that the sender would get at present. */
   state: string;
   /** The unsent parts of a long result. */
@@ -97,6 +102,7 @@ export class ReadJobs {
     const request = question.slice(name.length + 2);
     if (known === undefined && request === '') return reply(Told.Lost);
     const job = known ?? this.add(name, request, slots);
+    job.mayBeUnwanted ||= hasCapital(question);
     job.reply?.(Told.NotBegun);
     job.reply = reply;
     job.askedMs = this.world.clock.elapsed();
@@ -124,10 +130,9 @@ export class ReadJobs {
   /** Sends the question on to the leader, which its sender may be unable to reach. */
   private passOn(leader: PeerId, question: string, reply: (answer: string) => void): void {
     const { node } = this.world;
-    if (question[0] !== Asked.Directly || leader === NOBODY) return reply(Told.NotBegun);
-    node.query(leader, LEADER_READ_QUERY, Asked.ThroughPeer + question.slice(1), (answer) =>
-      reply(answer ?? Told.Lost),
-    );
+    if (question[0].toLowerCase() !== Asked.Directly || leader === NOBODY) return reply(Told.NotBegun);
+    const way = hasCapital(question) ? Asked.ThroughPeer.toUpperCase() : Asked.ThroughPeer;
+    node.query(leader, LEADER_READ_QUERY, way + question.slice(1), (answer) => reply(answer ?? Told.Lost));
   }
 
   private add(name: string, request: string, slots: SlotRanges | undefined): Job {
@@ -136,6 +141,7 @@ export class ReadJobs {
       request,
       slots,
       isAbandoned: false,
+      mayBeUnwanted: false,
       state: Told.NotBegun,
       rest: [],
       askedMs: 0,
@@ -250,6 +256,10 @@ export class ReadJobs {
     this.waiting.delete(job);
     job.freed?.();
   }
+}
+
+function hasCapital(question: string): boolean {
+  return question[0] <= 'Z';
 }
 
 function slotsIn(name: string): SlotRanges | undefined {

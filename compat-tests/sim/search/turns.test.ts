@@ -46,6 +46,27 @@ it('a quick search passes any number of slow ones, which all get their whole res
   expect(load).toMatchObject({ running: 0, most: READS_AT_ONCE });
 });
 
+it.each(['first', 'second'] as const)(
+  'searches whose clients have closed their side give way, but only to searches that wait: the %s node',
+  (which) => {
+    const { scene, load } = withSlowReads();
+    const { clients, settings } = scene[which].instance!.server!.frontend.server;
+    const leaving = Array.from({ length: 4 }, () => scene.send(scene[which], COUNT));
+    scene.world.runFor(100);
+    for (const client of clients.values()) client.hasLeft = true;
+    scene.world.runFor(settings.values.requestTimeout + 1000);
+    expect(load.running).toBe(4);
+    const waiting = scene.send(scene.third, COUNT);
+    scene.world.runFor(100);
+    expect(load.running).toBe(4);
+    load.isOver = true;
+    expect([waiting, ...leaving].map((reply) => reply().slice(0, 26)).sort()).toEqual([
+      'ERR the search was dropped',
+      ...Array(4).fill('[1]'),
+    ]);
+  },
+);
+
 it.each([COUNT, AGGREGATE])('TIMEOUT ends %s while it runs', (command) => {
   const { scene, load } = withSlowReads();
   expect([scene.ask(scene.second, `${command} timeout 50`), load.running]).toEqual([TIMED_OUT, 0]);

@@ -28,6 +28,9 @@ const MOST_RETRIES = 3;
 /** No timer takes a longer time, so a longer TIMEOUT means no limit. */
 const MOST_TIMEOUT_MS = 2 ** 31 - 1;
 const TIMED_OUT = statusReply('Timeout limit was reached');
+const DROPPED = statusReply(
+  'ERR the search was dropped, because its client has closed the connection and others wait',
+);
 
 /** The request for a reading of the leader's clock. No command has this name. */
 const MARK_REQUEST = 'clock mark';
@@ -108,6 +111,8 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: Told)
       isMiss: noCursor === undefined ? undefined : (reply) => reply.startsWith(`-${noCursor}`),
       // A client that has only closed its sending side still reads its replies.
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
+      // An error would change what the rest of a script does.
+      hasLeft: () => client.hasLeft && !isInner,
       done: (failure, reply) => {
         if (failure !== null) told(statusReply(failure));
         else if (typeof reply === 'string' && reply.startsWith('-TRYAGAIN') && retries-- > 0) ask(size, told);
@@ -157,7 +162,8 @@ class RunningRead implements IndexRead {
   private turn: ReadTurn | undefined;
   private timeoutMs: number | undefined;
   private cancelTimer: (() => void) | undefined;
-  private isLate = false;
+  /** The reply of a read that must end early. */
+  private cutShort: string | undefined;
 
   constructor(
     readonly server: ServerContext,
@@ -173,7 +179,7 @@ class RunningRead implements IndexRead {
   readonly resume = (): void => this.guard(() => this.advance());
 
   readonly isAbandoned = (): boolean =>
-    this.job.isAbandoned || this.isLate || this.turn?.mustGiveWay() === true;
+    this.job.isAbandoned || this.earlyReply() !== undefined || this.turn?.mustGiveWay() === true;
 
   readonly done = (): void => {
     const most = Math.min(this.mostBytes, MOST_REPLY_BYTES);
@@ -184,7 +190,7 @@ class RunningRead implements IndexRead {
   };
 
   readonly fail = (error: Error): void => {
-    if (error instanceof CommandError && this.isLate) return this.end(TIMED_OUT);
+    if (error instanceof CommandError && this.cutShort !== undefined) return this.end(this.cutShort);
     if (error instanceof CommandError && this.turn?.state === 'givingWay') return this.turn.gaveWay();
     if (error instanceof Refusal && this.size !== 'large') return this.end(OUTGROWN);
     if (error instanceof CommandError) return this.end(statusReply(error.message));
@@ -200,9 +206,16 @@ class RunningRead implements IndexRead {
       this.done();
     });
 
+  /** Clients that time out and ask again would otherwise fill all places with searches that nobody reads. */
+  private earlyReply(): string | undefined {
+    if (this.job.mayBeUnwanted && this.turn?.holdsUpOthers) this.cutShort ??= DROPPED;
+    return this.cutShort;
+  }
+
   /** Begins the read, or its next wait. After each wait, the name may stand for another index. */
   private advance(): void {
-    if (this.job.isAbandoned || this.isLate) return this.end(TIMED_OUT);
+    const early = this.job.isAbandoned ? TIMED_OUT : this.earlyReply();
+    if (early !== undefined) return this.end(early);
     const { search } = this.server;
     const spec = this.row.spec as ReadingSpec;
     const listed = search.catalog.find(this.argv[spec.indexAt ?? 1]);
@@ -226,7 +239,7 @@ class RunningRead implements IndexRead {
     this.timeoutMs = mayHaveOne ? timeoutOf(this.index.definition, this.argv) : 0;
     if (this.timeoutMs === 0 || this.timeoutMs > MOST_TIMEOUT_MS) return;
     this.cancelTimer = this.server.search.setTimer(this.timeoutMs, () => {
-      this.isLate = true;
+      this.cutShort = TIMED_OUT;
       if (this.turn?.state !== 'waiting') return;
       this.leave();
       this.end(TIMED_OUT);

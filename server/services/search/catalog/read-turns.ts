@@ -58,6 +58,8 @@ export class ReadTurn {
   /** True once the read has a place that it may keep. */
   private hasPlace = false;
   private pauses = 0;
+  /** For each line that the read has joined, whether others wait in it. */
+  private readonly queues: (() => boolean)[] = [];
   private readonly releases: (() => void)[] = [];
 
   constructor(
@@ -70,6 +72,11 @@ export class ReadTurn {
     if (isLarge) return this.waitIn(large, null, this.takePlace);
     this.waitIn(byIndex, indexId, () => this.waitIn(small, null, this.takePlace));
     if (!this.hasPlace) trials.join(this.start);
+  }
+
+  /** Whether other reads wait for the place that this one has. */
+  get holdsUpOthers(): boolean {
+    return this.hasPlace && this.queues.some((hasWaiting) => hasWaiting());
   }
 
   /** Counts a pause. If this returns true, the read must stop and then call `gaveWay`. */
@@ -99,6 +106,7 @@ export class ReadTurn {
       next();
     };
     this.releases.push(() => lines.withdraw(key, work));
+    this.queues.push(() => lines.hasWaiting(key));
     lines.join(key, work);
   }
 
