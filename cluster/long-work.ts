@@ -75,6 +75,30 @@ export function runTask(task: Task<void>): void {
   resume(undefined);
 }
 
+/** Starts a task at once, beside the caller. The returned one waits for its result, or throws its error. */
+export function startTask<Result>(task: Task<Result>): Task<Result> {
+  let outcome: { result: Result } | { error: unknown } | undefined;
+  let ended = (): void => {};
+  function* run(): Task<void> {
+    try {
+      outcome = { result: yield* task };
+    } catch (error) {
+      outcome = { error };
+    }
+    ended();
+  }
+  function* join(): Task<Result> {
+    if (outcome === undefined)
+      yield* wait((resume) => {
+        ended = resume;
+      });
+    if ('error' in outcome!) throw outcome.error;
+    return outcome!.result;
+  }
+  runTask(run());
+  return join();
+}
+
 /** Work in memory, which yields wherever it can pause. */
 export type Steps<Result> = Generator<void, Result, void>;
 

@@ -299,7 +299,15 @@ export class Frontend {
     cluster.snapshots.facts.push(searchIndexes);
     return new ClusterSearch({
       fact: searchIndexes,
-      indexes: new SearchIndexes({ store, clock, log, work: new LongWork(clock), memoryBytes }),
+      indexes: new SearchIndexes({
+        store,
+        clock,
+        log,
+        work: new LongWork(clock),
+        memoryBytes,
+        vectorMemory: this.vectorMemory,
+        isAllExact: () => settings.values.searchExactVectors,
+      }),
       leader: leaderReads,
       hlc: cluster.node.hlc,
       ledger,

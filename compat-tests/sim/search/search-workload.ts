@@ -5,7 +5,8 @@ import { excuse, type Request, SearchClient } from './search-client.js';
 
 export const SEARCHED_PREFIX = 'doc:';
 const GROUPS = 3;
-const SCHEMA = `PREFIX 1 ${SEARCHED_PREFIX} SCHEMA color TAG n NUMERIC words TEXT`.split(' ');
+const VECTOR = 'v VECTOR HNSW 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2';
+const SCHEMA = `PREFIX 1 ${SEARCHED_PREFIX} SCHEMA color TAG n NUMERIC words TEXT ${VECTOR}`.split(' ');
 /**
  * One step makes the next of a group's three documents red, another one blue, and deletes the third. A fourth
  * document stays red.
@@ -13,13 +14,15 @@ const SCHEMA = `PREFIX 1 ${SEARCHED_PREFIX} SCHEMA color TAG n NUMERIC words TEX
 const ROTATE = `
   local n = redis.call('incr', KEYS[1])
   local function doc(i) return KEYS[1] .. ':' .. (n + i) % 3 end
-  redis.call('hset', doc(0), 'color', 'red', 'n', n, 'words', 'burning coals')
-  redis.call('hset', doc(1), 'color', 'blue', 'n', -n, 'words', 'cold coals')
-  redis.call('hset', KEYS[1] .. ':steady', 'color', 'red', 'n', n, 'words', 'coal burned ' .. n)
+  redis.call('hset', doc(0), 'color', 'red', 'n', n, 'words', 'burning coals', 'v', 'ab')
+  redis.call('hset', doc(1), 'color', 'blue', 'n', -n, 'words', 'cold coals', 'v', 'zz')
+  redis.call('hset', KEYS[1] .. ':steady', 'color', 'red', 'n', n, 'words', 'coal burned ' .. n, 'v', 'a' .. n % 10)
   redis.call('del', doc(2))
   return n`;
 /** Each of these matches exactly the red documents. */
 const QUERIES = ['@color:{red}', '@n:[1 +inf]', 'burns', 'coal -cold', '-@color:{blue}'];
+const VECTOR_QUERIES = ['@v:[VECTOR_RANGE 2500 $v]', '(-@color:{blue})=>[KNN 9 @v $v]'];
+const VECTOR_OPTIONS = 'PARAMS 2 v a0 DIALECT 2'.split(' ');
 const SEARCH_SCRIPT = 'return redis.call(unpack(ARGV))';
 
 export interface SearchPlan {
@@ -102,7 +105,10 @@ export class SearchWorkload {
     // A run that judges service takes every error for a failure.
     const isGone = !service.isOn && dropped.length > 0 && random.chance(0.1);
     const name = isGone ? dropped.at(-1)! : service.isOn ? living[0] : random.pick(living);
-    const command = ['FT.SEARCH', name, random.pick(QUERIES), 'RETURN', '1', 'n', 'LIMIT', '0', '99'];
+    const query = random.chance(0.3)
+      ? [random.pick(VECTOR_QUERIES), ...VECTOR_OPTIONS]
+      : [random.pick(QUERIES)];
+    const command = ['FT.SEARCH', name, ...query, 'RETURN', '1', 'n', 'LIMIT', '0', '99'];
     const inMulti = [['MULTI'], command, ['EXEC']];
     const commands = random.pick([
       [command],

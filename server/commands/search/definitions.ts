@@ -2,13 +2,20 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec, ServerContext } from '../../services/call/index.js';
 import type { Catalog } from '../../services/search/catalog/index.js';
-import { parseAlter, parseCreate, SKIP_SCAN, unlessRefused } from '../../services/search/query/index.js';
+import {
+  parseAlter,
+  parseCreate,
+  SKIP_SCAN,
+  unlessRefused,
+  withApproximation,
+} from '../../services/search/query/index.js';
 import { askLeaderForMark } from './index-read.js';
 import { checkRights, replyInOrder, SEARCH_ROW, statusReply, UNKNOWN_INDEX } from './search-row.js';
 
 const EXISTS = 'Index already exists';
 const NO_ALIAS = 'Alias does not exist';
 const ALIAS_EXISTS = 'Alias already exists';
+const COPY_NOTE = 'It restores copies: an `HNSW` field is approximate only if it is spelled `hnsw`';
 
 export const CHANGE_ROW = {
   ...SEARCH_ROW,
@@ -75,6 +82,11 @@ export function skipsScan(argv: readonly string[]): boolean {
   return unlessRefused(() => parseCreate(argv))?.flags.includes(SKIP_SCAN) === true;
 }
 
+/** An older member would forget that a field is approximate, when it changes any index. */
+function mayApproximate(server: ServerContext): boolean {
+  return server.topology()!.clusterLevel >= ClusterLevel.ApproximateVectors;
+}
+
 const create: Change = {
   name: 'ft.create',
   arity: -5,
@@ -91,7 +103,11 @@ const create: Change = {
     if (catalog.find(argv[1]) !== undefined) throw new CommandError(EXISTS);
     if (skipsUpTo === undefined && skipsScan(argv))
       throw new Refusal('TRYAGAIN the cluster has changed during the command');
-    const index = { id: server.search.newId(), definition: { ...parseCreate(argv), skipsUpTo }, aliases: [] };
+    const given = { ...parseCreate(argv), skipsUpTo };
+    const isOn = mayApproximate(server);
+    // Backups and replicas make their copies with FT._CREATEIFNX, and a copy of an exact field stays exact.
+    const definition = isOn && call.row.spec.name !== create.name ? given : withApproximation(given, isOn);
+    const index = { id: server.search.newId(), definition, aliases: [] };
     checkRights(call, index);
     return catalog.with(index);
   },
@@ -107,7 +123,13 @@ const alter: Change = {
     const index = catalog.find(call.argv[1]);
     if (index === undefined) throw new CommandError(UNKNOWN_INDEX);
     checkRights(call, index);
-    return catalog.with({ ...index, definition: parseAlter(index.definition, call.argv) });
+    const altered = parseAlter(index.definition, call.argv);
+    const definition = withApproximation(
+      altered,
+      mayApproximate(call.server),
+      index.definition.fields.length,
+    );
+    return catalog.with({ ...index, definition });
   },
 };
 
@@ -159,7 +181,7 @@ const aliasUpdate: Change = {
 
 export const creatingCommands: readonly ServerCommandSpec[] = [
   changing(create),
-  changing(replicated(create, 'ft._createifnx'), EXISTS),
+  changing({ ...replicated(create, 'ft._createifnx'), note: COPY_NOTE }, EXISTS),
 ];
 
 export const alteringCommands: readonly ServerCommandSpec[] = [

@@ -25,7 +25,7 @@ import type { Part } from './key-commands.js';
 import { isInPieces } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
 import { POSITION_BYTES } from './room.js';
-import { definitionText, searchObjection } from './search-commands.js';
+import { asApproximate, definitionText, searchObjection } from './search-commands.js';
 import type { Argv } from './target.js';
 import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
@@ -168,7 +168,7 @@ export class Loader {
         this.loaded.libraries++;
         return this.run(['FUNCTION', 'LOAD', item.code], 'a function library');
       case 'indexes':
-        return this.indexes(item.indexes);
+        return this.indexes(item.indexes.map((index) => ({ ...index, create: asApproximate(index.create) })));
       case 'unsupported':
         this.elements = [];
         if (this.written !== undefined) return this.takeBack(item.db!, item.key!).then(() => this.item(item));

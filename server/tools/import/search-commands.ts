@@ -4,13 +4,28 @@ import { shownKey } from '../../protocol/formats/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import type { SavedIndex } from '../../services/rdb/index.js';
 import { filterOf } from '../../services/search/aggregate/index.js';
-import { parseCreate } from '../../services/search/query/index.js';
+import {
+  createArguments,
+  parseCreate,
+  unlessRefused,
+  withApproximation,
+} from '../../services/search/query/index.js';
 import { patiently } from '../operator/index.js';
 import { type Argv, type Limits, passes, type Target } from './target.js';
 
 /** Redis 8 logs and replicates search commands under internal names, such as `_FT._CREATEIFNX`. */
 export function withPublicName(argv: Argv): Argv {
-  return argv[0][0] === '_' && /^_ft\./i.test(argv[0]) ? argv.with(0, argv[0].slice(1)) : argv;
+  if (argv[0][0] !== '_' || !/^_ft\./i.test(argv[0])) return argv;
+  const named = argv.with(0, argv[0].slice(1));
+  return /create/i.test(argv[0]) ? asApproximate(named) : named;
+}
+
+/** Returns the command that copies an index of Redis, whose HNSW fields are approximate. */
+export function asApproximate(create: Argv): Argv {
+  const definition = unlessRefused(() => parseCreate(create));
+  if (!definition?.fields.some((field) => field.type === 'VECTOR' && field.algorithm === 'HNSW'))
+    return create;
+  return createArguments(withApproximation(definition, true)).with(0, create[0]);
 }
 
 /** Returns why the target would refuse this search command, as far as the command itself shows. */

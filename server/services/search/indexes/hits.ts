@@ -18,6 +18,7 @@ import { KeptHits, type Needed } from './kept-hits.js';
 import { Planner } from './planner.js';
 import { READING, type Reading, type Visit } from './reading.js';
 import type { Found } from './search-index.js';
+import type { VectorTables } from './vector-tables.js';
 import { Walk } from './walk.js';
 
 /** A page of all documents by key is worth waiting for the cache only beyond this share of them. */
@@ -40,6 +41,7 @@ export class Hits {
   constructor(
     private readonly reading: Reading,
     private readonly cache: IndexCache,
+    private readonly vectors: VectorTables,
     private readonly selection: Selection,
   ) {
     this.walk = new Walk(reading, this.check);
@@ -118,7 +120,7 @@ export class Hits {
       const { knn } = selection.query;
       return hit !== undefined && !(knn && hit.distances.get(knn.alias)! > (reach?.() ?? Infinity));
     };
-    const planner = new Planner(reading, this.cache.vectors);
+    const planner = new Planner(reading, this.vectors);
     this.candidates = planner.plan(selection, () => reach?.() ?? Number.POSITIVE_INFINITY);
     yield* this.walk.begin(this.candidates && planner.spans);
   }

@@ -15,6 +15,7 @@ import {
   STRING,
   type Version,
 } from '../../../../storage/values/index.js';
+import { VectorMemory } from '../../nearest/index.js';
 import { Aggregation } from '../aggregate/aggregation.js';
 import { AggregateRequest } from '../aggregate/request.js';
 import { plainHits } from '../query/hits.js';
@@ -32,7 +33,11 @@ export function blobOf(numbers: readonly number[]): string {
 export class IndexBench extends StoreBench {
   readonly warnings: string[] = [];
   readonly indexes: SearchIndexes;
+  readonly vectorMemory: VectorMemory;
   searchCacheBytes = 1 << 24;
+  /** The memory of codes, beside half of the cache. */
+  vectorBytes = 0;
+  isAllExact = false;
   mostSearchBytes = 1 << 26;
   hlc = 10;
   skipsUpTo: number | undefined;
@@ -77,12 +82,16 @@ export class IndexBench extends StoreBench {
     store.derived.restore(false);
     this.upkeep = new DerivedUpkeep(store, () => undefined);
     const memoryBytes = (): number => this.searchCacheBytes;
+    const limits = () => ({ own: this.vectorBytes, borrowed: this.searchCacheBytes / 2 });
+    this.vectorMemory = new VectorMemory(limits, clock);
     this.indexes = new SearchIndexes({
       store,
       clock,
       log: logTo(this.warnings),
       work: new LongWork(clock),
       memoryBytes,
+      vectorMemory: this.vectorMemory,
+      isAllExact: () => this.isAllExact,
     });
   }
 

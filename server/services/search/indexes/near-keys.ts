@@ -1,134 +1,116 @@
 import type { Task } from '../../../../cluster/long-work.js';
+import { effortOf, Nearest } from '../../nearest/index.js';
 import type { VectorTarget } from '../query/index.js';
 import { Ahead, type Candidates, Listed } from './candidates.js';
-import { Cursor, READING, type Reading } from './reading.js';
-import { spanOf } from './row-names.js';
-import { parseSketches, Ruler } from './sketch.js';
-import type { VectorTable } from './vector-cache.js';
+import { READING, type Reading } from './reading.js';
+import type { VectorTable } from './vector-tables.js';
 
-/** One slice measures about so many elements of cached vectors, which takes a few milliseconds. */
-const SLICE_ELEMENTS = 1 << 20;
-/** Visiting a key costs as much as measuring so many elements. */
-const KEY_ELEMENTS = 100;
-const READ_BYTES = 512 * 1024;
-/** The first documents that are checked set the reach, so they are few. */
-const FIRST_CHECKED = 16;
-/** Checking a document costs about as much as measuring so many sketches. */
-const SKETCHES_PER_DOCUMENT = 50;
+/** Each document may shrink the reach, so after the first ones they are checked in batches of few. */
+const LEAST_BATCH = 12;
+/** A VECTOR_RANGE is expected to have so many hits. More take further scans. */
+const RANGE_HITS = 128;
+/** Redis's default, and the size of a graph's candidate list that it counts as. */
+const USUAL_EPSILON = { value: 0.01, ef: 100 };
+/** Checking a document with a vector, which is seldom cached, costs as much as reading so many rows. */
+const ROWS_PER_NEAR_KEY = 64;
+
+/** The part of a query that looks for near vectors. Only KNN has a `count`. */
+type Target = VectorTarget & { readonly count?: number };
 
 /**
- * The keys whose vectors may be within reach of a target. The nearest come early, because the reach of KNN
+ * The keys whose vectors may be within reach of a target. The nearest come first, because the reach of KNN
  * shrinks with the hits that it finds.
  */
 export class NearKeys implements Candidates {
-  /** If this is set, no other key is wanted. */
-  only: ReadonlySet<string> | undefined;
-  private readonly ruler: Ruler;
-  private readonly cursor: Cursor;
-  private cached: Iterator<[string, Int16Array | null]> | undefined;
-  /** While `checked` is above 0, the nearest key is the last. */
-  private near: { readonly key: string; readonly least: number }[] = [];
-  private checked = 0;
-  private spare: Int16Array | undefined;
+  readonly wanted: number;
+  private readonly nearest: Nearest;
+  given = 0;
 
   constructor(
     private readonly reading: Reading,
-    private readonly table: VectorTable,
-    private readonly target: VectorTarget,
+    readonly table: VectorTable,
+    target: Target,
     private readonly reach: () => number,
+    isExact: boolean,
   ) {
-    this.ruler = new Ruler(target);
-    this.cursor = new Cursor({ ...spanOf(table.name), needsValues: true }, table.end);
-    this.cached = table.sketches.entries();
+    this.wanted = target.count ?? RANGE_HITS;
+    this.nearest = new Nearest(table.codes, {
+      vector: target.vector,
+      metric: target.field.metric === 'L2' ? 'L2' : 'IP',
+      wanted: this.wanted,
+      effort: isExact ? undefined : effortFor(target),
+      pause: () => reading.pause(),
+      rest: (measure) => table.complete(reading, measure),
+    });
   }
 
   get isDone(): boolean {
-    return this.isMeasured && this.near.length === 0;
+    return this.nearest.isDone;
   }
 
-  private get isMeasured(): boolean {
-    return this.cached === undefined && this.cursor.isDone;
+  /** From here on, no other key is wanted. */
+  restrict(keys: ReadonlySet<string>): void {
+    this.nearest.only = keys;
   }
 
   *next(count: number): Task<readonly string[]> {
-    if (this.checked === 0) {
-      yield* this.cached === undefined ? this.measureStored() : this.measureCached(this.cached);
-      if (!this.isMeasured && this.near.length < READING.nearKeys) return [];
-      this.near.sort((a, b) => b.least - a.least);
-    }
-    const reach = this.reach();
-    const nearest = this.near.splice(-Math.min(count, FIRST_CHECKED + this.checked)).reverse();
-    const keys = nearest.filter(({ least }) => !(least > reach)).map(({ key }) => key);
-    if (keys.length < nearest.length) this.near = [];
-    this.checked = this.near.length === 0 ? 0 : this.checked + keys.length;
-    return keys;
-  }
-
-  private *measureCached(cached: Iterator<[string, Int16Array | null]>): Task<void> {
-    const reach = this.reach();
-    for (let elements = 0; elements < SLICE_ELEMENTS && this.near.length < READING.nearKeys; ) {
-      const { done, value } = cached.next();
-      if (done) {
-        this.cached = undefined;
-        break;
-      }
-      const [key, sketches] = value;
-      elements += KEY_ELEMENTS + (sketches?.length ?? 0);
-      if (sketches !== null) this.measure(key, sketches, reach);
-    }
-    yield* this.reading.pause();
-  }
-
-  private *measureStored(): Task<void> {
-    const { cursor } = this;
-    const from = cursor.at;
-    const rowBytes = 2 * this.target.vector.length + KEY_ELEMENTS;
-    const rows = yield* this.reading.rows(cursor, Math.ceil(READ_BYTES / rowBytes), rowBytes);
-    this.table.extend(from, cursor.at, rows);
-    const reach = this.reach();
-    for (const { key, value } of rows) {
-      this.spare = parseSketches(value, this.spare);
-      this.measure(key, this.spare, reach);
-    }
-  }
-
-  private measure(key: string, sketches: Int16Array, reach: number): void {
-    if (this.only?.has(key) === false) return;
-    const least = this.ruler.leastDistance(sketches);
-    if (!(least > reach)) this.near.push({ key, least });
+    const { nearest, given } = this;
+    const { bytes } = nearest;
+    const batch = Math.max(LEAST_BATCH, this.wanted - given, given >> 1);
+    const keys = yield* nearest.next(Math.min(count, batch), this.reach());
+    this.reading.bytes += nearest.bytes - bytes;
+    this.given += keys.length;
+    return keys.filter((key) => nearest.only?.has(key) !== false);
   }
 }
 
+/** Returns undefined for an exact search. */
+function effortFor({ field, hints, count }: Target): number | undefined {
+  if (!field.isApproximate) return undefined;
+  const { EF_RUNTIME = 0, EPSILON = 0 } = { ...field.hints, ...hints };
+  const effort =
+    count === undefined
+      ? effortOf(USUAL_EPSILON.ef * Math.max(0, EPSILON / USUAL_EPSILON.value - 1), 0)
+      : effortOf(EF_RUNTIME, count);
+  return Number.isFinite(effort) ? effort : undefined;
+}
+
 /**
- * The candidates of KNN with a filter. Few documents that pass the filter are simply checked. More of them
- * restrict the sketches. If very many pass, so will some of the nearest.
+ * The candidates of KNN with a filter. If many documents pass the filter, so do some of the nearest. If few
+ * pass, their rows are soon read, and restrict the scan. Both ways take turns until one of them ends.
  */
 export class FilteredNearKeys implements Candidates {
+  private readonly passing: Ahead;
   private chosen: Candidates | undefined;
 
   constructor(
-    private readonly reading: Reading,
+    reading: Reading,
     private readonly near: NearKeys,
-    private readonly filter: Candidates,
-    private readonly documents: number,
-  ) {}
+    filter: Candidates,
+  ) {
+    this.passing = new Ahead(reading, filter);
+  }
 
   get isDone(): boolean {
-    return this.chosen?.isDone === true;
+    return (this.chosen ?? this.near).isDone;
   }
 
   *next(count: number): Task<readonly string[]> {
-    this.chosen ??= yield* this.choose();
-    return yield* this.chosen.next(count);
+    this.chosen ??= yield* this.readFilter();
+    return yield* (this.chosen ?? this.near).next(count);
   }
 
-  private *choose(): Task<Candidates> {
-    const passing = new Ahead(this.reading, this.filter);
-    while (passing.mayRead && passing.keys.size <= this.documents / 4) yield* passing.read(READING.rows);
-    if (!this.filter.isDone) passing.release();
-    else if (passing.keys.size * SKETCHES_PER_DOCUMENT <= this.documents)
-      return new Listed([...passing.keys]);
-    else this.near.only = passing.keys;
-    return this.near;
+  /** Reads as many rows as the nearest documents have cost. Returns the way to go on, once that is clear. */
+  private *readFilter(): Task<Candidates | undefined> {
+    const { passing, near } = this;
+    const rows = 2 * READING.rows + near.given * ROWS_PER_NEAR_KEY;
+    while (passing.mayRead && passing.rows + READING.rows <= rows) yield* passing.read(READING.rows);
+    if (passing.mayRead) return undefined;
+    const { keys, stream } = passing;
+    if (!stream.isDone) passing.release();
+    else if (keys.size <= Math.max(LEAST_BATCH, near.wanted) || near.table.isWorthSkipping(keys.size))
+      return new Listed([...keys]);
+    else near.restrict(keys);
+    return near;
   }
 }

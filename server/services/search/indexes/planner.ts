@@ -21,7 +21,6 @@ import {
   WithOversized,
   WithPacked,
 } from './candidates.js';
-import { COUNTS } from './document-rows.js';
 import { FilteredNearKeys, NearKeys } from './near-keys.js';
 import { BEGINNING_BYTES } from './packed-terms.js';
 import type { Reading } from './reading.js';
@@ -39,7 +38,7 @@ import {
   termSpan,
   WORDS,
 } from './row-names.js';
-import type { VectorCache } from './vector-cache.js';
+import type { VectorTables } from './vector-tables.js';
 
 /** A degree of latitude is longer than this on every model of the earth. */
 const LEAST_DEGREE_METERS = 110_000;
@@ -50,10 +49,11 @@ const MOST_CLAUSES = 16;
 export class Planner {
   /** The rows on which the candidates depend. */
   readonly spans: Span[] = [];
+  private hasKnn = false;
 
   constructor(
     private readonly reading: Reading,
-    private readonly vectors: VectorCache,
+    private readonly vectors: VectorTables,
   ) {}
 
   /** `reach` returns the distance beyond which KNN needs no further hits. */
@@ -61,11 +61,11 @@ export class Planner {
     const { reading } = this;
     const { set } = reading;
     if (keys !== undefined) return new Listed([...keys].filter((key) => set.covers(set.definition.db, key)));
+    this.hasKnn = knn !== undefined;
     const filter = this.of(root);
     if (knn === undefined || !reading.hasRows(knn.field) || !knn.field.isIndexed) return filter;
-    const near = this.near(knn, reach);
-    const plain =
-      filter === undefined ? near : new FilteredNearKeys(reading, near, filter, set.sum(COUNTS.documents));
+    const near = this.near(knn, reach, false);
+    const plain = filter === undefined ? near : new FilteredNearKeys(reading, near, filter);
     return new WithOversized(reading, plain, [knn.field]);
   }
 
@@ -102,7 +102,8 @@ export class Planner {
       case 'geo':
         return this.circle(node);
       case 'vectorRange':
-        return this.near(node, () => node.radius);
+        // The filter of KNN is exact.
+        return this.near(node, () => node.radius, this.hasKnn);
     }
   }
 
@@ -172,10 +173,11 @@ export class Planner {
     return this.scan({ from, to, nameBytes: () => from.length + NUMBER_BYTES }, { name });
   }
 
-  private near(target: VectorTarget, reach: () => number): NearKeys {
-    const name = startOf(target.field);
-    this.spans.push(spanOf(name));
-    return new NearKeys(this.reading, this.vectors.tableOf(this.reading.set, name), target, reach);
+  private near(target: VectorTarget, reach: () => number, isExact: boolean): NearKeys {
+    const { reading, vectors } = this;
+    const table = vectors.tableOf(reading.set, target.field);
+    this.spans.push(table.span);
+    return new NearKeys(reading, table, target, reach, isExact || vectors.isAllExact());
   }
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../../../../storage/values/index.js';
 import { toWire } from '../../../protocol/resp/index.js';
 import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
+import { SCANNING } from '../../nearest/index.js';
 import { plainHits } from '../query/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../query/index.js';
 import { SPLITTING } from '../query/limits.js';
@@ -53,7 +54,7 @@ const PIPELINES = [
 ];
 const { INDEX_RUNS = '15' } = process.env;
 
-const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING, CHOICE];
+const limits = [READING, DERIVING, UPKEEP_STEP, PACKING, SPLITTING, CHOICE, SCANNING];
 const usual = limits.map((limit) => ({ ...limit }));
 afterAll(() => {
   for (const [i, limit] of limits.entries()) Object.assign(limit, usual[i]);
@@ -85,7 +86,6 @@ class Play {
       seenKeys,
       firstRows: 1,
       racedRows: this.one([4, 99]),
-      nearKeys: 7,
     });
     Object.assign(DERIVING, {
       commitBytes: this.one([3000, 1e9]),
@@ -93,6 +93,7 @@ class Play {
       turnBytes: 4000,
     });
     Object.assign(UPKEEP_STEP, { rows: this.one([3, 50]), bytes: 500 });
+    Object.assign(SCANNING, { widest: this.one([2, 99]), sliceBytes: this.one([1, 1e6]) });
     PACKING.rows = this.one([5, Infinity]);
     Object.assign(SPLITTING, { writeBytes: this.one([20, Infinity]), pieceBytes: 4 });
     const cost = this.one([0, 0, 20, 1e9]);
@@ -121,6 +122,7 @@ class Play {
 
   start(): void {
     this.bench.searchCacheBytes = this.one([0, 3000, 6000, 1e6, 1e6]);
+    this.bench.vectorBytes = this.one([0, 2000, 4000, 1e6]);
     this.bench.msPerLook = this.one([0, 0, 4]);
     for (let writes = this.below(30); writes > 0; writes--) this.write();
     if (this.below(2) === 0) this.bench.settle();

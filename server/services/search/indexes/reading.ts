@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../cluster/environment.js';
 import { type LongWork, type Task, wait } from '../../../../cluster/long-work.js';
 import { slotOf } from '../../../../cluster/ring/index.js';
-import { isClosed, isCorruption, type RowsRead } from '../../../../storage/engine/index.js';
+import { type Entry, isClosed, isCorruption, type RowsRead } from '../../../../storage/engine/index.js';
 import {
   behindAll,
   DERIVED_PREFIX_BYTES,
@@ -42,8 +42,6 @@ export const READING = {
   /** The rows that each clause of a conjunction reads first, and the most before one of them is chosen. */
   firstRows: 32,
   racedRows: 65_536,
-  /** A search for vectors checks the nearest documents so far when it has this many candidates. */
-  nearKeys: 8192,
   /** The part of a request's memory that replaced records may take. */
   oldShare: 1 / 4,
 };
@@ -154,10 +152,20 @@ export class Reading implements RowWatcher {
   }
 
   /** Reads about `count` rows at the cursor, and moves it behind them. */
-  *rows(cursor: Cursor, count: number, rowBytes = USUAL_ROW_BYTES): Task<Row[]> {
+  *rows(cursor: Cursor, count: number): Task<Row[]> {
+    const { nameBytes, needsValues } = cursor.span;
+    return (yield* this.entries(cursor, count, USUAL_ROW_BYTES)).map(({ key, value }) => {
+      const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
+      const end = nameBytes(row);
+      return { name: row.slice(0, end), key: row.slice(end), value: needsValues ? value.latin1Slice() : '' };
+    });
+  }
+
+  /** Like `rows`, but returns the rows as they are on disk. */
+  *entries(cursor: Cursor, count: number, rowBytes: number): Task<Entry[]> {
     if (cursor.isDone) return [];
     const { store } = this.context;
-    const { to, nameBytes, needsValues = false } = cursor.span;
+    const { to, needsValues = false } = cursor.span;
     const most = Math.min(count, READING.rows);
     const range = { ...this.set.range(cursor.at, to), keysOnly: !needsValues, aheadBytes: most * rowBytes };
     // Only the snapshot still lists the keys that were deleted after it.
@@ -178,11 +186,7 @@ export class Reading implements RowWatcher {
     if (error !== null) throw view === undefined ? readFailed(error) : new CommandError(INTERRUPTED);
     this.rowsRead += entries.length;
     cursor.at = finished ? to : `${entries.at(-1)!.key.latin1Slice(DERIVED_PREFIX_BYTES)}\x00`;
-    return entries.map(({ key, value }) => {
-      const row = key.latin1Slice(DERIVED_PREFIX_BYTES);
-      const end = nameBytes(row);
-      return { name: row.slice(0, end), key: row.slice(end), value: needsValues ? value.latin1Slice() : '' };
-    });
+    return entries;
   }
 
   /** Visits the documents of those keys that have one. Returns false if `visit` has stopped. */

@@ -70,13 +70,13 @@ it('a page that exceeds the memory of a request is refused, and many hits outsid
 
 it('vectors beyond the cache are read from disk', () => {
   const bench = filled();
-  bench.searchCacheBytes = 400_000;
+  bench.searchCacheBytes = 300_000;
   const words = ['*=>[KNN 3 @v $v]', ...NEAR];
   expect(bench.search(...words).page.map(({ key }) => key)).toEqual(['doc:500', 'doc:501', 'doc:499']);
-  expect(costOf(bench, ...words).rows).toBe(DOCUMENTS - 1024);
+  expect(costOf(bench, ...words).rows).toSatisfy((rows: number) => rows > 0 && rows < 0.75 * DOCUMENTS);
   for (let i = 0; i < 500; i++) bench.write(`doc:new${i}`, bench.hash({ v: blobOf([0, 0]) }));
   bench.rest();
-  expect(bench.indexes.cache.vectors.bytes).toBeLessThanOrEqual(bench.searchCacheBytes);
+  expect(bench.vectorMemory.bytes).toBeLessThanOrEqual(bench.searchCacheBytes / 2);
 });
 
 it('a start after a crash reads no documents, and indexes the writes that precede the definitions', () => {

@@ -4,6 +4,7 @@ import { runTask, type Task, wait } from '../../../../cluster/long-work.js';
 import { type DerivedSet, parseDataKey, SUMS, whenCommitted } from '../../../../storage/records/index.js';
 import { SLOTS, UnreadablePage } from '../../../../storage/values/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
+import type { VectorMemory } from '../../nearest/index.js';
 import {
   CHINESE,
   CHINESE_DICTIONARY,
@@ -21,6 +22,7 @@ import { ABANDONED, type ReadContext, Reading, readFailed } from './reading.js';
 import { ROW_LAYOUT } from './row-names.js';
 import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { tagValues } from './tag-values.js';
+import { VectorTables } from './vector-tables.js';
 
 /** A request that waits for a fill looks at it at doubling intervals, up to this one. */
 const LONGEST_LOOK_MS = 100;
@@ -29,8 +31,11 @@ const STATISTICS_WAIT_MS = 1000;
 
 interface SearchContext extends ReadContext {
   readonly log: Log;
-  /** The size of the cache for documents' values and vectors. */
+  /** The size of the cache for documents' values. */
   readonly memoryBytes: () => number;
+  readonly vectorMemory: VectorMemory;
+  /** The setting `search-exact-vectors`. */
+  readonly isAllExact: () => boolean;
 }
 
 interface KnownIndex {
@@ -41,11 +46,13 @@ interface KnownIndex {
 /** The search indexes of this node. Each is a set of the store's derived rows. */
 export class SearchIndexes {
   readonly cache: IndexCache;
+  readonly vectors: VectorTables;
   private byId = new Map<string, KnownIndex>();
 
   constructor(readonly context: SearchContext) {
-    const { store, log, memoryBytes } = context;
-    this.cache = new IndexCache(context, memoryBytes, log);
+    const { store, log, memoryBytes, vectorMemory, isAllExact } = context;
+    this.cache = new IndexCache(context, memoryBytes, vectorMemory, log);
+    this.vectors = new VectorTables(vectorMemory, isAllExact);
     store.derived.onDamage = (id) =>
       log.warn(
         { index: this.get(id)?.definition.name ?? id },
@@ -114,7 +121,7 @@ class OpenIndex implements SearchIndex {
 
   search(request: SearchRequest, mostBytes: number, done: Answer<Found>): void {
     const read = (reading: Reading): Task<Found> =>
-      new Hits(reading, this.all.cache, request).search(request);
+      new Hits(reading, this.all.cache, this.all.vectors, request).search(request);
     runTask(this.answer(read, mostBytes, { total: 0, page: [] }, done));
   }
 
@@ -126,7 +133,7 @@ class OpenIndex implements SearchIndex {
     sink?: RowSink,
   ): void {
     const read = (reading: Reading): Task<void> =>
-      new Hits(reading, this.all.cache, selection).each(visit, sink);
+      new Hits(reading, this.all.cache, this.all.vectors, selection).each(visit, sink);
     runTask(this.answer(read, mostBytes, undefined, done));
   }
 

@@ -2,7 +2,7 @@
 
 import { strtod } from '../../../protocol/formats/index.js';
 import { CommandError } from '../../../protocol/resp/index.js';
-import type { QueryNode } from './query.js';
+import type { QueryNode, VectorTarget } from './query.js';
 import type { Scanner } from './scanner.js';
 import { foldCase } from './text.js';
 import { shown, unsupported } from './words.js';
@@ -47,17 +47,24 @@ export function withAttribute(node: QueryNode, name: string, value: string): Que
   }
   if (node.kind !== 'vectorRange') throw new CommandError(`Invalid attribute ${shown(name)}`);
   if (name === 'yield_distance_as') return { ...node, alias: value };
-  checkVectorHint(name, value);
-  return node;
+  return withVectorHint(node, name, value);
 }
 
-/** Checks an option that tunes an approximate search. An exact search has no use for it. */
-export function checkVectorHint(name: string, value: string): void {
+/** Checks and adds an option that tunes an approximate search. */
+export function withVectorHint<Target extends VectorTarget>(
+  target: Target,
+  name: string,
+  value: string,
+): Target {
   if (name === 'hybrid_policy') {
     if (!/^(batches|adhoc_bf)$/i.test(value))
       throw new CommandError('Error parsing vector similarity parameters: invalid hybrid policy was given');
-  } else if (!NUMERIC_HINTS.includes(name))
+    return target;
+  }
+  const number = strtod(value) ?? NaN;
+  if (!NUMERIC_HINTS.includes(name))
     throw new CommandError(`Error parsing vector similarity parameters: Invalid option ${shown(name)}`);
-  else if (!((strtod(value) ?? NaN) >= 0))
+  if (!(number >= 0))
     throw new CommandError('Error parsing vector similarity parameters: Invalid value was given');
+  return { ...target, hints: { ...target.hints, [name.toUpperCase()]: number } };
 }

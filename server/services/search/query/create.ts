@@ -35,7 +35,14 @@ const VECTOR_HINTS: Readonly<Record<VectorField['algorithm'], readonly string[]>
   FLAT: ['INITIAL_CAP', 'BLOCK_SIZE'],
   HNSW: ['INITIAL_CAP', 'BLOCK_SIZE', 'M', 'EF_CONSTRUCTION', 'EF_RUNTIME', 'EPSILON'],
 };
+/**
+ * Stored and copied definitions spell the algorithm of an approximate field so. Those of exact fields have
+ * `HNSW`, as have all that releases before 0.35.0 wrote. A word of our own would not do, because Redis reads
+ * the same exports and streams of changes.
+ */
+const APPROXIMATE_HNSW = 'hnsw';
 
+/** Parses a stored or copied definition. That of a client also needs `withApproximation`. */
 export function parseCreate(argv: readonly string[]): IndexDefinition {
   const words = new Words(argv, 2);
   let on: IndexDefinition['on'] = 'HASH';
@@ -87,6 +94,16 @@ export function parseAlter(definition: IndexDefinition, argv: readonly string[])
   if (!words.accept('SCHEMA')) throw new CommandError('ALTER must be followed by SCHEMA');
   if (!words.accept('ADD')) throw new CommandError('Unknown action passed to ALTER SCHEMA');
   return withFields(definition, words);
+}
+
+/** Makes the HNSW fields from the place `from` on approximate, or exact. */
+export function withApproximation(definition: IndexDefinition, isOn: boolean, from = 0): IndexDefinition {
+  const fields = definition.fields.map((field) =>
+    field.id >= from && field.type === 'VECTOR' && field.algorithm === 'HNSW'
+      ? { ...field, isApproximate: isOn || undefined }
+      : field,
+  );
+  return { ...definition, fields };
 }
 
 function choice<const Keyword extends string>(
@@ -179,6 +196,7 @@ function readField(words: Words, id: number, on: IndexDefinition['on']): Field {
 
 function readVectorOptions(outer: Words): Omit<VectorField, keyof Field> {
   outer.refuse(['SVS-VAMANA']);
+  const isApproximate = outer.isAt(APPROXIMATE_HNSW) || undefined;
   const algorithm = choice(outer, 'vector similarity algorithm', ['FLAT', 'HNSW']);
   const words = new Words(outer.list('vector similarity number of parameters'));
   const index = `vector similarity ${algorithm} index`;
@@ -199,7 +217,7 @@ function readVectorOptions(outer: Words): Omit<VectorField, keyof Field> {
     throw new CommandError('Missing mandatory parameter: a vector field needs TYPE, DIM and DISTANCE_METRIC');
   if (dimensions < 1 || dimensions > MAX_DIMENSIONS)
     throw badArguments(`${index} dim`, `Expected 1 to ${MAX_DIMENSIONS}`);
-  return { algorithm, elementType, dimensions, metric, hints };
+  return { algorithm, elementType, dimensions, metric, hints, isApproximate };
 }
 
 /** Returns the whole FT.CREATE command that makes this definition, in RingKV or in Redis. */
@@ -244,7 +262,8 @@ function optionsOf(field: Field): string[] {
     DISTANCE_METRIC: field.metric,
     ...field.hints,
   };
-  return [field.algorithm, ...counted(Object.entries(options).flat().map(String))];
+  const algorithm = field.isApproximate ? APPROXIMATE_HNSW : field.algorithm;
+  return [algorithm, ...counted(Object.entries(options).flat().map(String))];
 }
 
 function flagsOf(field: Field): string[] {

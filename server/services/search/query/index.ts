@@ -10,7 +10,7 @@ export {
   numberText,
   operandReader,
 } from './content.js';
-export { copyArguments, createArguments, parseAlter, parseCreate } from './create.js';
+export { copyArguments, createArguments, parseAlter, parseCreate, withApproximation } from './create.js';
 export {
   type Document,
   type HashFields,
@@ -50,6 +50,7 @@ export {
   SKIP_SCAN,
   type TagField,
   type TextField,
+  type VectorField,
 } from './schema.js';
 export { isOfTermsAlone, ScoreFormula, weightOf } from './score.js';
 export { Sieve } from './sieve.js';

@@ -1,7 +1,7 @@
 // The parts of a query that look for numbers, places and vectors.
 
 import { CommandError } from '../../../protocol/resp/index.js';
-import { checkVectorHint, readAttributes } from './attributes.js';
+import { readAttributes, withVectorHint } from './attributes.js';
 import { circleOf } from './geo.js';
 import { type Knn, NOTHING, type QueryNode, type VectorTarget } from './query.js';
 import type { FieldUse, Scanner } from './scanner.js';
@@ -59,12 +59,12 @@ export function readKnn(scanner: Scanner): Knn {
   scanner.expect('[');
   if (scanner.take(/KNN\b/iy) === undefined) scanner.fail();
   const count = scanner.count();
-  const target = readTarget(scanner, scanner.field());
+  let target = readTarget(scanner, scanner.field());
   let alias: string | undefined;
   const options: [string, string][] = [];
   while (!scanner.accept(']')) options.push([scanner.name().toLowerCase(), scanner.value()]);
   for (const [name, value] of options.concat(readAttributes(scanner))) {
-    if (name !== 'as' && name !== 'yield_distance_as') checkVectorHint(name, value);
+    if (name !== 'as' && name !== 'yield_distance_as') target = withVectorHint(target, name, value);
     else if (alias === undefined) alias = value;
     else
       throw new CommandError(

@@ -55,6 +55,8 @@ export interface VectorTarget {
   readonly vector: Vector;
   /** The name under which a hit shows its distance. */
   readonly alias: string | undefined;
+  /** The options that tune an approximate search, by their names in upper case. They override the field's. */
+  readonly hints?: Readonly<Record<string, number>>;
 }
 
 export interface VectorRangeNode extends VectorTarget {

@@ -53,6 +53,8 @@ export interface VectorField extends FieldBase {
   readonly metric: Metric;
   /** The tuning options that were given, such as M, by their names in upper case. Exact search needs none. */
   readonly hints: Readonly<Record<string, number>>;
+  /** Set if a search may miss a near vector. HNSW fields from before cluster level 26 stay exact. */
+  readonly isApproximate: true | undefined;
 }
 
 export type Field = TextField | TagField | NumericField | GeoField | VectorField;

@@ -62,7 +62,9 @@ export function vectorOf(field: VectorField, value: string | readonly number[]):
   const { dimensions, elementType } = field;
   const { bytes, read, round } = ELEMENTS[elementType];
   const vector = elementType === 'FLOAT64' ? new Float64Array(dimensions) : new Float32Array(dimensions);
-  if (typeof value === 'string') {
+  if (typeof value === 'string' && bytes === vector.BYTES_PER_ELEMENT)
+    Buffer.from(vector.buffer).latin1Write(value, 0);
+  else if (typeof value === 'string') {
     const buffer = Buffer.from(value, 'latin1');
     const blob = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
     for (let i = 0; i < dimensions; i++) vector[i] = read(blob, i * bytes);

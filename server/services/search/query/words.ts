@@ -35,6 +35,11 @@ export class Words {
     return shown(this.argv[this.at + ahead] ?? '').toUpperCase();
   }
 
+  /** Whether the next word has exactly this spelling. */
+  isAt(word: string): boolean {
+    return this.argv[this.at] === word;
+  }
+
   accept(keyword: string): boolean {
     if (this.peek() !== keyword) return false;
     this.at++;

@@ -172,6 +172,7 @@ it('an idle table gives way to vectors', () => {
   for (let i = 0; i < 700; i++) bench.step();
   const nearest = () => bench.search('*=>[KNN 1 @v $v]', 'PARAMS', '2', 'v', blobOf([0, 0]));
   expect(secondCostOf(bench, nearest).rows).toBe(0);
+  expect(bench.indexes.cache.bytes + bench.vectorMemory.bytes).toBeLessThanOrEqual(bench.searchCacheBytes);
 });
 
 it('old values do not cost an index its place in the cache', () => {

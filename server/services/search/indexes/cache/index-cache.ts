@@ -1,12 +1,14 @@
 import type { Log } from '../../../../../cluster/environment.js';
 import type { DerivedSet } from '../../../../../storage/records/index.js';
+import type { VectorMemory } from '../../../nearest/index.js';
 import { COUNTS } from '../document-rows.js';
 import { READING, type ReadContext, type Reading } from '../reading.js';
-import { IDLE_MS, VectorCache } from '../vector-cache.js';
 import { CachedIndex } from './cached-index.js';
 import type { ProjectionSpec } from './projection.js';
 import { likelySpecs } from './specs.js';
 
+/** A table or projection that has not been used for so long gives way to one that is being used. */
+const IDLE_MS = 60_000;
 /** A projection or table that did not fit, or could not be read, is tried again after so long. */
 const RETRY_MS = 10 * 60_000;
 /** A table takes at least so much for each document. */
@@ -18,9 +20,8 @@ const REBUILT_SHARE = 1 / 4;
 /** Stands for the whole table among the names of projections. */
 const TABLE = '';
 
-/** Keeps the tables of all indexes and the vectors within one bound. */
+/** Keeps the tables of all indexes within one bound, of which the codes of vectors may borrow a part. */
 export class IndexCache {
-  readonly vectors: VectorCache;
   /** The memory of all tables. */
   bytes = 0;
   /** The least recently used index comes first. */
@@ -30,17 +31,16 @@ export class IndexCache {
   constructor(
     private readonly context: ReadContext,
     private readonly sharedBytes: () => number,
+    private readonly borrower: VectorMemory,
     private readonly log: Log,
   ) {
-    this.vectors = new VectorCache(
-      () => Math.max(0, sharedBytes() - this.bytes),
-      context.clock,
-      (idleAt) => this.shedIdle(idleAt),
-    );
+    borrower.onBorrow = () => {
+      for (const index of this.indexes.values()) this.trim(index, context.clock.elapsed());
+    };
   }
 
   private get mostBytes(): number {
-    return Math.min(MOST_BYTES, this.sharedBytes() / (this.vectors.isUsed ? 2 : 1));
+    return Math.min(MOST_BYTES, this.sharedBytes() - this.borrower.borrowedBytes);
   }
 
   /** Returns the cached index, if it is still of use. */
@@ -76,9 +76,12 @@ export class IndexCache {
   }
 
   grew(index: CachedIndex): void {
+    this.trim(index, index.usedAt);
+  }
+
+  private trim(index: CachedIndex, now: number): void {
     while (this.count() > this.mostBytes && !index.isDropped)
-      if (!this.shedIdle(index.usedAt - IDLE_MS)) this.shedOwn(index);
-    this.vectors.trim();
+      if (!this.shedIdle(now - IDLE_MS)) this.shedOwn(index);
   }
 
   drop(index: CachedIndex): void {

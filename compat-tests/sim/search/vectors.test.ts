@@ -1,0 +1,91 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { SCANNING } from '../../../server/services/nearest/index.js';
+import { Dice } from '../../../server/services/nearest/vectors.test-support.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SearchScene } from './scenes.js';
+
+const fieldOf = (name: string, algorithm = 'HNSW'): string =>
+  `${name} VECTOR ${algorithm} 6 TYPE FLOAT32 DIM 64 DISTANCE_METRIC L2`;
+
+/** Returns the names of the approximate fields in the node's catalog. */
+function approximateOn({ instance }: SimNode): string[] {
+  return instance!.server!.frontend.server.search.catalog.indexes.flatMap(({ definition }) =>
+    definition.fields.flatMap((field) =>
+      field.type === 'VECTOR' && field.isApproximate ? `${definition.name}.${field.name}` : [],
+    ),
+  );
+}
+
+it('no field is approximate while a member is too old to store that', () => {
+  const scene = new SearchScene(1, {}, ClusterLevel.ApproximateVectors - 1);
+  const replies = scene.ask(
+    scene.first,
+    `FT.CREATE a SCHEMA ${fieldOf('v', 'hnsw')}`,
+    `FT.ALTER a SCHEMA ADD ${fieldOf('w', 'hnsw')}`,
+    `FT._CREATEIFNX b SCHEMA ${fieldOf('v', 'hnsw')}`,
+  );
+  expect([replies, approximateOn(scene.first)]).toEqual(['OK OK OK', []]);
+});
+
+it('only new HNSW fields are approximate, also after a restart, and in copies of their indexes', () => {
+  const scene = new SearchScene(1);
+  const { world, first, second } = scene;
+  scene.ask(
+    first,
+    `FT._CREATEIFNX old SCHEMA ${fieldOf('v')}`,
+    `FT.ALTER old SCHEMA ADD ${fieldOf('added')}`,
+    `FT.CREATE new SCHEMA ${fieldOf('v')} ${fieldOf('flat', 'FLAT')}`,
+  );
+  for (const node of world.nodes) node.crash();
+  for (const node of world.nodes) node.start();
+  world.runFor(NOTICED_MS);
+  for (const node of world.nodes) expect(approximateOn(node)).toEqual(['old.added', 'new.v']);
+  const copies = second.instance!.server!.frontend.server.search.commands();
+  scene.ask(second, 'FLUSHALL', ...copies.map((argv) => argv.with(0, 'FT._CREATEIFNX').join(' ')));
+  expect(approximateOn(second)).toEqual(['old.added', 'new.v']);
+});
+
+it('approximate searches beside writers find each acknowledged vector, while leaders die', () => {
+  const usual = { ...SCANNING };
+  Object.assign(SCANNING, { approximateVectors: 0, approximateElements: 0, sliceBytes: 5000 });
+  onTestFinished(() => void Object.assign(SCANNING, usual));
+  const scene = new SearchScene(1);
+  const { world } = scene;
+  const dice = new Dice(1);
+  const send = (node: SimNode, commands: string[][]) =>
+    scene.sendCommands(node, [['SELECT', '0'], ...commands]);
+  const vectors: string[] = [];
+  const write = (i: number): string[] => {
+    vectors[i] = Buffer.from(dice.near(64, 1).buffer).latin1Slice();
+    return ['HSET', `doc:${i}`, 'v', vectors[i]];
+  };
+  const search = (i: number): string[] => [
+    ...['FT.SEARCH', 'idx', '*=>[KNN 3 @v $v AS d]', 'PARAMS', '2', 'v', vectors[i]],
+    ...'RETURN 1 d LIMIT 0 1 DIALECT 2'.split(' '),
+  ];
+  scene.ask(scene.first, `FT.CREATE idx SCHEMA ${fieldOf('v')}`);
+  send(
+    scene.first,
+    Array.from({ length: 500 }, (_, i) => write(i)),
+  )();
+  for (const dying of [scene.first, scene.second, scene.third]) {
+    scene.putFirst(dying);
+    const [writer, reader] = world.nodes.filter((node) => node !== dying);
+    for (let round = 0; round < 24; round++) {
+      const [fresh, steady] = [dice.below(250), 250 + dice.below(250)];
+      expect(send(writer, [write(fresh)])()).toBe('OK 0');
+      const found = send(reader, [search(fresh), search(steady)]);
+      const written = send(
+        writer,
+        [1, 2, 3].map((step) => write((fresh + step) % 250)),
+      );
+      if (round === 12) dying.crash();
+      expect(found()).toBe(`OK [3 doc:${fresh} [d 0]] [3 doc:${steady} [d 0]]`);
+      expect(written()).toBe('OK 0 0 0');
+    }
+    dying.start();
+    world.runFor(NOTICED_MS);
+  }
+});
