@@ -39,7 +39,7 @@ it.each([
       const links = nodes[node][level];
       const isSound =
         new Set([node, ...links]).size === links.length + 1 &&
-        links.length <= set.header.links * (level === 0 ? 2 : 1) &&
+        (level > 1 || links.length <= set.header.links * (2 - level)) &&
         links.every((other) => nodes[other][level].includes(node));
       expect(isSound).toBe(true);
       for (const other of links) reached.add(other);

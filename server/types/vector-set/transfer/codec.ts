@@ -179,7 +179,7 @@ function nodeNumbers(graph: Graph, node: number, links: number): number[] {
   const layers = graph.linksOf(node);
   const numbers = [node + 1, layers.length - 1];
   for (const [level, others] of layers.entries()) {
-    numbers.push(others.length, level === 0 ? 2 * links : links);
+    numbers.push(others.length, Math.max(others.length, level === 0 ? 2 * links : links));
     for (const other of others) numbers.push(other + 1);
   }
   return numbers;

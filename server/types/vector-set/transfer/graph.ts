@@ -3,13 +3,16 @@
 
 import type { Steps } from '../../../services/data-types/index.js';
 import type { VectorSet } from '../vector-set.js';
-import { Layer } from './layer.js';
+import { Layer, MOST_CANDIDATES } from './layer.js';
 import { Points } from './points.js';
 
-/** A layer has one in so many nodes of the layer below. */
-const THINNING = Number(process.env['THIN'] ?? 4);
-/** How many candidates an insertion keeps in the layers where the node gets links, and in those above. */
-const EFFORT = { linking: Number(process.env['EFL'] ?? 40), descending: Number(process.env['EFD'] ?? 2) };
+/** Redis's own graphs have up to 16 layers. */
+const MOST_LAYERS = 14;
+/**
+ * Redis descends greedily, and between clusters that are all equally far apart nothing leads it the right way.
+ * So in the small layers each node also links to `count` scattered nodes after it, and as many before.
+ */
+const LEAPS = { fromLevel: 2, count: 64 };
 /** A node gets at most this many links in the lowest layer, whatever M allows. */
 const MOST_LINKS = 32;
 /** The widths of the codes and the links of a node. A set gets the first pair that fits `MEMORY`, or the last. */
@@ -25,7 +28,7 @@ const STEP_WORK = 2_000_000;
 
 export class Graph {
   /** The lowest first. The nodes of each are those with the lowest numbers, so node 0 is in all. */
-  private readonly layers: Layer[] = [];
+  private readonly layers: readonly Layer[];
   private readonly points: Points;
   private readonly stride: number;
 
@@ -39,11 +42,11 @@ export class Graph {
       GRADES.at(-1)!;
     this.points = new Points(count, set.header, width);
     this.stride = strideFor(count);
-    for (let size = count, room = Math.min(2 * links, mostLinks); size > 1 || this.layers.length === 0; ) {
-      this.layers.push(new Layer(this.points, size, room));
-      size = Math.floor(size / THINNING);
-      room = Math.min(links, Math.max(mostLinks / 2, Number(process.env['UP'] ?? 0)));
-    }
+    const room = Math.min(2 * links, mostLinks);
+    this.layers = sizesFor(count).map((size, level) => {
+      const leaps = level < LEAPS.fromLevel ? [] : leapsFor(size);
+      return new Layer(this.points, size, level === 0 ? room : room / 2, leaps);
+    });
   }
 
   static *of(set: VectorSet): Steps<Graph> {
@@ -65,7 +68,7 @@ export class Graph {
   }
 
   /** Returns the node's links in each of its layers, the lowest first. */
-  linksOf(node: number): Int32Array[] {
+  linksOf(node: number): number[][] {
     return this.layers.filter(({ size }) => node < size).map((layer) => layer.linksOf(node));
   }
 
@@ -74,7 +77,7 @@ export class Graph {
     for (let level = this.layers.length - 1; level >= 0; level--) {
       const layer = this.layers[level];
       const isInLayer = node < layer.size;
-      entries = layer.nearest(node, entries, isInLayer ? EFFORT.linking : EFFORT.descending);
+      entries = layer.nearest(node, entries, isInLayer ? MOST_CANDIDATES : 1);
       if (isInLayer) layer.link(node, entries);
     }
   }
@@ -86,4 +89,20 @@ function strideFor(count: number): number {
   let stride = Math.ceil(count * 0.618034);
   while (divisor(count, stride) > 1) stride++;
   return stride;
+}
+
+/** Each layer with leaps is another chance to find the right cluster, so those shrink more slowly. */
+function sizesFor(count: number): number[] {
+  const sizes = [count];
+  while (sizes.length < MOST_LAYERS && sizes.at(-1)! > 2 * LEAPS.count)
+    sizes.push(Math.floor(sizes.at(-1)! / (sizes.length <= LEAPS.fromLevel ? 4 : 2)));
+  return sizes;
+}
+
+/** Returns distinct distances between the numbers of nodes, each below half of the layer's size. */
+function leapsFor(size: number): number[] {
+  const half = (size - 1) >>> 1;
+  if (half <= LEAPS.count) return Array.from({ length: half }, (_, i) => i + 1);
+  // Cubes have few equal differences, so the leaps of linked nodes seldom meet.
+  return [...new Set(Array.from({ length: LEAPS.count }, (_, i) => 1 + ((i * i * i + 7 * i) % half)))];
 }

@@ -19,7 +19,7 @@ it.each(QUANTIZATIONS)('an input is found that gives a stored %s vector bit for 
       const input = inputFor(stored, { quantization, dimensions: values.length, inputDimensions: 0, links: 16 });
       expect(input && quantize(input, quantization)).toEqual(stored);
     }),
-    { numRuns: Number(process.env['RUNS'] ?? 1000) },
+    { numRuns: 1000 },
   );
 });
 

@@ -1,5 +1,8 @@
 import type { Points } from './points.js';
 
+/** A search keeps at most so many nodes. */
+export const MOST_CANDIDATES = 40;
+
 /**
  * One layer of the graph, whose nodes are linked in the order of their numbers. Each link goes both ways, as
  * Redis demands. A node's first link leads to an earlier node and is never cut, so the layer is connected.
@@ -9,37 +12,40 @@ export class Layer {
   private readonly counts: Uint8Array;
   /** For each node, the last one whose search has met it. */
   private readonly metBy: Int32Array;
+  private readonly leaps: Int32Array;
 
   constructor(
     private readonly points: Points,
     readonly size: number,
     /** The most links of a node. */
     private readonly room: number,
+    /** A node also links to those whose numbers are so much higher or lower, counted round the layer. */
+    leaps: readonly number[],
   ) {
+    this.leaps = Int32Array.from(leaps.flatMap((leap) => [leap, size - leap]));
     this.links = new Int32Array(size * room);
     this.counts = new Uint8Array(size);
     this.metBy = new Int32Array(size);
   }
 
-  linksOf(node: number): Int32Array {
-    return this.links.subarray(node * this.room, node * this.room + this.counts[node]);
+  linksOf(node: number): number[] {
+    const near: number[] = [];
+    for (let at = node * this.room, end = at + this.counts[node]; at < end; at++) near.push(this.links[at]);
+    if (this.leaps.length === 0) return near;
+    return [...new Set([...near, ...this.leaps.map((leap) => (node + leap) % this.size)])];
   }
 
   /** Walks from the entries towards a node that has no links yet. Returns the nearest found, in order. */
   nearest(node: number, entries: readonly number[], most: number): number[] {
-    const { links, counts, metBy, room, points } = this;
+    const { links, counts, room, leaps, size } = this;
     const beam = BEAM.emptied(most);
-    for (const entry of entries) {
-      metBy[entry] = node;
-      beam.offer(entry, points.distance(node, entry));
+    for (const entry of entries) this.meet(node, entry);
+    for (let from = beam.next(); from >= 0; from = beam.next()) {
+      for (let at = from * room, end = at + counts[from]; at < end; at++) this.meet(node, links[at]);
+      // Leaps seldom lead nearer, so only the best node's are tried.
+      if (from !== beam.first) continue;
+      for (let i = 0; i < leaps.length; i++) this.meet(node, (from + leaps[i]) % size);
     }
-    for (let from = beam.next(); from >= 0; from = beam.next())
-      for (let at = from * room, end = at + counts[from]; at < end; at++) {
-        const other = links[at];
-        if (metBy[other] === node) continue;
-        metBy[other] = node;
-        beam.offer(other, points.distance(node, other));
-      }
     return beam.nodes();
   }
 
@@ -48,14 +54,20 @@ export class Layer {
     const { counts, room } = this;
     const spare: number[] = [];
     for (const other of candidates) {
-      if (counts[node] >= Math.max(2, room * Number(MAXF))) break;
+      if (counts[node] >= room / 2) break;
       if (this.isCovered(node, other)) spare.push(other);
       else this.tryJoin(node, other);
     }
     for (const other of spare)
-      if (counts[node] < room * MINF && counts[other] < room) this.join(node, other);
+      if (counts[node] < room / 4 && counts[other] < room) this.join(node, other);
     // The previous node has not used up its room, since no later one has been linked to it.
     if (counts[node] === 0) this.join(node, node - 1);
+  }
+
+  private meet(node: number, other: number): void {
+    if (other >= node || this.metBy[other] === node) return;
+    this.metBy[other] = node;
+    BEAM.offer(other, this.points.distance(node, other));
   }
 
   /** Whether the node has a link that is nearer to the other node than it is itself. */
@@ -63,7 +75,7 @@ export class Layer {
     const { links, points } = this;
     const distance = points.distance(node, other);
     for (let at = node * this.room, end = at + this.counts[node]; at < end; at++)
-      if (points.distance(other, links[at]) * ALPHA < distance) return true;
+      if (points.distance(other, links[at]) < distance) return true;
     return false;
   }
 
@@ -99,18 +111,18 @@ export class Layer {
   }
 }
 
-const MAXF = Number(process.env['MAXF'] ?? 0.5);
-const MINF = Number(process.env['MINF'] ?? 0.25);
-const ALPHA = Number(process.env['ALPHA'] ?? 1);
-
 /** The nearest nodes that a search has met, in order. */
 class Beam {
-  private readonly found = new Int32Array(256);
-  private readonly distances = new Float64Array(256);
+  private readonly found = new Int32Array(MOST_CANDIDATES);
+  private readonly distances = new Float64Array(MOST_CANDIDATES);
   private count = 0;
   private most = 0;
   /** All nodes before this place have been given by `next`, which marks a node by its complement. */
   private open = 0;
+
+  get first(): number {
+    return this.found[0] < 0 ? ~this.found[0] : this.found[0];
+  }
 
   emptied(most: number): this {
     this.most = most;
