@@ -22,7 +22,17 @@ const vector = clustered(random, 300, 8);
 /** The long set has several pieces, and more dimensions than the codes of the graph. */
 const FILL = [
   ...FORMS.flatMap((form) => Array.from({ length: 40 }, (_, i) => addition(random, form, `first ${i}`))),
-  ...Array.from({ length: 2000 }, (_, i) => ['VADD', 'long', 'FP32', vector(), `${i}`, 'EF', '20', 'SETATTR', `{"n":${i}}`]),
+  ...Array.from({ length: 2000 }, (_, i) => [
+    'VADD',
+    'long',
+    'FP32',
+    vector(),
+    `${i}`,
+    'EF',
+    '20',
+    'SETATTR',
+    `{"n":${i}}`,
+  ]),
   ['VADD', 'single', 'VALUES', '1', '0', 'zero'],
   ['PEXPIREAT', 'single', '4102444800000'],
 ];
@@ -30,7 +40,8 @@ const KEYS = [...FORMS.map(({ key }) => key), 'long', 'single'];
 const QUERIES = Array.from({ length: 40 }, vector);
 
 const writes = (count: number): string[][] => Array.from({ length: count }, () => randomWrite(random));
-const dumpOf = async (server: Server, key: string) => parseReply((await send(server, [['DUMP', key]]))[0]) as string;
+const dumpOf = async (server: Server, key: string) =>
+  parseReply((await send(server, [['DUMP', key]]))[0]) as string;
 
 async function mustBeEqual(a: Server, b: Server, keys = KEYS): Promise<void> {
   for (const key of keys) expect(await contentsOf(a, key), key).toEqual(await contentsOf(b, key));
@@ -72,10 +83,14 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     await mustBeEqual(node, redis);
     await restoreAll(node, other);
     await mustBeEqual(other, redis);
-    expect((await dumpOf(node, 'long')) === (await dumpOf(node, 'long'))).toBe(true);
+    expect(new Set([await dumpOf(node, 'long'), await dumpOf(node, 'long')]).size).toBe(1);
     expect(await recallOf(other, redis, 'long', QUERIES)).toBeGreaterThan(0.97);
     const thinning = Array.from({ length: 300 }, (_, i) => ['VREM', 'long', `${i * 5}`]);
-    const changes = [...writes(200), ...thinning, ...QUERIES.map((one, i) => ['VADD', 'long', 'FP32', one, `q${i}`])];
+    const changes = [
+      ...writes(200),
+      ...thinning,
+      ...QUERIES.map((one, i) => ['VADD', 'long', 'FP32', one, `q${i}`]),
+    ];
     expect(await send(other, changes)).toEqual(await send(node, changes));
     await mustBeEqual(other, node);
     expect(await recallOf(other, node, 'long', QUERIES)).toBeGreaterThan(0.97);
@@ -124,7 +139,12 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     await move.follow();
     // Redis 8.8.0 does not pass on a VADD that replaces a vector, so each member is removed first.
     const passedOn = writes(300).flatMap((argv) => {
-      const member = argv[argv.includes('FP32') ? argv.indexOf('FP32') + 2 : argv.indexOf('VALUES') + 2 + Number(argv[argv.indexOf('VALUES') + 1])];
+      const member =
+        argv[
+          argv.includes('FP32')
+            ? argv.indexOf('FP32') + 2
+            : argv.indexOf('VALUES') + 2 + Number(argv[argv.indexOf('VALUES') + 1])
+        ];
       return argv[0] === 'VADD' ? [['VREM', argv[1], member], argv] : [argv];
     });
     await send(redis, [...passedOn, ['SET', 'last', '1']]);
@@ -136,7 +156,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
   it.each(['one node', 'three nodes'] as const)('reach a Redis replica bit for bit: %s', async (layout) => {
     const ring = await startAs(layout, { 'replica-features': 'vectorset' });
     onTestFinished(() => ring.stop());
-    const source = await ring.nodes[0].asMaster();
+    const [source] = ring.nodes;
     await restoreAll(redis, source);
     const replica = await newRedis('--replicaof', '127.0.0.1', String(source.port));
     const caughtUp = async (mark: string, commands: readonly string[][]): Promise<void> => {
@@ -144,12 +164,25 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
       await becomes(replica, ['EXISTS', mark], /^:1/);
     };
     await caughtUp('copied', []);
-    const swap = ['MULTI', 'VADD single VALUES 1 -3 other', 'VREM single zero', 'EXEC'].map((line) => line.split(' '));
-    await caughtUp('changed', [...writes(500), ['MULTI'], ...writes(100), ['EXEC'], ...swap, ['VREM', 'long', '7']]);
+    const swap = ['MULTI', 'VADD single VALUES 1 -3 other', 'VREM single zero', 'EXEC'].map((line) =>
+      line.split(' '),
+    );
+    await caughtUp('changed', [
+      ...writes(500),
+      ['MULTI'],
+      ...writes(100),
+      ['EXEC'],
+      ...swap,
+      ['VREM', 'long', '7'],
+    ]);
     await mustBeEqual(replica, source);
     expect(await replica.command('INFO', 'commandstats')).not.toContain('cmdstat_restore');
     const fresh = { ...FORMS[4], key: 'fresh' };
-    await caughtUp('whole', [['RENAME', 'long', 'moved'], addition(random, fresh, 'a'), addition(random, fresh, 'b')]);
+    await caughtUp('whole', [
+      ['RENAME', 'long', 'moved'],
+      addition(random, fresh, 'a'),
+      addition(random, fresh, 'b'),
+    ]);
     await mustBeEqual(replica, source, ['long', 'moved', 'fresh']);
     expect(replica.process.output).not.toMatch(/CRITICAL/);
     expect(replica.process.output.match(/Finished with success/g)).toHaveLength(1);

@@ -29,7 +29,9 @@ const MANNERS = (Object.keys(WAYS) as Way[]).flatMap((way) => ['2', '3'].map((re
 async function play(server: Server, commands: readonly Argv[], way: Way, resp: string): Promise<Reply[]> {
   const link = await server.connect();
   await link.pipeline([['HELLO', resp], ['FLUSHALL']]);
-  const groups = commands.map((argv) => WAYS[way](argv).map((one) => one.map((word) => (word === 'RESP' ? resp : word))));
+  const groups = commands.map((argv) =>
+    WAYS[way](argv).map((one) => one.map((word) => (word === 'RESP' ? resp : word))),
+  );
   const replies = await link.pipeline(groups.flat()).finally(() => link.close());
   return groups.map(({ length }, i) => {
     const reply = parseReply(replies[(i + 1) * length - 1]);
@@ -57,9 +59,13 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'th
       const node = cluster.nodes[played++ % cluster.nodes.length];
       const [ours, theirs] = await Promise.all([node, redis].map((one) => play(one, commands, way, resp)));
       return [...commands.entries()]
-        .filter(([i, argv]) => !areSame(argv, ours[i], theirs[i]))
+        .filter(([i, argv]) => !areSame(argv, ours[i], theirs[i], way === 'in a script'))
         .slice(0, DIFFERENCES_SHOWN)
-        .map(([i, argv]) => [`${i}: ${JSON.stringify(argv)}`, `ours   ${shown(ours[i])}`, `theirs ${shown(theirs[i])}`])
+        .map(([i, argv]) => [
+          `${i}: ${JSON.stringify(argv)}`,
+          `ours   ${shown(ours[i])}`,
+          `theirs ${shown(theirs[i])}`,
+        ])
         .flatMap((lines) => lines.map((line) => line.slice(0, 400)))
         .join('\n');
     }

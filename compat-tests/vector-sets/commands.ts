@@ -44,7 +44,10 @@ export function randomWrite(random: Random, form = random.pick(FORMS)): string[]
   const kind = random.int(10);
   if (kind < 2) return ['VREM', form.key, member];
   if (kind < 4) return ['VSETATTR', form.key, member, random.chance(25) ? '' : randomAttributes(random)];
-  return [...addition(random, form, member), ...random.some(15, [['CAS'], ['EF', '50']]).flat()];
+  const add = addition(random, form, member);
+  // Redis 8.8.0 does not count the attributes that come with CAS.
+  const options = add.includes('SETATTR') ? [['EF', '50']] : [['CAS'], ['EF', '50']];
+  return [...add, ...random.some(20, options).flat()];
 }
 
 function search(random: Random, { key, dimensions }: SetForm): string[] {
@@ -67,7 +70,8 @@ function search(random: Random, { key, dimensions }: SetForm): string[] {
 
 function read(random: Random, { key }: SetForm): string[] {
   const member = random.pick(MEMBERS);
-  const bound = (end: string): string => (random.chance(30) ? end : random.pick(['[', '(']) + random.pick(MEMBERS));
+  const bound = (end: string): string =>
+    random.chance(30) ? end : random.pick(['[', '(']) + random.pick(MEMBERS);
   const count = random.some(70, [String(random.between(-3, 14))]);
   return random.pick([
     [random.pick(['VCARD', 'VDIM', 'VINFO', 'TYPE']), key],

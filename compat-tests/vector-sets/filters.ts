@@ -2,7 +2,7 @@
 import type { Random } from '../differential/random.js';
 
 const NAMES = ['a', 'b', 'c', 'd-e', '_1'];
-const NUMBERS = '0 1 2 3 -1 -2 10 16 0.5 2.5 1e2 1. 007 1e999 123456789012345678'.split(' ');
+const NUMBERS = '0 1 2 3 -1 -2 10 16 0.5 2.5 0.3 2.675 1e2 1. 007 1e999 123456789012345678'.split(' ');
 const TEXTS = [
   ...'a ab abc b 1 2 1.0 0x10 1e2 inf -Infinity nan 1x u0041 \xe9 a\\"b a\\\\b \\n \\u0041 \\/'.split(' '),
   ...['', ' ', ' 1', '1 ', '\n', '1'.repeat(255), '1'.repeat(256)],
@@ -19,7 +19,8 @@ function garbled(random: Random, text: string): string {
 function term(random: Random, depth: number): string {
   const space = (): string => (random.chance(85) ? ' ' : '');
   const quote = random.pick(['"', "'"]);
-  const literal = (): string => (random.chance(50) ? random.pick(NUMBERS) : quote + random.pick(TEXTS) + quote);
+  const literal = (): string =>
+    random.chance(50) ? random.pick(NUMBERS) : quote + random.pick(TEXTS) + quote;
   const kind = random.int(depth > 0 ? 30 : 10);
   if (kind < 5) return `.${random.pick(NAMES)}`;
   if (kind < 8) return literal();
@@ -37,10 +38,12 @@ export function randomExpression(random: Random): string {
 
 function json(random: Random, depth: number): string {
   const kind = random.int(depth > 0 ? 20 : 15);
-  if (kind < 6) return random.chance(90) ? random.pick(NUMBERS) : random.pick(['+1', '1e+2', '25E-1', '-', '1e']);
+  if (kind < 6)
+    return random.chance(90) ? random.pick(NUMBERS) : random.pick(['+1', '1e+2', '25E-1', '-', '1e']);
   if (kind < 12) return `"${random.pick(TEXTS)}"`;
   if (kind < 15) return random.pick(['true', 'false', 'null']);
-  if (kind < 19) return `[${random.list(0, 3, () => json(random, depth - 1)).join(random.pick([',', ' , ']))}]`;
+  if (kind < 19)
+    return `[${random.list(0, 3, () => json(random, depth - 1)).join(random.pick([',', ' , ']))}]`;
   return `{"a":${json(random, depth - 1)}}`;
 }
 

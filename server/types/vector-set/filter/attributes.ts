@@ -116,17 +116,26 @@ function scalarAt(json: string, start: number): Scalar | undefined {
   if (word === undefined || !json.startsWith(word[0], start)) return undefined;
   scalarEnd = start + word[0].length;
   const next = scalarEnd < json.length ? json.charCodeAt(scalarEnd) : COMMA;
-  return isSpace(next) || next === COMMA || next === CLOSE_LIST || next === CLOSE_OBJECT ? word[1] : undefined;
+  return isSpace(next) || next === COMMA || next === CLOSE_LIST || next === CLOSE_OBJECT
+    ? word[1]
+    : undefined;
 }
 
+/** Short decimals are the quotient of two exact integers, which spares them the slower `strtod`. */
 function numberIn(json: string, start: number, end: number): number | undefined {
-  let number = 0;
+  let digits = 0;
+  /** It stays 0 up to the dot. */
+  let divisor = 0;
   for (let at = start; at < end; at++) {
     const code = json.charCodeAt(at);
-    if (!isDigit(code) || at - start >= EXACT_DIGITS) return strtod(json.slice(start, end));
-    number = number * 10 + (code - ZERO);
+    if (code === DOT && divisor === 0) divisor = 1;
+    else if (!isDigit(code) || at - start >= EXACT_DIGITS) return strtod(json.slice(start, end));
+    else {
+      digits = digits * 10 + (code - ZERO);
+      divisor *= 10;
+    }
   }
-  return number;
+  return digits / (divisor || 1);
 }
 
 /** Lists within the list are checked, and each counts as one member. */

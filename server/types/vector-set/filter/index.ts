@@ -37,7 +37,9 @@ export class Filter {
   matches(attributes: string): boolean {
     if (attributes === '') return false;
     if (this.workOf(attributes) > MOST_WORK)
-      throw new Refusal(`ERR this FILTER names fields too often for attributes of ${attributes.length} bytes`);
+      throw new Refusal(
+        `ERR this FILTER names fields too often for attributes of ${attributes.length} bytes`,
+      );
     const { fields, stack } = this;
     const { names, instructions } = this.program;
     // A missing field fails the whole expression, even in a branch of `or` that is not needed.

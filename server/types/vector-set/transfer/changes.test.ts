@@ -8,7 +8,11 @@ import { add, setOf } from './sets.test-support.js';
 const REDUCED = { inputDimensions: 12 };
 
 /** Returns the names of the commands that tell the change, or undefined if the set is sent whole. */
-function told(before: VectorSet, change: (set: VectorSet) => unknown, isDeclared = true): string[] | undefined {
+function told(
+  before: VectorSet,
+  change: (set: VectorSet) => unknown,
+  isDeclared = true,
+): string[] | undefined {
   const after = new VectorSet(before.elements.snapshot());
   const changed = change(after);
   const sent: string[] = [];
@@ -17,7 +21,9 @@ function told(before: VectorSet, change: (set: VectorSet) => unknown, isDeclared
     needs: () => {},
     isDeclared: () => isDeclared,
   };
-  const [old, young] = [before, changed instanceof VectorSet ? changed : after].map((one) => one.elements.toPayload());
+  const [old, young] = [before, changed instanceof VectorSet ? changed : after].map((one) =>
+    one.elements.toPayload(),
+  );
   const steps = editSet(new KeyCommands(sink as CommandSink, 'k'), old, young);
   let step = steps.next();
   while (!step.done) step = steps.next();

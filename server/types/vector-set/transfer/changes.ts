@@ -3,7 +3,15 @@
 import { NamedElements } from '../../../../storage/values/index.js';
 import type { KeyCommands, Payload, Steps } from '../../../services/data-types/index.js';
 import { bytesOf, floatsOf } from '../floats.js';
-import { ATTRIBUTES, decodeVector, encodeVector, HEADER, type Header, MATRIX_ROW, VECTOR } from '../layout.js';
+import {
+  ATTRIBUTES,
+  decodeVector,
+  encodeVector,
+  HEADER,
+  type Header,
+  MATRIX_ROW,
+  VECTOR,
+} from '../layout.js';
 import { project } from '../projection.js';
 import { quantize } from '../quantization.js';
 import { VectorSet } from '../vector-set.js';

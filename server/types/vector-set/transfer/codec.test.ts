@@ -61,7 +61,9 @@ it('a dump and a backup pause while the graph is built', () => {
   const parts = [...stringDumpParts(payload, VECTOR_SET)];
   const dump = parts.filter((part) => typeof part === 'string').join('');
   expect(parts.indexOf(dump.length)).toBeGreaterThan(30);
-  expect([...new RdbWriter('redis-8').moduleValue(0, 'k', 0, VECTOR_SET, payload)].length).toBeGreaterThan(30);
+  expect([...new RdbWriter('redis-8').moduleValue(0, 'k', 0, VECTOR_SET, payload)].length).toBeGreaterThan(
+    30,
+  );
 });
 
 it('a long set is read in pieces, of which each is a set', () => {

@@ -89,7 +89,9 @@ function* readSet(data: ModuleData, _: number, context: ReadContext, pieceBytes 
   }
   const payload = payloadOf(set, members);
   if (payload.length > context.mostBytes)
-    throw new Refusal(`ERR this vector set would have more than ${context.mostBytes} bytes, which is the limit`);
+    throw new Refusal(
+      `ERR this vector set would have more than ${context.mostBytes} bytes, which is the limit`,
+    );
   return payload;
 }
 

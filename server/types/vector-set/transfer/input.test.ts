@@ -12,14 +12,24 @@ const component = fc.oneof(
 );
 
 it.each(QUANTIZATIONS)('an input is found that gives a stored %s vector bit for bit', (quantization) => {
-  const vectors = fc.oneof(...[3, 12, 300].map((maxLength) => fc.array(component, { minLength: 1, maxLength, size: 'max' })));
+  const vectors = fc.oneof(
+    ...[3, 12, 300].map((maxLength) => fc.array(component, { minLength: 1, maxLength, size: 'max' })),
+  );
   fc.assert(
     fc.property(vectors, fc.constantFrom(1, 0.37, 1e-9, 3e12), (values, scale) => {
-      const stored = quantize(Float32Array.from(values, (value) => value * scale), quantization);
-      const input = inputFor(stored, { quantization, dimensions: values.length, inputDimensions: 0, links: 16 });
+      const stored = quantize(
+        Float32Array.from(values, (value) => value * scale),
+        quantization,
+      );
+      const input = inputFor(stored, {
+        quantization,
+        dimensions: values.length,
+        inputDimensions: 0,
+        links: 16,
+      });
       expect(input && quantize(input, quantization)).toEqual(stored);
     }),
-    { numRuns: 1000 },
+    { numRuns: 1000, endOnFailure: true },
   );
 });
 

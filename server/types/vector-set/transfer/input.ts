@@ -9,6 +9,10 @@ const { fround } = Math;
 
 /** A bound lies within so many floats of its estimate, unless the vector is beyond the usual range. */
 const MOST_STEPS = 16;
+/** Rounding may let one step of a path leap over the norm. So many paths are tried. */
+const MOST_PATHS = 32;
+/** A prime above the most dimensions, so that each path begins with another component. */
+const PATH_STRIDE = 104_729;
 /** A positive component that adds nothing to the norm, as a share of it. */
 const TINY = 2 ** -40;
 
@@ -23,15 +27,27 @@ interface Box {
 }
 
 /** Returns undefined if it finds none, as for a vector that had NaN or an infinite norm. */
-export function inputFor(vector: StoredVector, { quantization, dimensions }: Header): Float32Array | undefined {
+export function inputFor(
+  vector: StoredVector,
+  { quantization, dimensions }: Header,
+): Float32Array | undefined {
   const box = BOXES[quantization](vector, dimensions);
-  // Where a few components make up the norm, one step of a path may leap over it. Another path then helps.
-  for (let first = 0; first < Math.min(dimensions, MOST_STEPS); first++) {
-    const input = pointWithNorm(box, vector.norm, first);
+  for (let path = 0; path < MOST_PATHS; path++) {
+    if (path >= Math.min(dimensions, MOST_PATHS / 2)) narrow(box);
+    const input = pointWithNorm(box, vector.norm, (path * PATH_STRIDE) % dimensions);
     for (let i = 0; i < dimensions; i++) if (box.isNegative(i)) input[i] = -input[i];
     if (encodeVector(quantize(input, quantization)) === encodeVector(vector)) return input;
   }
   return undefined;
+}
+
+/** Moves the ends of the wide intervals by one float, which changes how the squares are rounded. */
+function narrow({ low, high }: Box): void {
+  for (let i = 0; i < low.length; i++)
+    if (high[i] - low[i] > MOST_PATHS) {
+      low[i]++;
+      high[i]--;
+    }
 }
 
 /** Follows the path that raises one component after another from low to high, beginning with `first`. */
@@ -97,9 +113,13 @@ function boxOfBytes({ bytes, norm, range }: StoredVector, dimensions: number): B
   const [low, high] = [new Int32Array(dimensions), new Int32Array(dimensions)];
   const [peakLow, peakHigh] = boundsOf(range, norm);
   const scale = fround(127 / range);
-  const starts = new Int32Array(130).fill(-1).fill(0, 0, 1).fill(peakHigh + 1, 128);
+  const starts = new Int32Array(130)
+    .fill(-1)
+    .fill(0, 0, 1)
+    .fill(peakHigh + 1, 128);
   const startOf = (code: number): number => {
-    if (starts[code] < 0) starts[code] = boundNear((code - 0.5) / scale, norm, (unit) => fround(unit * scale) >= code - 0.5);
+    if (starts[code] < 0)
+      starts[code] = boundNear((code - 0.5) / scale, norm, (unit) => fround(unit * scale) >= code - 0.5);
     return starts[code];
   };
   let peak = -1;

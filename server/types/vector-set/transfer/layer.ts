@@ -58,8 +58,7 @@ export class Layer {
       if (this.isCovered(node, other)) spare.push(other);
       else this.tryJoin(node, other);
     }
-    for (const other of spare)
-      if (counts[node] < room / 4 && counts[other] < room) this.join(node, other);
+    for (const other of spare) if (counts[node] < room / 4 && counts[other] < room) this.join(node, other);
     // The previous node has not used up its room, since no later one has been linked to it.
     if (counts[node] === 0) this.join(node, node - 1);
   }

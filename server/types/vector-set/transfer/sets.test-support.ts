@@ -11,7 +11,9 @@ export function emptySet(header: Partial<Header> = {}): VectorSet {
 /** Adds a member as VADD does. The same seed gives the same vector. */
 export function add(set: VectorSet, name: string, seed: number): VectorSet {
   const { quantization, dimensions, inputDimensions } = set.header;
-  const input = new Float32Array(inputDimensions || dimensions).map((_, i) => Math.sin((seed + 1) * (i + 1) ** 2));
+  const input = new Float32Array(inputDimensions || dimensions).map((_, i) =>
+    Math.sin((seed + 1) * (i + 1) ** 2),
+  );
   if (inputDimensions > 0) noteInput(set, input);
   set.setVector(name, quantize(inputDimensions > 0 ? project(set, input) : input, quantization));
   return set;
