@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
-import { SCANNING } from '../../../server/services/nearest/index.js';
+import { SCANNING } from '../../../server/services/nearest/nearest.js';
 import { Dice } from '../../../server/services/nearest/vectors.test-support.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';

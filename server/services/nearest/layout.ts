@@ -5,7 +5,7 @@ export const STRETCH = 1024;
 /** The signs of so many vectors are interleaved, byte by byte. */
 export const GROUP = 16;
 
-/** The start of a memory that is scanned: a stretch's slots and sums (u16) and bounds (f64), and the probe. */
+/** The start of a scanned memory: a stretch's slots and sums (u16) and bounds (f64), and the probe. */
 export const AT = { slots: 0, sums: 2048, bounds: 4096, terms: 12_288, query: 12_416 } as const;
 
 /** The doubles at `AT.terms`, in this order. `probe.ts` computes them. */

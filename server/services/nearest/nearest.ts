@@ -18,7 +18,7 @@ export const SCANNING = {
   /** The most candidates of one pass. */
   widest: 65_536,
 };
-/** The other costs, as bytes of codes: for each vector, a candidate, a byte of signs, and making that byte. */
+/** Other costs, as bytes of codes: for a vector, a candidate, a byte of signs, and making that byte. */
 const COST = { vector: 64, candidate: 1000, signByte: 2, signing: 200 };
 /** The plain loops take so many times as long. */
 const PLAIN_COST = 8;

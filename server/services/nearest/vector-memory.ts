@@ -27,7 +27,7 @@ export class VectorMemory {
     private readonly clock: Pick<Clock, 'elapsed'>,
   ) {}
 
-  /** The tables' own memory is part of the ledger's capacity. No request waits for it: the tables give way. */
+  /** The tables' own memory is part of the ledger's capacity, and they give way to requests. */
   static beside(
     ledger: Pick<MemoryLedger, 'bytes' | 'capacity'>,
     { own, borrowed }: Limits,

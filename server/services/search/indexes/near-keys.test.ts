@@ -1,7 +1,7 @@
 import '../../../types/index.js';
 import { afterAll, describe, expect, it } from 'vitest';
 import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
-import { SCANNING } from '../../nearest/index.js';
+import { SCANNING } from '../../nearest/nearest.js';
 import { Dice } from '../../nearest/vectors.test-support.js';
 import { plainHits } from '../query/hits.js';
 import type { Document, Hit } from '../query/index.js';

@@ -14,7 +14,7 @@ import {
 } from '../../../../storage/values/index.js';
 import { toWire } from '../../../protocol/resp/index.js';
 import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
-import { SCANNING } from '../../nearest/index.js';
+import { SCANNING } from '../../nearest/nearest.js';
 import { plainHits } from '../query/hits.js';
 import { type Document, type Hit, IndexingFailure, type TagField } from '../query/index.js';
 import { SPLITTING } from '../query/limits.js';
