@@ -129,7 +129,7 @@ export class Frontend {
     this.blocking = new BlockingCommands(this.executor, host.blocking);
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();
-    node.addPart({ formed: resume });
+    node.addPart({ formed: resume, tick: () => this.server.search.tick() });
     node.addPart(new LostSlots(this.server, resume));
     this.adviseClusterPort();
     cluster.eviction.isSuspended = () => this.server.origin.isLoading && !settings.values.loadPartial;

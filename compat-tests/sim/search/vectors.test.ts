@@ -1,7 +1,9 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { SCANNING } from '../../../server/services/nearest/nearest.js';
 import { Dice } from '../../../server/services/nearest/vectors.test-support.js';
+import { Reading } from '../../../server/services/search/indexes/reading.js';
+import { PRELOADING } from '../../../server/services/search/indexes/vector-tables.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { SearchScene } from './scenes.js';
@@ -48,9 +50,15 @@ it('only new HNSW fields are approximate, also after a restart, and in copies of
 });
 
 it('approximate searches beside writers find each acknowledged vector, while leaders die', () => {
-  const usual = { ...SCANNING };
+  const [usual, preloading] = [{ ...SCANNING }, { ...PRELOADING }];
+  PRELOADING.leastBytes = 1;
+  const reads = vi.spyOn(Reading.prototype, 'entries');
   Object.assign(SCANNING, { approximateVectors: 0, approximateElements: 0, sliceBytes: 5000 });
-  onTestFinished(() => void Object.assign(SCANNING, usual));
+  onTestFinished(() => {
+    Object.assign(SCANNING, usual);
+    Object.assign(PRELOADING, preloading);
+    reads.mockRestore();
+  });
   const scene = new SearchScene(1);
   const { world } = scene;
   const dice = new Dice(1);
@@ -72,6 +80,8 @@ it('approximate searches beside writers find each acknowledged vector, while lea
   )();
   for (const dying of [scene.first, scene.second, scene.third]) {
     scene.putFirst(dying);
+    world.runFor(2000);
+    reads.mockClear();
     const [writer, reader] = world.nodes.filter((node) => node !== dying);
     for (let round = 0; round < 24; round++) {
       const [fresh, steady] = [dice.below(250), 250 + dice.below(250)];
@@ -85,6 +95,7 @@ it('approximate searches beside writers find each acknowledged vector, while lea
       expect(found()).toBe(`OK [3 doc:${fresh} [d 0]] [3 doc:${steady} [d 0]]`);
       expect(written()).toBe('OK 0 0 0');
     }
+    expect(reads, 'the reads of sketches by two new leaders').not.toHaveBeenCalled();
     dying.start();
     world.runFor(NOTICED_MS);
   }

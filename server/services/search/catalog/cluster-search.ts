@@ -67,6 +67,10 @@ export class ClusterSearch {
     indexes.define(this.catalog.indexes.map((index) => ({ ...index, id: this.localId(index), db })));
   }
 
+  tick(): void {
+    this.world.indexes.tick();
+  }
+
   /** Returns this node's rows of an index of `catalog`. */
   open(index: ListedIndex, isAbandoned?: () => boolean): SearchIndex {
     return this.world.indexes.get(this.localId(index), isAbandoned)!;

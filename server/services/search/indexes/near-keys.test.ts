@@ -1,5 +1,5 @@
 import '../../../types/index.js';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
 import { SCANNING } from '../../nearest/nearest.js';
 import { Dice } from '../../nearest/vectors.test-support.js';
@@ -8,6 +8,7 @@ import type { Document, Hit } from '../query/index.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import type { Found } from './search-index.js';
 import { storedDocument } from './stored-source.js';
+import { PRELOADING } from './vector-tables.js';
 
 const usual = { ...SCANNING };
 Object.assign(SCANNING, { approximateVectors: 0, approximateElements: 0 });
@@ -95,6 +96,35 @@ it('vectors that are zero, huge or no numbers keep their places', () => {
       expect(hits).toEqual(due);
     }
   }
+});
+
+it('a field is preloaded beside writes, but displaces no searched one', () => {
+  const { leastBytes } = PRELOADING;
+  PRELOADING.leastBytes = 1;
+  onTestFinished(() => void Object.assign(PRELOADING, { leastBytes }));
+  const options = 'VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2';
+  const field = new Field(`SCHEMA v ${options} v AS other ${options}`);
+  const { bench, dice } = field;
+  const write = (i: number): void => field.write(`${i}`, { v: blobOf([i, dice.below(9)]) });
+  const ask = (name: string) => field.ask(`*=>[KNN 9999 @${name} $v]`, blobOf([0, 0]));
+  const wait = (): void => {
+    for (let i = 0; i < 30; i++) {
+      bench.indexes.tick();
+      bench.step();
+      field.delete(`${dice.below(300)}`);
+      write(dice.below(300));
+    }
+  };
+  for (let i = 0; i < 300; i++) write(i);
+  ask('v');
+  const { bytes } = bench.vectorMemory;
+  bench.searchCacheBytes = 3 * bytes;
+  wait();
+  expect([bench.vectorMemory.bytes <= bytes, ask('v').rows]).toEqual([true, 0]);
+  bench.searchCacheBytes = 6 * bytes;
+  wait();
+  const { hits, due, rows } = ask('other');
+  expect([hits, rows]).toEqual([due, 0]);
 });
 
 describe('a large field', () => {

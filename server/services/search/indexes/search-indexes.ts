@@ -14,6 +14,7 @@ import {
   type SearchRequest,
   type Selection,
   type TagField,
+  type VectorField,
 } from '../query/index.js';
 import { IndexCache } from './cache/index-cache.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
@@ -28,6 +29,10 @@ import { VectorTables } from './vector-tables.js';
 const LONGEST_LOOK_MS = 100;
 /** Statistics wait so long for a fill, so that those of a small index are always complete. */
 const STATISTICS_WAIT_MS = 1000;
+/** The indexes are checked for fields to preload at this interval. */
+const PRELOAD_LOOK_MS = 1000;
+/** The memory of a preload as a request. It reads no documents. */
+const PRELOAD_BYTES = 4 << 20;
 
 interface SearchContext extends ReadContext {
   readonly log: Log;
@@ -48,6 +53,7 @@ export class SearchIndexes {
   readonly cache: IndexCache;
   readonly vectors: VectorTables;
   private byId = new Map<string, KnownIndex>();
+  private nextPreloadAt = 0;
 
   constructor(readonly context: SearchContext) {
     const { store, log, memoryBytes, vectorMemory, isAllExact } = context;
@@ -74,6 +80,27 @@ export class SearchIndexes {
         (record, old, key) => rowsOfRecord(definition, key, record, writers, old),
       ]),
     );
+  }
+
+  /** Loads the codes of large vector fields, one at a time, so that a new leader has them already. */
+  tick(): void {
+    const { store, clock } = this.context;
+    if (this.byId.size === 0) return;
+    const now = clock.elapsed();
+    if (now < this.nextPreloadAt) return;
+    this.nextPreloadAt = now + PRELOAD_LOOK_MS;
+    for (const [id, { definition }] of this.byId) {
+      const set = store.derived.sets.get(id);
+      if (set?.fillFrom !== null) continue;
+      for (const field of definition.fields) {
+        if (field.type !== 'VECTOR' || !this.vectors.claimsPreload(set, field, now)) continue;
+        this.nextPreloadAt = Number.POSITIVE_INFINITY;
+        // After an error the first search loads the rest, and reports what it meets.
+        return new OpenIndex(this, id, definition, () => this.vectors.spareBytes < 0).preload(field, () => {
+          this.nextPreloadAt = 0;
+        });
+      }
+    }
   }
 
   /** Opens an index for one request, whose reads end early once it `isAbandoned`. */
@@ -139,6 +166,16 @@ class OpenIndex implements SearchIndex {
 
   tagValues(field: TagField, mostBytes: number, done: Answer<readonly string[]>): void {
     runTask(this.answer((reading) => tagValues(reading, field), mostBytes, [], done));
+  }
+
+  preload(field: VectorField, done: Answer<void>): void {
+    const { vectors } = this.all;
+    function* load(reading: Reading): Task<void> {
+      const table = vectors.tableOf(reading.set, field);
+      yield* reading.begin();
+      yield* table.complete(reading, () => {});
+    }
+    runTask(this.answer(load, PRELOAD_BYTES, undefined, done));
   }
 
   statistics(done: (statistics: IndexStatistics) => void): void {

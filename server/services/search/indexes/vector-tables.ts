@@ -13,6 +13,18 @@ const READ_BYTES = 1 << 20;
 /** Checking a document costs about as much as loading so many sketches. */
 const SKETCHES_PER_DOCUMENT = 25;
 
+/** Tests lower these limits. */
+export const PRELOADING = {
+  /** A search loads a field with fewer bytes of codes itself, in some tens of milliseconds. */
+  leastBytes: 4 << 20,
+  /** A field is preloaded only while the codes of all tables fill less than this share of their memory. */
+  share: 0.9,
+  /** A field whose table was dropped is not preloaded again for so long. */
+  retryMs: 60_000,
+};
+/** The memory of a code with its signs and key, roughly. */
+const CODE_BYTES = { each: 110, perDimension: 7 / 6 };
+
 /** The codes of one field: those of all rows before `end`, and those written since the table was made. */
 export class VectorTable implements RowWatcher {
   readonly codes: CodeTable;
@@ -123,15 +135,31 @@ export class VectorTable implements RowWatcher {
   }
 }
 
-/** The tables of the fields that have been searched on this node. */
+/** The tables of the fields that have been searched or preloaded on this node. */
 export class VectorTables {
   private readonly tables = new Map<string, VectorTable>();
+  private readonly preloadedAt = new WeakMap<VectorField, number>();
 
   constructor(
     private readonly memory: VectorMemory,
     /** Whether even approximate fields are searched exactly. */
     readonly isAllExact: () => boolean,
   ) {}
+
+  /** The memory that preloading may take without displacing a table. */
+  get spareBytes(): number {
+    return this.memory.mostBytes * PRELOADING.share - this.memory.bytes;
+  }
+
+  /** Returns true if the field is to be preloaded at this time, and notes that. */
+  claimsPreload(set: DerivedSet, field: VectorField, now: number): boolean {
+    const bytes = set.sum(COUNTS.documents) * (CODE_BYTES.each + field.dimensions * CODE_BYTES.perDimension);
+    if (bytes < PRELOADING.leastBytes || this.tables.has(set.prefix + startOf(field))) return false;
+    if (bytes > this.spareBytes || now - PRELOADING.retryMs < (this.preloadedAt.get(field) ?? -Infinity))
+      return false;
+    this.preloadedAt.set(field, now);
+    return true;
+  }
 
   /** Must precede `Reading.begin`, which waits for the rows that a new table has not been told of. */
   tableOf(set: DerivedSet, field: VectorField): VectorTable {

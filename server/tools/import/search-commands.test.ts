@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { parseCreate } from '../../services/search/query/index.js';
+import { withPublicName } from './search-commands.js';
+
+it.each([
+  ['_FT._CREATEIFNX', true],
+  ['FT._CREATEIFNX', undefined],
+])(
+  "only Redis's HNSW fields are imported as approximate, not RingKV's exact ones: %s",
+  (name, isApproximate) => {
+    const argv = withPublicName(
+      `${name} i SCHEMA v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2`.split(' '),
+    );
+    expect([argv[0], parseCreate(argv).fields]).toMatchObject(['FT._CREATEIFNX', [{ isApproximate }]]);
+  },
+);
