@@ -1,11 +1,11 @@
 // Floats of four bytes, little-endian, as clients send them and as they are stored.
 
 export function floatsOf(bytes: string): Float32Array {
-  const floats = new Float32Array(bytes.length / 4);
-  Buffer.from(floats.buffer).latin1Write(bytes);
-  return floats;
+  // A short buffer is a part of Node's pool, which is quicker than memory of its own. It is aligned.
+  const buffer = Buffer.from(bytes, 'latin1');
+  return new Float32Array(buffer.buffer, buffer.byteOffset, bytes.length / 4);
 }
 
-export function bytesOf(values: Float32Array | Int8Array | Uint8Array): string {
+export function bytesOf(values: Float32Array | Uint8Array): string {
   return Buffer.from(values.buffer, values.byteOffset, values.byteLength).latin1Slice();
 }

@@ -9,9 +9,9 @@ const { fround } = Math;
 /** Scales the vector to length 1, and rounds it. A vector of zeros has the norm 1. */
 export function quantize(values: Float32Array, quantization: Quantization): StoredVector {
   const norm = normOf(values) || (values.some(Number.isNaN) ? Number.NaN : 1);
+  if (quantization === 'int8') return inBytes(values, norm);
   const unit = new Float32Array(values.length);
   for (let i = 0; i < unit.length; i++) unit[i] = values[i] / norm;
-  if (quantization === 'int8') return inBytes(unit, norm);
   return { bytes: quantization === 'f32' ? bytesOf(unit) : signsOf(unit), norm, range: 0 };
 }
 
@@ -20,25 +20,30 @@ export function normOf(values: Float32Array): number {
   let sum = 0;
   let i = 0;
   for (; i + 4 <= length; i += 4) {
-    let four = 0;
-    for (let j = i; j < i + 4; j++) four = fround(four + fround(values[j] * values[j]));
-    sum = fround(sum + four);
+    const two = fround(square(values[i]) + square(values[i + 1]));
+    sum = fround(sum + fround(fround(two + square(values[i + 2])) + square(values[i + 3])));
   }
-  for (; i < length; i++) sum = fround(sum + fround(values[i] * values[i]));
+  for (; i < length; i++) sum = fround(sum + square(values[i]));
   return fround(Math.sqrt(sum));
 }
 
-function inBytes(unit: Float32Array, norm: number): StoredVector {
-  let range = 0;
-  for (const value of unit) if (Math.abs(value) > range) range = Math.abs(value);
-  const codes = new Int8Array(unit.length);
+function square(value: number): number {
+  return fround(value * value);
+}
+
+function inBytes(values: Float32Array, norm: number): StoredVector {
+  const { length } = values;
+  let largest = 0;
+  for (let i = 0; i < length; i++) if (Math.abs(values[i]) > largest) largest = Math.abs(values[i]);
+  const range = fround(largest / norm) || 0;
   const scale = fround(127 / range);
-  for (let i = 0; range > 0 && i < unit.length; i++) {
-    const scaled = fround(unit[i] * scale);
-    // Halves round away from zero.
-    codes[i] = scaled < 0 ? -Math.round(-scaled) : Math.round(scaled);
+  const codes = Buffer.allocUnsafe(length);
+  for (let i = 0; i < length; i++) {
+    const scaled = fround(fround(values[i] / norm) * scale);
+    // Rounds halves away from zero, without a branch on the sign. As in Redis, what is not finite gives 0.
+    codes[i] = ((2 * scaled) | 0) - (scaled | 0);
   }
-  return { bytes: bytesOf(codes), norm, range };
+  return { bytes: codes.latin1Slice(), norm, range };
 }
 
 function signsOf(unit: Float32Array): string {

@@ -76,13 +76,13 @@ const MANY = edited(
   Array.from({ length: 5000 }, (_, i) => [`e${i}`, true]),
 );
 
-it('reads one leaf for one change, also of a tree that shares no node with the last', () => {
+it('reads the changed leaf and the last one, also of a tree that shares no node with the last', () => {
   const [outline, copy] = [new Outline(writers, '', END), new Copy()];
   Array.from(outline.follow(MANY, copy));
   Object.assign(NODES, { most: 7, items: 7 });
   const rebuilt = LargeElements.inOrder([...edited(MANY, [['e77', true]]).tree], true);
   copy.puts = 0;
-  expect([...outline.follow(rebuilt, copy)]).toHaveLength(1);
+  expect([...outline.follow(rebuilt, copy)]).toHaveLength(2);
   expect([copy.puts, copy.held]).toEqual([1, contentOf(rebuilt)]);
 });
 

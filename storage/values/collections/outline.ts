@@ -110,7 +110,7 @@ export class Outline {
     const nodes = differing.map((one) => one.node);
     for (const [i, one] of differing.entries()) {
       // Another walk may have been here meanwhile.
-      if (!this.differs(one)) continue;
+      if (node.height === 1 && !this.differs(one)) continue;
       readAhead(nodes, i, nodes.length);
       yield* this.differingLeaves(one);
     }
@@ -118,6 +118,8 @@ export class Outline {
 
   private differs({ node, from, before }: Span): boolean {
     if (from >= this.end || (before !== undefined && before <= this.start)) return false;
+    // The signature of a node at an edge may cover other names too.
+    if (from < this.start || before === undefined || before > this.end) return true;
     let [a, b] = this.signatureOf(node);
     const { runs } = this;
     for (let at = this.cut(from), end = this.cut(before); at < end; at++) {

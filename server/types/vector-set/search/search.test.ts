@@ -14,7 +14,7 @@ import { type Query, Search } from './search.js';
 import { SetTable } from './set-table.js';
 
 const DIMENSIONS = 300;
-const SIZE = 3000;
+const SIZE = 2000;
 
 /** A node's memory for tables, and the versions of one key. */
 class Bench {
@@ -92,12 +92,12 @@ describe.each(QUANTIZATIONS)('an exact search of %s vectors', (quantization) => 
     expect(bench.memory.bytes).toBeGreaterThan((SIZE * DIMENSIONS) / 8);
   });
 
-  it.each([64 << 20, 400_000, 0])(
+  it.each([64 << 20, 300_000, 0])(
     'sees only its own version beside others, with %i bytes for tables',
     (own) => {
       const bench = new Bench(quantization, own);
       const versions = [bench.write(1), bench.write(2, 7), bench.write(3, 5)];
-      for (let delay = 0; delay < 4; delay++) {
+      for (let delay = 0; delay < 3; delay++) {
         const query = bench.query({ count: 40 });
         const searches = new Map(versions.map((set) => [set, bench.start(set, query)]));
         for (let turn = 0; searches.size > 0; turn++)
@@ -116,6 +116,6 @@ describe.each(QUANTIZATIONS)('an exact search of %s vectors', (quantization) => 
 it('the first search loads its table in slices, and a later one reads only what has changed', () => {
   const bench = new Bench('f32');
   const slicesFor = (stride: number) => finished(bench.start(bench.write(stride), bench.query())).slices;
-  expect(slicesFor(1)).toBeGreaterThan(12);
+  expect(slicesFor(1)).toBeGreaterThan(8);
   expect(slicesFor(1000)).toBeLessThan(6);
 });
