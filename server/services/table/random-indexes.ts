@@ -3,8 +3,8 @@ export const MAX_REPEATED = 1 << 20;
 export const TOO_MANY_REPEATED = `ERR value is out of range, a negative count may ask for at most ${MAX_REPEATED} elements and 512 MB`;
 
 /**
- * Yields `count` distinct indexes below `size`, or for a negative `count` that many independent ones. `random`
- * works like `Math.random`.
+ * Yields `count` distinct indexes below `size`, or for a negative `count` that many independent ones.
+ * `random` works like `Math.random`.
  */
 export function* randomIndexes(size: number, count: number, random: () => number): Iterable<number> {
   for (let i = 0; i < -count; i++) yield Math.floor(random() * size);

@@ -10,8 +10,8 @@ const ITEM_BYTES = 400;
 export class Pace {
   private bytes = 0;
 
-  isDueAfter(bytes: number): boolean {
-    this.bytes += bytes + ITEM_BYTES;
+  isDueAfter(bytes: number, items = 1): boolean {
+    this.bytes += bytes + items * ITEM_BYTES;
     if (this.bytes < SLICE_BYTES) return false;
     this.bytes = 0;
     return true;

@@ -86,6 +86,19 @@ it('reads the changed leaf and the last one, also of a tree that shares no node 
   expect([copy.puts, copy.held]).toEqual([1, contentOf(rebuilt)]);
 });
 
+it('pauses while it removes many elements', () => {
+  Object.assign(NODES, { most: 7, items: 7 });
+  const [outline, copy] = [new Outline(writers, '', END), new Copy()];
+  Array.from(outline.follow(LargeElements.inOrder([...MANY.tree], true), copy));
+  const other = edited(EMPTY, [['e7', true]]);
+  let { size } = copy.held;
+  for (const _ of outline.follow(other, copy)) {
+    expect(size - copy.held.size).toBeLessThan(300);
+    size = copy.held.size;
+  }
+  expect([copy.held, outline.equals(other)]).toEqual([contentOf(other), true]);
+});
+
 it('offers again what the follower has declined', () => {
   const [outline, copy] = [new Outline(writers, '', END), new Copy()];
   copy.room = 4000;

@@ -46,6 +46,8 @@ class Run {
 /** Estimates of memory. The names themselves are left to the follower. */
 const ELEMENT_BYTES = 24;
 const RUN_BYTES = 160;
+/** One step exchanges at most so many runs. */
+const RUNS_AT_ONCE = 32;
 
 /**
  * The names and dots of the elements that a follower has, from a collection that lies by name. It finds their
@@ -57,7 +59,7 @@ export class Outline {
   private readonly runs: Run[] = [];
   private readonly signing: Signing<Element, Signature>;
   private size = 0;
-  /** Counts the leaves whose elements were exchanged. */
+  /** Counts the changes of `runs`. */
   private revision = 0;
   /** The signature of a whole version that the outline equals. */
   private matched: Signature | undefined = undefined;
@@ -90,6 +92,10 @@ export class Outline {
     let { revision } = this;
     let isWhole = true;
     for (const span of this.differingLeaves({ node: root, from: '', before: undefined })) {
+      while (this.dropSurplus(span, follower)) {
+        revision++;
+        yield 0;
+      }
       isWhole = this.exchange(span, follower) && isWhole;
       revision++;
       yield span.node.weight;
@@ -129,6 +135,22 @@ export class Outline {
     return a !== 0 || b !== 0;
   }
 
+  /** A leaf may stand where a whole other value was. Its runs then go one by one, with pauses between. */
+  private dropSurplus({ from, before }: Span, follower: Follower): boolean {
+    const [first, end] = [this.cut(from), this.cut(before)];
+    if (end - first <= RUNS_AT_ONCE) return false;
+    const [{ names }] = this.runs.splice(end - 1, 1);
+    for (const name of names) follower.remove(name);
+    this.changed(-names.length);
+    return true;
+  }
+
+  private changed(growth: number): void {
+    this.size += growth;
+    this.revision++;
+    this.matched = undefined;
+  }
+
   /** Returns false if the follower has declined an element. */
   private exchange({ node, from, before }: Span, follower: Follower): boolean {
     const elements = itemsOf(node).filter(({ name }) => name >= this.start && name < this.end);
@@ -152,9 +174,7 @@ export class Outline {
     while (at < oldNames.length) follower.remove(oldNames[at++]);
     // Slicing drops the spare room of the arrays.
     this.runs.splice(first, end - first, ...(names.length > 0 ? [new Run(names, halves).slice(0)] : []));
-    this.size += names.length - oldNames.length;
-    this.revision++;
-    this.matched = undefined;
+    this.changed(names.length - oldNames.length);
     return names.length === elements.length;
   }
 

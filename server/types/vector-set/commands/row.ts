@@ -1,6 +1,6 @@
 import { ONE_KEY } from '../../../services/table/index.js';
 
-/** The module does not describe its keys, so Redis asks for the rights to read and to write, also of a read. */
+/** The module does not describe its keys, so in Redis even a read needs the right to write its key. */
 const ROW = {
   keys: ONE_KEY,
   keyFlags: ['RW access update'],

@@ -69,7 +69,7 @@ export class Search {
     yield* this.measure(matches);
   }
 
-  /** Returns false if a walk is the better way, which a narrow filter may show only after a while. */
+  /** Returns false if a walk is the better way, which a narrow filter or many ties show only after a while. */
   private *byTable(): Sliced<boolean> {
     const { set, query, best } = this;
     const { size, header } = set;
@@ -83,7 +83,7 @@ export class Search {
     const { nearest, use } = this.begin(vector, version);
     const judged = new Set<string>();
     while (!nearest.isDone) {
-      if (this.rejected > mostLookups) return false;
+      if (judged.size > mostLookups + query.count) return false;
       const wanted = Math.min(BATCH.most, Math.max(BATCH.least, best.missing, this.rejected));
       // Distances of bytes are cut off at 2, so their bounds may lie beyond it.
       const reach = best.reach < 2 ? best.reach + slackOf(header) : Number.POSITIVE_INFINITY;

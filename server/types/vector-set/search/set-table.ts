@@ -89,18 +89,20 @@ export class TableUse {
     };
     const pace = new Pace();
     for (const bytes of outline.follow(version, follower)) {
-      this.closeChanges();
-      if (pace.isDueAfter(bytes)) yield;
+      if (pace.isDueAfter(bytes, this.closeChanges())) yield;
     }
   }
 
-  private closeChanges(): void {
+  /** Returns how many labels have changed. */
+  private closeChanges(): number {
     const { table } = this;
     const { last } = table;
     table.codes.extraBytes = table.outline.bytes;
-    if (last.added.length + last.altered.length === 0) return;
+    const count = last.added.length + last.altered.length;
+    if (count === 0) return 0;
     last.towards = this.version.tree.root;
     table.last = last.next = new Changes();
+    return count;
   }
 
   /** Returns the labels that the search may have judged by the vectors of another version, or missed. */
