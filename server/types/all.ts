@@ -6,7 +6,7 @@ import { json } from './json/index.js';
 import { tDigest } from './t-digest/index.js';
 import { timeSeries } from './time-series/index.js';
 import { topK } from './top-k/index.js';
-import { vectorSet } from './vector-set/index.js';
+import { vectors } from './vector-set/index.js';
 
 // biome-ignore format: one row for each type
 export const DATA_TYPES: readonly DataType[] = [
@@ -17,7 +17,7 @@ export const DATA_TYPES: readonly DataType[] = [
   countMin,
   topK,
   tDigest,
-  vectorSet,
+  vectors,
 ];
 
 defineDataTypes(DATA_TYPES);

@@ -12,7 +12,7 @@ import { editSet } from './transfer/changes.js';
 import { codec } from './transfer/codec.js';
 import { probe } from './transfer/probe.js';
 
-export const vectorSet: DataType = {
+export const vectors: DataType = {
   kind: {
     number: VECTOR_SET,
     name: 'vectorset',

@@ -6,7 +6,7 @@ import { stringDumpParts } from '../../../services/rdb/index.js';
 import { RdbWriter } from '../../../services/rdb/rdb-writer.js';
 import { partsOf, payloadOfParts } from '../../codec.test-support.js';
 import '../../index.js';
-import { vectorSet } from '../index.js';
+import { vectors } from '../index.js';
 import { VECTOR_SET } from '../layout.js';
 import { VectorSet } from '../vector-set.js';
 import { codec } from './codec.js';
@@ -14,7 +14,7 @@ import { Graph } from './graph.js';
 import { compiledCodes, plainCodes } from './points.js';
 import { setOf } from './sets.test-support.js';
 
-const written = (set: VectorSet): Part[] => partsOf(vectorSet, set.elements.toPayload());
+const written = (set: VectorSet): Part[] => partsOf(vectors, set.elements.toPayload());
 const CONTEXT = { key: 'k', isWholeFile: true, meter: undefined, mostBytes: 2 ** 29 };
 
 function graphOf(set: VectorSet): Graph {
@@ -97,7 +97,7 @@ const SOUND = [...head(1n), ...MEMBER];
 
 it('both versions of a node give the same set, whatever Redis has left in an unused range', () => {
   const newer = [...head(1n), 'a', BITS, 6n, 1n, 1n << 24n, 0n, 32n, 0n, 0x123456783f800000n];
-  expect(payloadOfParts(vectorSet, newer)).toBe(payloadOfParts(vectorSet, SOUND));
+  expect(payloadOfParts(vectors, newer)).toBe(payloadOfParts(vectors, SOUND));
 });
 
 it.each<[string, Part[]]>([
@@ -114,5 +114,5 @@ it.each<[string, Part[]]>([
   ['a node of the unknown version 2', SOUND.with(8, 2n << 24n)],
   ['a node whose links do not fit its length', SOUND.with(9, 1n)],
 ])('a payload with %s is damaged', (what, parts) => {
-  expect(() => payloadOfParts(vectorSet, parts)).toThrow(new Damage(`its vector set has ${what}`));
+  expect(() => payloadOfParts(vectors, parts)).toThrow(new Damage(`its vector set has ${what}`));
 });
