@@ -64,7 +64,7 @@ export const ClusterLevel = {
   /** From this level, records may have the kinds 10 to 14. Each kind names its level (`KindSpec`). */
   MoreKinds: 25,
   /** From this level, records may have the kind 15. */
-  VectorSets: 26,
+  FurtherKind: 26,
   /** From this level, a new `HNSW` field of a search index may be searched approximately. */
   ApproximateVectors: 26,
 } as const;

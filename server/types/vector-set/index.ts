@@ -17,7 +17,7 @@ export const vectors: DataType = {
     number: VECTOR_SET,
     name: 'vectorset',
     form: 'elements',
-    clusterLevel: ClusterLevel.VectorSets,
+    clusterLevel: ClusterLevel.FurtherKind,
     folderFormat: 9,
   },
   noun: 'a vector set',
