@@ -1,8 +1,8 @@
 // `npm run bench -- vectors`: the nearest vectors by search and by vector sets, beside Redis's vector sets
 // and an older build. bench/README.md has the method.
 import { Command } from 'commander';
+import { buildRelease } from '../../compat-tests/harness/files/older-build.js';
 import { RedisServer } from '../../compat-tests/harness/servers.js';
-import { buildRelease } from '../../compat-tests/suites/older-build.js';
 import { Report, say, table, whole } from '../report.js';
 import { ringkv, type System } from '../systems.js';
 import { clusters, type DataSet, HITS, trueAnswers } from './data.js';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cached } from './cache.js';
+import { cached } from '../harness/files/cache.js';
 
 const SHIPPED_NODE = [...readFileSync('Dockerfile', 'utf8').matchAll(/^FROM node:(\d+)/gm)].at(-1)![1];
 

@@ -4,11 +4,11 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { buildOlder } from '../harness/files/older-build.js';
 import { installPackages } from '../programs/list.js';
 import { installFromConda } from './conda.js';
 import { adoptDurations } from './durations.js';
 import { changedFiles, readHistory } from './history.js';
-import { buildOlder } from './older-build.js';
 import { longOf, QUICK, QUICK_WHEN_IDLE, SIMULATOR, WITH_SERVERS } from './projects.js';
 import { installRedis } from './redis.js';
 import { waitingIn } from './schedule.js';

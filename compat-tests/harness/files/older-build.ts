@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { temporaryFolder } from '../harness/servers.js';
+import { temporaryFolder } from '../servers.js';
 import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
