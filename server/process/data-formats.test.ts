@@ -14,6 +14,7 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
+import { NamedElements } from '../../storage/values/index.js';
 import { textOf, visible } from '../../storage/values/record.js';
 import { isCollection, isKind, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
@@ -22,6 +23,7 @@ import { encodeDump } from '../services/rdb/index.js';
 import { Filter } from '../types/bloom/filter.js';
 import { BLOOM_FILTER } from '../types/bloom/layout.js';
 import { JSON_DOCUMENT } from '../types/json/documents/index.js';
+import { VectorSet } from '../types/vector-set/vector-set.js';
 import { unpackFolder } from './packed-folder.test-support.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format
@@ -31,8 +33,10 @@ import { unpackFolder } from './packed-folder.test-support.js';
 // `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
 // `format-6.json.gz` is that of format 5 with a hash whose only page is stored in parts.
 // `format-7.json.gz` is that of format 6 with a JSON document, and a Bloom filter in chunks.
-// `format-8.json.gz` is that of a single node of 0.34.0, with a short and a long value of each newer type. The
-// string `dump:<key>` holds the reply that DUMP gave for each.
+// `format-8.json.gz` is that of a single node of 0.34.0, with a short and a long value of each newer type.
+// The string `dump:<key>` holds the reply that DUMP gave for each.
+// `format-9.json.gz` is that of a single node of 0.35.0, with vector sets of each form. The string
+// `members:<key>` holds what VINFO, VEMB RAW and VGETATTR gave for each.
 
 let dir: string;
 beforeEach(() => {
@@ -193,15 +197,33 @@ function dumped({ key, record }: RecordEntry, writers: WriterTable): unknown {
   return isKind(type) ? encodeDump(payload, type, { key, isWholeFile: false }) : payload;
 }
 
-it('the values in the data folder format-8 still give the same dumps', async () => {
-  unpackFolder('format-8', dir);
+/** A set's dump has a graph, whose links may change from one version to the next. */
+function listed({ record }: RecordEntry, writers: WriterTable): unknown {
+  const { type, payload } = visible(record ?? null, Date.now(), writers)!;
+  if (!isKind(type)) return payload;
+  const set = new VectorSet(NamedElements.in(payload));
+  const { quantization, dimensions, inputDimensions, links } = set.header;
+  const rows = Array.from(set.members(), (one) => [
+    one.name,
+    one.vector.bytes,
+    one.vector.norm,
+    one.attributes,
+  ]);
+  return JSON.stringify([quantization, dimensions, inputDimensions, links, rows]);
+}
+
+it.each([
+  [8, 'dump', dumped, 10],
+  [9, 'members', listed, 5],
+])('the values in the data folder format-%i still give the same %s', async (format, prefix, show, count) => {
+  unpackFolder(`format-${format}`, dir);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
   const engine = new DiskEngine(folder.databasePath);
   await engine.open();
-  const content = await contentOf(engine, folder, dumped);
+  const content = await contentOf(engine, folder, show);
   await engine.close();
   await folder.close();
-  const keys = Object.keys(content).filter((key) => !key.startsWith('dump:'));
-  expect([folder.format, keys.length]).toEqual([8, 10]);
-  expect(keys.filter((key) => content[key] !== content[`dump:${key}`])).toEqual([]);
+  const keys = Object.keys(content).filter((key) => !key.startsWith(`${prefix}:`));
+  expect([folder.format, keys.length]).toEqual([format, count]);
+  expect(keys.filter((key) => content[key] !== content[`${prefix}:${key}`])).toEqual([]);
 });
