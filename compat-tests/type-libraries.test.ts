@@ -1,10 +1,12 @@
-// node-redis and redis-py drive time series and every sketch, with their defaults apart from the protocol.
-// Their cluster clients do the same on shards, where a query by labels finds series of several nodes.
+// @module-tag redis
+// node-redis and redis-py drive time series, every sketch and vector sets, with their defaults apart from the
+// protocol. Their cluster clients do the same on shards, where a query by labels asks several nodes.
 import { join } from 'node:path';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { leaderFirst } from './harness/cluster-sight.js';
 import { startAs } from './harness/layouts.js';
+import { runExample } from './harness/manual/example.js';
 import { TestProcess } from './harness/process.js';
 import type { RingCluster } from './harness/servers.js';
 import { FOLDER } from './programs/list.js';
@@ -152,6 +154,36 @@ describe.each(CLIENTS)("node-redis's %s with RESP%d", (kind, protocol) => {
     expect(await tDigest.min('{times}all')).toBeNaN();
     expect(await tDigest.info('{times}all')).toMatchObject({ Compression: 200, Observations: 0 });
   });
+
+  it('uses a vector set', async () => {
+    expect(await client.vAdd('films', [3, 4], 'drama', { SETATTR: { year: 1950 } })).toBe(true);
+    expect(await client.vAdd('films', [4, 3], 'comedy', { CAS: true, EF: 100 })).toBe(true);
+    expect(await client.vAdd('films', [-1, 0], 'western')).toBe(true);
+    expect([await client.vCard('films'), await client.vDim('films')]).toEqual([3, 2]);
+    expect(await client.vSim('films', [1, 0])).toEqual(['comedy', 'drama', 'western']);
+    expect(await client.vSimWithScores('films', 'drama', { COUNT: 2, TRUTH: true })).toEqual({
+      drama: expect.closeTo(1),
+      comedy: expect.closeTo(0.98),
+    });
+    expect(await client.vSetAttr('films', 'western', { year: 1970 })).toBe(true);
+    expect(await client.vSim('films', [1, 0], { FILTER: '.year > 1960' })).toEqual(['western']);
+    expect([await client.vGetAttr('films', 'drama'), await client.vGetAttr('films', 'comedy')]).toEqual([
+      { year: 1950 },
+      null,
+    ]);
+    expect(await client.vEmb('films', 'drama')).toEqual([expect.closeTo(3, 1), expect.closeTo(4, 1)]);
+    expect(await client.vEmbRaw('films', 'drama')).toMatchObject({ quantization: 'int8', l2Norm: 5 });
+    expect(await client.vInfo('films')).toMatchObject({ 'quant-type': 'int8', 'vector-dim': 2, size: 3 });
+    expect((await client.vLinks('films', 'drama')).at(-1)).toContain('comedy');
+    expect((await client.vLinksWithScores('films', 'drama')).at(-1)).toMatchObject({
+      comedy: expect.closeTo(0.98),
+    });
+    expect(await client.vRange('films', '[d', '+')).toEqual(['drama', 'western']);
+    expect(await client.vRandMember('films', -5)).toHaveLength(5);
+    expect([await client.vRem('films', 'drama'), await client.vRem('films', 'drama')]).toEqual([true, false]);
+    await client.vAdd('short', [1, 2, 3, 4], 'one', { REDUCE: 2, QUANT: 'BIN' });
+    expect([await client.vDim('short'), await client.vSim('short', [4, 3, 2, 1])]).toEqual([2, ['one']]);
+  });
 });
 
 it.skipIf(!REDISVL_PYTHON).each(CLIENTS)(
@@ -161,7 +193,13 @@ it.skipIf(!REDISVL_PYTHON).each(CLIENTS)(
     const program = new TestProcess(REDISVL_PYTHON!, [join(FOLDER, 'data-types.py'), ...words]);
     expect([await program.ended(), program.output]).toEqual([
       0,
-      'series\nbloom\ncuckoo\ncount_min\ntop_k\nt_digest\n',
+      'series\nbloom\ncuckoo\ncount_min\ntop_k\nt_digest\nvector_set\n',
     ]);
   },
 );
+
+it("the manual's example of vector sets gives what it says", async () => {
+  const { port } = new URL(await emptied('client'));
+  const [printed, promised] = await runExample('docs/vector-sets.md', Number(port));
+  expect(printed).toBe(promised);
+});

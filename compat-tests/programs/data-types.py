@@ -1,12 +1,16 @@
-# Uses time series and every sketch through redis-py.
+# Uses time series, every sketch and vector sets through redis-py.
 # Arguments: the server's URL, the protocol's number, and "client" or "cluster client".
+import struct
 import sys
 
 import redis
 
 protocol = int(sys.argv[2])
 is_cluster = sys.argv[3] == 'cluster client'
-client = (redis.RedisCluster if is_cluster else redis.Redis).from_url(sys.argv[1], protocol=protocol)
+# A raw `vemb` of redis-py fails unless the default of `decode_responses` is spelled out.
+client = (redis.RedisCluster if is_cluster else redis.Redis).from_url(
+    sys.argv[1], protocol=protocol, decode_responses=False
+)
 
 
 def check(found, *expected):
@@ -113,6 +117,29 @@ def t_digest():
     check(field(digest.info('{times}all'), 'compression', 'Compression'), 200)
 
 
-for use in series, bloom, cuckoo, count_min, top_k, t_digest:
+def vector_set():
+    vset = client.vset()
+    check(vset.vadd('films', [3, 4], 'drama', attributes={'year': 1950}), 1)
+    check(vset.vadd('films', struct.pack('<2f', 4, 3), 'comedy', cas=True), 1)
+    check(vset.vadd('films', [-1, 0], 'western'), 1)
+    check([vset.vcard('films'), vset.vdim('films')], [3, 2])
+    check(vset.vsim('films', [1, 0]), [b'comedy', b'drama', b'western'])
+    found = vset.vsim('films', 'drama', with_scores=True, with_attribs=True, count=2, truth=True)
+    rows = [(name, round(row['score'], 2), row['attributes']) for name, row in found.items()]
+    check(rows, [(b'drama', 1, {'year': 1950}), (b'comedy', 0.98, None)])
+    check(vset.vsetattr('films', 'western', {'year': 1970}), 1)
+    check(vset.vsim('films', [1, 0], filter='.year > 1960', with_attribs=True), {b'western': {'year': 1970}})
+    check([vset.vgetattr('films', 'drama'), vset.vgetattr('films', 'comedy')], [{'year': 1950}, None])
+    check([round(number) for number in vset.vemb('films', 'drama')], [3, 4])
+    check(vset.vemb('films', 'drama', raw=True)['l2'], 5)
+    check(vset.vinfo('films')[b'size'], 3)
+    check(b'comedy' in vset.vlinks('films', 'drama')[-1], True)
+    check(round(vset.vlinks('films', 'drama', with_scores=True)[-1][b'comedy'], 2), 0.98)
+    check(len(vset.vrandmember('films', -5)), 5)
+    check([vset.vrem('films', 'drama'), vset.vrem('films', 'drama')], [1, 0])
+    check([vset.vadd('short', [1, 2, 3, 4], 'one', reduce_dim=2), vset.vdim('short')], [1, 2])
+
+
+for use in series, bloom, cuckoo, count_min, top_k, t_digest, vector_set:
     use()
     print(use.__name__)
