@@ -133,11 +133,11 @@ export function ledgerShares(
 
 /**
  * Returns the memory for the codes of vectors. They own the part of the ledger that the largest request
- * leaves free, unless other requests need it, and may borrow half of the cache of search indexes.
+ * leaves free, unless other requests need it, and may borrow two thirds of the cache of indexes.
  */
 export function vectorShares(values: Limit): Record<'own' | 'borrowed', number> {
   const { capacity, large } = ledgerShares(values);
-  return { own: capacity - large, borrowed: Math.floor(searchBytes(values) / 2) };
+  return { own: capacity - large, borrowed: Math.floor((searchBytes(values) * 2) / 3) };
 }
 
 /**
