@@ -40,6 +40,14 @@ const KEYS = [...FORMS.map(({ key }) => key), 'long', 'single'];
 const QUERIES = Array.from({ length: 40 }, vector);
 
 const writes = (count: number): string[][] => Array.from({ length: count }, () => randomWrite(random));
+/** Redis 8.8.0 does not log a VADD that replaces a vector, so each member is removed first. */
+const loggedWrites = (count: number): string[][] =>
+  writes(count).flatMap((argv) => {
+    if (argv[0] !== 'VADD') return [argv];
+    const at = argv[2] === 'REDUCE' ? 4 : 2;
+    const member = argv[at + 2 + (argv[at] === 'VALUES' ? Number(argv[at + 1]) : 0)];
+    return [['VREM', argv[1], member], argv];
+  });
 const dumpOf = async (server: Server, key: string) =>
   parseReply((await send(server, [['DUMP', key]]))[0]) as string;
 
@@ -132,22 +140,24 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     await mustBeEqual(node, redis, ['long']);
   });
 
+  it("are imported from the commands in Redis's AOF", async () => {
+    const other = await newRedis('--dir', folder.path, '--appendonly', 'yes', '--appendfsync', 'always');
+    await send(other, loggedWrites(300));
+    await send(node, [['FLUSHALL']]);
+    await succeeded(`ringkv import ${join(folder.path, 'appendonlydir')} --port ${node.port}`);
+    await mustBeEqual(
+      node,
+      other,
+      FORMS.map(({ key }) => key),
+    );
+  });
+
   it('are followed while Redis changes them, and compared by the switch', async () => {
     await send(node, [['FLUSHALL']]);
     const move = Move.of(redis, node);
     onTestFinished(() => move.stop());
     await move.follow();
-    // Redis 8.8.0 does not pass on a VADD that replaces a vector, so each member is removed first.
-    const passedOn = writes(300).flatMap((argv) => {
-      const member =
-        argv[
-          argv.includes('FP32')
-            ? argv.indexOf('FP32') + 2
-            : argv.indexOf('VALUES') + 2 + Number(argv[argv.indexOf('VALUES') + 1])
-        ];
-      return argv[0] === 'VADD' ? [['VREM', argv[1], member], argv] : [argv];
-    });
-    await send(redis, [...passedOn, ['SET', 'last', '1']]);
+    await send(redis, [...loggedWrites(300), ['SET', 'last', '1']]);
     await becomes(node, ['EXISTS', 'last'], /^:1/);
     await mustBeEqual(node, redis);
     await move.ends(0, 'switch');

@@ -1,11 +1,23 @@
 // compat-tests/moving-vectors.test.ts has a real Redis run these commands.
 import { expect, it } from 'vitest';
+import { writeKind } from '../../../services/change-commands/kinds.js';
 import { type CommandSink, KeyCommands } from '../../../services/data-types/index.js';
+import '../../index.js';
+import { VECTOR_SET } from '../layout.js';
 import { VectorSet } from '../vector-set.js';
 import { editSet } from './changes.js';
 import { add, setOf } from './sets.test-support.js';
 
 const REDUCED = { inputDimensions: 12 };
+
+function sinkInto(sent: string[], isDeclared: boolean): CommandSink {
+  return {
+    command: ([name]) => void sent.push(name),
+    needs: () => {},
+    isDeclared: () => isDeclared,
+    hasSameBytes: false,
+  };
+}
 
 /** Returns the names of the commands that tell the change, or undefined if the set is sent whole. */
 function told(
@@ -16,15 +28,10 @@ function told(
   const after = new VectorSet(before.elements.snapshot());
   const changed = change(after);
   const sent: string[] = [];
-  const sink: Partial<CommandSink> = {
-    command: ([name]) => void sent.push(name),
-    needs: () => {},
-    isDeclared: () => isDeclared,
-  };
   const [old, young] = [before, changed instanceof VectorSet ? changed : after].map((one) =>
     one.elements.toPayload(),
   );
-  const steps = editSet(new KeyCommands(sink as CommandSink, 'k'), old, young);
+  const steps = editSet(new KeyCommands(sinkInto(sent, isDeclared), 'k'), old, young);
   let step = steps.next();
   while (!step.done) step = steps.next();
   if (!step.value) expect(sent).toEqual([]);
@@ -60,4 +67,14 @@ it('a vector whose input is lost goes to Redis with the whole set, and to RingKV
 it('a set with other options or another matrix is sent whole', () => {
   expect(told(setOf(3), () => setOf(3, { links: 8 }))).toBeUndefined();
   expect(told(setOf(3, REDUCED), (set) => set.setMatrixRow(0, '\0'.repeat(48)))).toBeUndefined();
+});
+
+it.each([
+  ['Redis', 'RESTORE'],
+  ['RingKV', 'KV.PATCH'],
+])('a long new set goes to %s by %s', (reader, command) => {
+  const sent: string[] = [];
+  const out = new KeyCommands(sinkInto(sent, reader === 'Redis'), 'k');
+  Array.from(writeKind(out, VECTOR_SET, setOf(200, { dimensions: 100 }).elements.toPayload()));
+  expect(sent).toEqual([command]);
 });

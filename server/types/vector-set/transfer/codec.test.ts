@@ -48,6 +48,11 @@ it.each([
   }
 });
 
+it('the small layers also link scattered nodes, whatever M is', () => {
+  const [, , third] = graphOf(setOf(1600, { links: 4 })).linksOf(0);
+  expect(third.length).toBeGreaterThan(90);
+});
+
 it('the compiled product of two codes is that of the plain loop', () => {
   const products = [plainCodes(600), compiledCodes(600) ?? plainCodes(600)].map(([codes, product]) => {
     for (let i = 0; i < 600; i++) codes[i] = i * i * 37;

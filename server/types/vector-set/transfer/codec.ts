@@ -39,6 +39,8 @@ const PIECE = { bytes: 256 * 1024, memberBytes: 128 };
 /** The set is in memory as members, as elements, and then as one text too. */
 const COPIES = 3;
 
+const MISFIT = 'a node whose links do not fit its length';
+
 const floats = new Float32Array(2);
 const floatBits = new BigUint64Array(floats.buffer);
 
@@ -117,15 +119,18 @@ function readMatrix(matrix: string, set: VectorSet): void {
 /** Skips the links, and returns the vector with the norm and range that follow them. */
 function readNode(data: ModuleData, count: number, bytes: string, header: Header): StoredVector {
   const { quantization, dimensions } = header;
-  const numbers = data.list(() => data.bits(), count);
-  const [level, version] = [0n, 24n].map((shift) => Number(((numbers[1] ?? 0n) >> shift) & 255n));
+  let left = count;
+  const next = (): bigint => (left-- > 0 ? data.bits() : damaged(MISFIT));
+  next();
+  const form = next();
+  const [level, version] = [Number(form & 255n), Number((form >> 24n) & 255n)];
   if (version > NEWEST_NODE_VERSION) damaged(`a node of the unknown version ${version}`);
-  let at = 2;
-  for (let layer = 0; layer <= level && at < count; layer++) at += 2 + Number(numbers[at]) + version;
-  if (at !== count - 1 || count < 5) damaged('a node whose links do not fit its length');
+  for (let layer = 0; layer <= level; layer++)
+    for (let skipped = Number(next()) + 1 + version; skipped > 0; skipped--) next();
+  floatBits[0] = next();
+  if (left > 0) damaged(MISFIT);
   for (let bit = dimensions; quantization === 'bin' && bit < bytes.length * 8; bit++)
     if ((bytes.charCodeAt(bit >>> 3) >>> (bit & 7)) & 1) damaged('a bit beyond its dimensions');
-  floatBits[0] = numbers[at];
   // Redis leaves the range unset where it needs none.
   return { bytes, norm: floats[0], range: quantization === 'int8' ? floats[1] : 0 };
 }

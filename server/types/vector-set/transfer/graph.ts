@@ -13,16 +13,10 @@ const MOST_LAYERS = 14;
  * So in the small layers each node also links to `count` scattered nodes after it, and as many before.
  */
 const LEAPS = { fromLevel: 2, count: 64 };
-/** A node gets at most this many links in the lowest layer, whatever M allows. */
-const MOST_LINKS = 32;
-/** The widths of the codes and the links of a node. A set gets the first pair that fits `MEMORY`, or the last. */
-const GRADES = [
-  [256, MOST_LINKS],
-  [128, MOST_LINKS],
-  [128, 16],
-  [64, 12],
-] as const;
-const MEMORY = 128 * 1024 * 1024;
+/** The most bytes of a code, and the most links in the lowest layer, whatever M allows. */
+const FULL = { width: 256, mostLinks: 32 };
+/** A set of more members than `above` gets these, which take less memory. */
+const LEAN = { width: 128, mostLinks: 24, above: 300_000 };
 /** Comparing this many bytes of codes takes a few milliseconds. */
 const STEP_WORK = 2_000_000;
 
@@ -36,13 +30,10 @@ export class Graph {
     set: VectorSet,
     private readonly count: number,
   ) {
-    const { dimensions, links } = set.header;
-    const [width, mostLinks] =
-      GRADES.find(([bytes, room]) => count * (Math.min(bytes, dimensions) + 5 * room + 24) <= MEMORY) ??
-      GRADES.at(-1)!;
+    const { width, mostLinks } = count > LEAN.above ? LEAN : FULL;
     this.points = new Points(count, set.header, width);
     this.stride = strideFor(count);
-    const room = Math.min(2 * links, mostLinks);
+    const room = Math.min(2 * set.header.links, mostLinks);
     this.layers = sizesFor(count).map((size, level) => {
       const leaps = level < LEAPS.fromLevel ? [] : leapsFor(size);
       return new Layer(this.points, size, level === 0 ? room : room / 2, leaps);
