@@ -7,7 +7,7 @@ import { isTrue, type Value } from './values.js';
 
 /** A longer expression is refused, since it is compiled without a pause. */
 const MOST_EXPRESSION_BYTES = 1024 * 1024;
-/** A search is refused at an element whose `workOf` is higher, since one element is judged without a pause. */
+/** A search is refused at an element whose `workOf` is higher, since judging an element cannot pause. */
 const MOST_WORK = 2 ** 26;
 /** An instruction takes about as long as reading this many bytes of attributes. */
 const INSTRUCTION_WORK = 8;

@@ -9,7 +9,7 @@ import { Points } from './points.js';
 /** Redis's own graphs have up to 16 layers. */
 const MOST_LAYERS = 14;
 /**
- * Redis descends greedily, and between clusters that are all equally far apart nothing leads it the right way.
+ * Redis descends greedily, and between clusters that are equally far apart nothing leads it the right way.
  * So in the small layers each node also links to `count` scattered nodes after it, and as many before.
  */
 const LEAPS = { fromLevel: 2, count: 64 };

@@ -1,5 +1,5 @@
-// Works out an input of VADD that gives a stored vector, bit for bit. The stored bytes allow each component an
-// interval of magnitudes. The norm grows with each magnitude, so bisection finds a point with the stored norm.
+// Works out an input of VADD that gives a stored vector, bit for bit. The stored bytes allow each component
+// an interval of magnitudes. The norm grows with each of them, so bisection finds the stored norm.
 
 import { floatsOf } from '../floats.js';
 import { encodeVector, type Header, type StoredVector } from '../layout.js';
@@ -87,7 +87,7 @@ function bitsOf(value: number): number {
   return floatBits[0];
 }
 
-/** Returns the bits of the least magnitude near the estimate that passes the test once divided by the norm. */
+/** Returns the bits of the least magnitude near the estimate that passes once it is divided by the norm. */
 function boundNear(estimate: number, norm: number, passes: (unit: number) => boolean): number {
   const near = bitsOf(estimate * norm);
   return leastBetween(Math.max(0, near - MOST_STEPS), near + MOST_STEPS, (bits) => {

@@ -1,5 +1,5 @@
-// A replica takes a vector only as the input of VADD, and no input can be worked out from what REDUCE has made
-// of it. So a set with REDUCE keeps its latest inputs, in a ring.
+// A replica takes a vector only as the input of VADD, and no input can be worked out from what REDUCE has
+// made of it. So a set with REDUCE keeps its latest inputs, in a ring.
 
 import { bytesOf } from '../floats.js';
 import type { VectorSet } from '../vector-set.js';
