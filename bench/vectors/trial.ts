@@ -11,7 +11,7 @@ import { blobOf, type DataSet, HITS, QUERIES } from './data.js';
 
 const LOADED_AT_ONCE = 200;
 /** The last so many vectors of a set are added one at a time. */
-const ADDED_SINGLY = 2000;
+const ADDED_SINGLY = 8000;
 /** The last so many queries warm a system up, and keep it busy while a GET waits. */
 const SPARE_QUERIES = 500;
 /** A slow system gets this many times a row's seconds to answer the judged queries. */
@@ -81,9 +81,14 @@ export class Trial {
     return this.add(0, this.firstAddedSingly, LOADED_AT_ONCE);
   }
 
-  /** Adds the last vectors, one at a time. Returns the processor time of one add, in ms. */
-  completeSet(): Promise<number> {
-    return this.add(this.firstAddedSingly, this.data.count, 1);
+  /**
+   * Adds the last vectors, one at a time. Returns the processor time of one add, in ms. It leaves out the
+   * first half, during which Node.js compiles the way of a lone request.
+   */
+  async completeSet(): Promise<number> {
+    const middle = (this.firstAddedSingly + this.data.count) >> 1;
+    await this.add(this.firstAddedSingly, middle, 1);
+    return this.add(middle, this.data.count, 1);
   }
 
   private get firstAddedSingly(): number {
