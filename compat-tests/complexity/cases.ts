@@ -143,10 +143,10 @@ export const FLAT: readonly string[] = lines(`
   TOPK.RESERVE ~out $N {,$N 7 0.9} | TDIGEST.CREATE ~out {,COMPRESSION $N} | TDIGEST.ADD @digest $NEXT
   {TDIGEST.MIN,TDIGEST.MAX,TDIGEST.INFO} @digest | TDIGEST.RESET !digest
 
-  VADD @vectors {VALUES 3 1 2 3,FP32 abcdefghijkl} $NEW {,CAS Q8 EF 9 M 16 SETATTR 1} | VADD @vectors VALUES 3 1 2 3 e7x; VREM @vectors e7x
+  VADD @vectors {VALUES 3 1 2 3,FP32 abcdefghijkl} $NEW {,CAS Q8 EF 9 M 16 SETATTR 1}
   VADD ~out REDUCE 1 VALUES 2 1 2 a {NOQUANT,BIN} | {VCARD,VDIM,VINFO} @vectors | VRANDMEMBER @vectors {,3,-3}
   {VEMB,VGETATTR,VISMEMBER} @vectors e7 | VEMB @vectors e7 RAW | VSETATTR @vectors e7 $NEW
-  VRANGE @vectors [e7 + 5
+  VRANGE @vectors [e7 + 5 | VADD @vectors VALUES 3 1 2 3 e7x; VREM @vectors e7x
 
   TS.ADD @series {*,$HALF} $NEXT {,ON_DUPLICATE MAX} | TS.MADD @series * 1 | {TS.INCRBY,TS.DECRBY} @series 1 TIMESTAMP *
   {TS.CREATE ~out,TS.ADD ~out 1 1,TS.INCRBY ~out 1,TS.DECRBY ~out 1} ${SERIES_OPTIONS} ENCODING {COMPRESSED,UNCOMPRESSED} LABELS a b
@@ -155,8 +155,6 @@ export const FLAT: readonly string[] = lines(`
   TS.CREATE ~out; TS.CREATERULE @series ~out AGGREGATION max 9; TS.DELETERULE @series ~out
   {TS.RANGE,TS.REVRANGE} @series {- + COUNT 5,- + LATEST FILTER_BY_TS 12 $HALF,10 20 FILTER_BY_VALUE 0 15}
   {TS.RANGE,TS.REVRANGE} @series 10 20 ALIGN 1 AGGREGATION twa 4 BUCKETTIMESTAMP + EMPTY
-  VSIM @vectors {ELE e7,FP32 abcdefghijkl,VALUES 3 1 2 3} WITHSCORES WITHATTRIBS COUNT 3 EPSILON 0.5 EF 9 TRUTH NOTHREAD
-  VSIM @vectors ELE e7 FILTER .n<0 FILTER-EF 9 | VLINKS @vectors e7 WITHSCORES | VRANGE @vectors - +
   TYPE @labelled1; {TS.QUERYINDEX,TS.MGET LATEST WITHLABELS FILTER,TS.MGET SELECTED_LABELS kind FILTER} number=1 kind=1
   TS.ALTER @series LABELS kind 2; {TS.MRANGE,TS.MREVRANGE} {${RANGES}} FILTER kind=2 GROUPBY kind REDUCE max
 
@@ -210,6 +208,7 @@ export const LINEAR: readonly string[] = lines(`
   XACK !tasks team <#-0> | XDEL !log <#-0> | XTRIM !tasks MAXLEN 0 {${REFERENCES}}
   TS.CREATE ~out; TS.MADD <~out # #> | {TS.RANGE,TS.REVRANGE} @series - + {,AGGREGATION avg 9} | TS.INFO @series DEBUG
   TYPE @labelled1; {TS.QUERYINDEX,TS.MGET FILTER,TS.MRANGE - + FILTER} kind=1
+  VRANGE @vectors - + | VRANDMEMBER @vectors $N
   XGROUP DESTROY !tasks team | JSON.GET @doc | JSON.ARRINDEX @doc $.all -1
   ${each('DUMP @KEY | COPY @KEY ~out REPLACE | DEL !KEY', ['hash', 'list', 'ranks', 'tasks'])} | COPY @set ~out DB 0
   DUMP @set; {RESTORE,RESTORE-ASKING} ~out 0 $FIRST {REPLACE ABSTTL IDLETIME 5,FREQ 5}
@@ -244,5 +243,8 @@ export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
     'XADD @tasks ACKED MAXLEN 9 * f v | XTRIM @tasks MAXLEN 9 ACKED',
   ),
   'the idempotent producers that the stream remembers': lines('XINFO STREAM @producers'),
+  'the members of the vector set, whose codes are scanned': lines(`
+    VSIM @vectors {ELE e7,FP32 abcdefghijkl,VALUES 3 1 2 3} WITHSCORES WITHATTRIBS COUNT 3 EPSILON 0.5 EF 9 TRUTH NOTHREAD
+    VSIM @vectors ELE e7 FILTER .n<0 FILTER-EF 9 | VLINKS @vectors e7 WITHSCORES`),
   "the consumer's pending entries": lines('XGROUP DELCONSUMER !tasks team ann'),
 };

@@ -69,7 +69,7 @@ export class Search {
     yield* this.measure(matches);
   }
 
-  /** Returns false if a walk is the better way, which a narrow filter or many ties show only after a while. */
+  /** Returns false if a walk is better. A narrow filter or many ties show that only after a while. */
   private *byTable(): Sliced<boolean> {
     const { set, query, best } = this;
     const { size, header } = set;
