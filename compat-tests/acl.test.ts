@@ -107,7 +107,9 @@ describe('in the whole table of commands', () => {
     for (const row of rows.filter(({ noAuth }) => !noAuth)) {
       const { name } = row.spec;
       await send(admin, `ACL SETUSER u +@all -${name}`);
-      const refusal = `-NOPERM User u has no permissions to run the '${name}' command\r\n`;
+      // Redis spells the commands of vector sets in capitals.
+      const shown = row.spec.group === 'vectorset' ? name.toUpperCase() : name;
+      const refusal = `-NOPERM User u has no permissions to run the '${shown}' command\r\n`;
       const [alone, within] = await user.pipeline([callOf(row), ['KV.AT', 'ONE', ...callOf(row)]]);
       expect(alone).toBe(
         name === 'exec' ? `-EXECABORT Transaction discarded because of: ${refusal.slice(1)}` : refusal,

@@ -86,6 +86,13 @@ async function wholeValue(ask: Ask, key: string, type: string, abilities: Abilit
       const facts = info.filter((_, i) => !/^(memoryUsage|chunkCount)$/.test(String(info[i - (i % 2)])));
       return [facts, await ask('TS.RANGE', key, '-', '+')];
     }
+    case 'vectorset': {
+      // A dump holds a graph, which differs between the servers.
+      const names = (await ask('VRANGE', key, '-', '+')) as string[];
+      const partsOf = (name: string): Promise<Reply[]> =>
+        Promise.all([ask('VEMB', key, name), ask('VGETATTR', key, name)]);
+      return [names, await Promise.all(names.map(partsOf))];
+    }
     default: {
       const text = await ask('GET', key);
       return String(text).startsWith('HYLL') ? ask('PFCOUNT', key) : text;
