@@ -1,5 +1,6 @@
 // A node keeps a table of codes for each searched vector set, and nothing tells the table of writes.
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { LongReplies } from '../../../server/connections/net/long-replies.js';
 import { GRACE } from '../../../storage/records/reclaimer.js';
 import { useTinyPages } from '../../../storage/records/tiny-pages.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -116,4 +117,31 @@ it('a replica serves other clients during a search that another node has forward
   const made = vi.spyOn(progress, 'made');
   expect(scene.askAt(stranger, `VSIM ${KEY} ELE m7 COUNT 1`)).toBe('[m7]');
   expect(made.mock.calls.length).toBeGreaterThan(5);
+});
+
+describe.each(LAYOUTS.slice(0, 3))('on $name, a search in slices', (layout) => {
+  it('answers with the refusal of its filter, and keeps the connection', () => {
+    const scene = new SeriesScene(layout);
+    fill(scene, KEY, 0);
+    scene.ask(`VSETATTR ${KEY} m1 {"n":1,"text":"${'x'.repeat(300_000)}"}`);
+    const search = `VSIM ${KEY} ELE m1 FILTER ${Array(300).fill('.n').join('+')}`;
+    for (const node of scene.world.nodes)
+      expect(scene.askAt(node, search, `VCARD ${KEY}`)).toMatch(
+        /^\W*ERR this FILTER names fields too often .* nothing was applied\W+200$/,
+      );
+  });
+});
+
+it('a costly read of a small set takes turns with other clients', () => {
+  const scene = new SeriesScene(LAYOUTS[0]);
+  const members = Array.from({ length: 2500 }, (_, i) => `${add(i / 13, `m${i}`)} SETATTR {"n":1}`);
+  scene.ask(...members);
+  const sliced = vi.spyOn(LongReplies.prototype, 'start');
+  restore = () => sliced.mockRestore();
+  expect(scene.ask(`VSIM ${KEY} ELE m1 COUNT 1`)).toBe('[m1]');
+  expect(sliced).toHaveBeenCalledTimes(0);
+  expect(scene.ask(`VSIM ${KEY} ELE m1 COUNT 1 FILTER ${Array(100).fill('.n').join('+')}`)).toBe('[m1]');
+  expect(sliced).toHaveBeenCalledTimes(1);
+  scene.ask(`DUMP ${KEY}`);
+  expect(sliced).toHaveBeenCalledTimes(2);
 });

@@ -7,6 +7,7 @@ import {
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { typeOfKind } from '../../services/data-types/index.js';
 import {
   canDump,
   collectionDumpParts,
@@ -56,7 +57,7 @@ export const dumpCommands: readonly CommandSpec[] = [
       else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload, kind, alone));
       else
         call.replyFromText(
-          value.chunks.length,
+          (kind && typeOfKind(kind).codec.writtenBytes?.(value.chunks)) ?? value.chunks.length,
           replyWithParts(call.reply, stringDumpParts(value.chunks, kind, alone)),
         );
     },

@@ -1,5 +1,5 @@
 import type { CommandRun, Executor } from '../../execution/exec/index.js';
-import type { ReplyBytes } from '../../protocol/resp/index.js';
+import { CommandError, type ReplyBytes } from '../../protocol/resp/index.js';
 
 /** The part of a connection that long replies are written to. */
 export interface Outlet {
@@ -12,7 +12,7 @@ export interface Outlet {
 /**
  * Sends a session's long replies in slices (`Call.replyInSlices`): one reply at a time, as fast as the client
  * reads, with other clients served in between. Each reply shows the version that its command read. An error
- * half-way cannot be reported, so it closes the connection.
+ * after the first bytes cannot be reported, so it closes the connection.
  */
 export class LongReplies {
   /** Set once by the connection, before the first command. */
@@ -94,8 +94,12 @@ export class LongReplies {
         return this.outlet.sendPart(command.reply.take(), () => this.scheduleSlice(command));
       }
     } catch (error) {
-      command.server.failed(command.row.spec.name, error as Error);
-      return command.client.kill();
+      if (this.sentBytes > 0 || !(error instanceof CommandError)) {
+        command.server.failed(command.row.spec.name, error as Error);
+        return command.client.kill();
+      }
+      command.reply.take();
+      command.reply.error(error.message);
     }
     for (const release of this.releases.get(command)!) release();
     this.releases.delete(command);

@@ -1,5 +1,6 @@
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
 import { awaitedBy } from '../../services/call/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { withUses } from '../../services/tracking/index.js';
@@ -80,9 +81,10 @@ export class RemoteCommands implements CallOwner {
         node.progress.made();
         if (!slices.next().done) return work.soon(next);
       } catch (error) {
-        server.failed(row.name, error as Error);
+        const isMeant = error instanceof CommandError;
+        if (!isMeant) server.failed(row.name, error as Error);
         reply.take();
-        reply.error(`ERR ${row.name} failed: ${(error as Error).message}`);
+        reply.error(isMeant ? error.message : `ERR ${row.name} failed: ${(error as Error).message}`);
       }
       for (const one of releases) one?.();
       call.command.restOfReply = null;

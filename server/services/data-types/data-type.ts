@@ -74,6 +74,8 @@ export interface Codec {
   read(data: ModuleData, encoding: number, context: ReadContext): string;
   /** Reads a value of named elements from a file, where it may be larger than memory. */
   readInPieces?(data: ModuleData, encoding: number, context: ReadContext): Pieces;
+  /** Estimates the length of what `write` gives, if that may be far more than the payload's. */
+  writtenBytes?(payload: Payload): number;
   /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most codecs return nothing
   write(out: ModuleOutput, payload: Payload, context: WriteContext): Steps | void;

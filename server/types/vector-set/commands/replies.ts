@@ -15,18 +15,18 @@ export function writeDouble(reply: ReplyWriter, value: number): void {
 }
 
 /**
- * Has `slices` write a reply with about `shown` members, for which it may read `read` members. Other clients
- * run in between if that is much.
+ * Has `slices` write a reply with about `shown` members, for which it may read `read` members and spend
+ * `extraWork` on each, counted in bytes. Other clients run in between if that is much.
  */
 export function replyWithMembers(
   call: Call,
   set: VectorSet,
-  { shown, read }: { readonly shown: number; readonly read: number },
+  { shown, read, extraWork = 0 }: Readonly<{ shown: number; read: number; extraWork?: number }>,
   slices: Sliced,
 ): void {
   const memberBytes = set.elements.bytes / Math.max(1, set.size);
   const replyBytes = shown * (memberBytes - vectorBytes(set.header) + FRAME_BYTES);
   // Beyond what makes it run in slices, the work must not count as a long reply.
-  const workBytes = Math.min(read * memberBytes, 2 * TEXT_SLICE.bytes);
+  const workBytes = Math.min(read * (memberBytes + extraWork), 2 * TEXT_SLICE.bytes);
   call.replyFromText(Math.max(replyBytes, workBytes), slices as Iterator<void>, replyBytes <= SHORT_REPLY);
 }

@@ -83,7 +83,7 @@ function replyWithSearch(
   function* slices(): Sliced {
     yield* write(yield* search.run());
   }
-  replyWithMembers(call, set, { shown, read: size }, slices());
+  replyWithMembers(call, set, { shown, read: size, extraWork: query.filter?.workOf('') ?? 0 }, slices());
 }
 
 function* writeHits(reply: ReplyWriter, set: VectorSet, hits: readonly Hit[], options: Options): Sliced {

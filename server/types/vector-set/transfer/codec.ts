@@ -38,6 +38,8 @@ const NEWEST_NODE_VERSION = 1;
 const PIECE = { bytes: 256 * 1024, memberBytes: 128 };
 /** The set is in memory as members, as elements, and then as one text too. */
 const COPIES = 3;
+/** A member's node in the graph takes about this many bytes of a payload. */
+const NODE_BYTES = 128;
 
 const MISFIT = 'a node whose links do not fit its length';
 
@@ -49,6 +51,7 @@ export const codec: Codec = {
   written: 0,
   read: readWhole,
   readInPieces: readSet,
+  writtenBytes: (payload) => payload.length + NODE_BYTES * new VectorSet(NamedElements.in(payload)).size,
   write: writeSet,
 };
 
