@@ -14,12 +14,11 @@ interface Projecting {
 export function project(set: Projecting, input: Float32Array): Float32Array {
   const output = new Float32Array(set.header.dimensions);
   const scale = scaleOf(input.length);
-  const scaled = input.map((value) => value * scale);
   const signs = signsUpTo(output.length);
-  for (let row = 0; row < output.length; row++) {
-    let sum = 0;
-    for (let i = 0; i < scaled.length; i++) sum = fround(sum + signs[row & i] * scaled[i]);
-    output[row] = sum;
+  // All rows advance together, so that no addition waits for the one before.
+  for (let i = 0; i < input.length; i++) {
+    const scaled = fround(input[i] * scale);
+    for (let row = 0; row < output.length; row++) output[row] += signs[row & i] * scaled;
   }
   for (const [row, bytes] of set.foreignRows())
     output[row] = floatsOf(bytes).reduce((sum, entry, i) => fround(sum + fround(entry * input[i])), 0);
