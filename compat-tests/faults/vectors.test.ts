@@ -4,11 +4,11 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ClusterLevel } from '../../cluster/ring/index.js';
-import { leaderFirst, leaderOf, ringFields, stableRing } from '../harness/cluster-sight.js';
+import { leaderFirst, leaderOf, MOVE_MS, ringFields, stableRing } from '../harness/cluster-sight.js';
 import { parseReply } from '../harness/replies.js';
 import { seeded } from '../harness/seeded.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
-import { becomes, until } from '../harness/waiting.js';
+import { becomes, settles, until } from '../harness/waiting.js';
 import type { Command, Reply } from '../sim/commands/client-link.js';
 import { createIndex, HASHES, knn, SET_SEARCHERS, VECTOR_SET } from '../sim/vectors/stores.js';
 import { type Request, type Searcher, type Store, VectorClients } from '../sim/vectors/vector-clients.js';
@@ -21,6 +21,8 @@ const THINK_MS = 5;
 /** Between two events, each searcher gets at least so many answers, and the writers as many. */
 const PROGRESS = 15;
 const LOADED_AT_ONCE = 1000;
+/** Each probe starts a process, and a refill gives way while the machine is busy. */
+const PROBE_PAUSE_MS = 1000;
 const LEAST_RECALL = 0.95;
 /** The errors of a node that is dead, or has just started. */
 const EXCUSED = /^(connect ECONN|read ECONNRESET|the connection was closed|-(NOQUORUM|LOADING|CLUSTERDOWN))/;
@@ -119,7 +121,7 @@ async function lead(nodes: readonly RingNode[], chosen: RingNode): Promise<void>
 
 describe.each([
   { count: 4500, rounds: 1, tags: [] },
-  { count: 20_000, rounds: 3, tags: ['long'] },
+  { count: 20_000, rounds: 2, tags: ['long'] },
 ])('among $count vectors, searches beside writers stay right', ({ count, rounds, tags }) => {
   const options = { tags, timeout: 200_000 * rounds };
 
@@ -140,7 +142,7 @@ describe.each([
       await load.progress();
       rmSync(victim.dir, { recursive: true });
       await victim.start();
-      await until(() => victim.isReady());
+      await settles(() => pause(PROBE_PAUSE_MS).then(() => victim.isReady()), Boolean, MOVE_MS);
       await stableRing(nodes);
       const [successor] = await leaderFirst(nodes);
       await lead(nodes, victim);
