@@ -215,5 +215,6 @@ for (const name of names) {
   const part = new Part(data());
   await play(part).finally(() => part.stop());
 }
-if (options.save) report.save(isMillion ? 'million-vectors' : 'vectors');
+if (options.save && isMillion) report.save('million-vectors');
+else if (options.save) report.save('vectors');
 say(`\n${table(['comparison', 'figure', 'bound', 'result'], comparisons)}`);
