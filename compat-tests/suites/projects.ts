@@ -35,9 +35,13 @@ export const SEEDS: string[] = ['compat-tests/sim/simulation.test.ts'];
  * The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with
  * nodes killed and cut off.
  */
-export const MAIN_JOB: string[] = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
-  (name) => `compat-tests/${name}.test.ts`,
-);
+export const MAIN_JOB: string[] = [
+  'cases/cases',
+  'consistency/cas',
+  'consistency/siblings',
+  'consistency/counters',
+  'consistency/script-locks',
+].map((name) => `compat-tests/${name}.test.ts`);
 
 /** These wait most of the time, so they can share the machine. */
 const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
@@ -45,6 +49,6 @@ const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
 /** The project of `npm run test:all` that has the file's folder. Unit tests have none. */
 export function projectOf(path: string): string | undefined {
   if (path.startsWith('compat-tests/sim/')) return SIMULATOR;
-  if (/^compat-tests\/[^/]*$/.test(path) || PATIENT_FAULTS.includes(path)) return 'servers';
-  return path.startsWith('compat-tests/faults/') ? 'faults' : undefined;
+  if (path.startsWith('compat-tests/faults/') && !PATIENT_FAULTS.includes(path)) return 'faults';
+  return /^compat-tests\/(?!tidy\/)/.test(path) ? 'servers' : undefined;
 }

@@ -32,7 +32,7 @@ export const OUT_OF_TURN_COST = 60;
 /** This file is in every run, since its mutants take turns one by one. */
 const HUNT = 'compat-tests/sim/mutants/hunt.test.ts';
 /** Any change can break what programs parse, so that file does not wait either. */
-const NEVER_WAITING = [...PROMISED_FILES, HUNT, 'compat-tests/released-forms.test.ts'];
+const NEVER_WAITING = [...PROMISED_FILES, HUNT, 'compat-tests/operating/released-forms.test.ts'];
 
 const durations = readDurations();
 

@@ -10,7 +10,7 @@ const ALL_BYTES = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) =
 let bench: TestBench;
 
 beforeEach(() => {
-  // Only FREQ and IDLETIME ask for a server: `compat-tests/known-differences.ts`.
+  // Only FREQ and IDLETIME ask for a server: `compat-tests/differential/known-differences.ts`.
   const object = objectCommand as unknown as CommandSpec;
   bench = new TestBench([...dumpCommands, ...ttlCommands, object, stored]);
   bench.run(['stored', 'k', 'v']);

@@ -1,4 +1,4 @@
-// compat-tests/vector-filters.test.ts compares the language with Redis. These are RingKV's own bounds.
+// compat-tests/vector-sets/vector-filters.test.ts compares the language with Redis. These are RingKV's own bounds.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Refusal } from '../../../protocol/resp/index.js';

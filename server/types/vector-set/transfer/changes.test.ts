@@ -1,4 +1,4 @@
-// compat-tests/moving-vectors.test.ts has a real Redis run these commands.
+// compat-tests/importing/moving-vectors.test.ts has a real Redis run these commands.
 import { expect, it } from 'vitest';
 import { writeKind } from '../../../services/change-commands/kinds.js';
 import { type CommandSink, KeyCommands } from '../../../services/data-types/index.js';

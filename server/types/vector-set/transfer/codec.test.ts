@@ -1,4 +1,4 @@
-// compat-tests/moving-vectors.test.ts has Redis load and search what the codec writes.
+// compat-tests/importing/moving-vectors.test.ts has Redis load and search what the codec writes.
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
 import { Damage, ModuleData, type Part } from '../../../services/data-types/index.js';

@@ -1,0 +1,50 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { STARTING_MS } from '../../cluster/rpc/transport.js';
+import { idOf, realClock, TestNode } from '../../cluster/transport/nodes.test-support.js';
+import { ringFields } from '../harness/cluster-sight.js';
+import { CLUSTERS, startAs } from '../harness/layouts.js';
+import { freeClusterPorts } from '../harness/ports.js';
+import { TestProcess } from '../harness/process.js';
+import { MAIN, temporaryFolder } from '../harness/servers.js';
+import { itOn } from '../suites/on-layouts.js';
+
+it('a healthy ringkv cluster starts without warnings, and no node waits for itself', async () => {
+  const [port, { path, remove }] = [await freeClusterPorts(3), temporaryFolder()];
+  onTestFinished(remove);
+  for (const start of ['first start', 'restart']) {
+    const cluster = new TestProcess(process.execPath, [MAIN, 'cluster', '--port', `${port}`, '--dir', path]);
+    onTestFinished(async () => void (await cluster.stop()));
+    await cluster.says(/(member is up.*){6}/s);
+    // A starved machine gives its own warnings, of pauses and suspects.
+    expect(cluster.output, start).not.toMatch(/"level":40.*(no connection|refused the|member is down)/);
+    for (const i of [0, 1, 2])
+      expect(cluster.output).not.toMatch(
+        new RegExp(`node ${i + 1}: .*not reached yet.*:${port + i + 10_000}`),
+      );
+    await cluster.stop();
+  }
+});
+
+itOn(CLUSTERS, 'a new cluster of %s has its shards, and logs no loss', async (layout) => {
+  const cluster = await startAs(layout);
+  onTestFinished(() => cluster.stop());
+  for (const { process } of cluster.nodes) {
+    await process.says(/has founded a new cluster/);
+    expect(process.output).not.toMatch(/missing keys|backup/);
+  }
+  const shards = Number((await ringFields(cluster.nodes[0]))['ring_shards']);
+  if (layout === 'three sharded nodes') expect(shards).toBeGreaterThan(cluster.nodes.length);
+  else expect(shards).toBe(layout === 'three nodes' ? 1 : 0);
+});
+
+it('a node warns at once of a wrong secret, and of an absent peer only when the start is over', () => {
+  const elapsed = vi.spyOn(realClock, 'elapsed').mockReturnValue(0);
+  const { transport, logged } = new TestNode(idOf('a'));
+  onTestFinished(() => transport.close().then(() => elapsed.mockRestore()));
+  const fail = (reason: string): void => transport.report('peer:1', { kind: 'failed', reason });
+  fail('connect ECONNREFUSED');
+  fail('a wrong secret');
+  elapsed.mockReturnValue(STARTING_MS);
+  fail('connect ECONNREFUSED');
+  expect(logged).toEqual(['secret', 'ECONNREFUSED'].map((word) => expect.stringContaining(word)));
+});

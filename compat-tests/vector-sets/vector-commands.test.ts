@@ -1,0 +1,97 @@
+// @module-tag redis
+// Every command on vector sets, beside Redis. `DIFFERENTIAL_SEED` and `DIFFERENTIAL_SEQUENCES` play others.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Random } from '../differential/random.js';
+import { parseReply, type Reply } from '../differential/reply-tree.js';
+import { startAs } from '../harness/layouts.js';
+import { RedisServer, type RingCluster } from '../harness/servers.js';
+import { randomCommand, WRITTEN } from './commands.js';
+import { clustered, recallOf, type Server, send } from './contents.js';
+import { areSame } from './same-reply.js';
+
+type Argv = readonly string[];
+
+const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? 1);
+const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
+const DIFFERENCES_SHOWN = 12;
+
+/** Each way turns a command into some, of whose replies the last one counts. */
+const WAYS = {
+  plainly: (argv: Argv): Argv[] => [argv],
+  'in MULTI': (argv: Argv): Argv[] => [['MULTI'], argv, ['EXEC']],
+  'in a script': (argv: Argv): Argv[] => [
+    ['EVAL', 'redis.setresp(ARGV[1]) return redis.pcall(unpack(ARGV, 2))', '1', '{v}', 'RESP', ...argv],
+  ],
+};
+type Way = keyof typeof WAYS;
+const MANNERS = (Object.keys(WAYS) as Way[]).flatMap((way) => ['2', '3'].map((resp) => [way, resp] as const));
+
+async function play(server: Server, commands: readonly Argv[], way: Way, resp: string): Promise<Reply[]> {
+  const link = await server.connect();
+  await link.pipeline([['HELLO', resp], ['FLUSHALL']]);
+  const groups = commands.map((argv) =>
+    WAYS[way](argv).map((one) => one.map((word) => (word === 'RESP' ? resp : word))),
+  );
+  const replies = await link.pipeline(groups.flat()).finally(() => link.close());
+  return groups.map(({ length }, i) => {
+    const reply = parseReply(replies[(i + 1) * length - 1]);
+    return way === 'in MULTI' ? (reply.elements[0] ?? reply) : reply;
+  });
+}
+
+function shown({ type, text, elements }: Reply): string {
+  return type + (elements.length > 0 ? `[${elements.map(shown).join(' ')}]` : JSON.stringify(text));
+}
+
+describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'three sharded nodes'] as const)(
+  'vector sets answer as those of Redis: %s',
+  (layout) => {
+    let redis: RedisServer;
+    let cluster: RingCluster;
+    let played = 0;
+
+    beforeAll(async () => {
+      [redis, cluster] = await Promise.all([RedisServer.startNewest(), startAs(layout)]);
+    });
+    afterAll(() => Promise.all([redis?.stop(), cluster?.stop()]));
+
+    async function differences(commands: readonly Argv[], way: Way, resp: string): Promise<string> {
+      const node = cluster.nodes[played++ % cluster.nodes.length];
+      const [ours, theirs] = await Promise.all([node, redis].map((one) => play(one, commands, way, resp)));
+      return [...commands.entries()]
+        .filter(([i, argv]) => !areSame(argv, ours[i], theirs[i], way === 'in a script'))
+        .slice(0, DIFFERENCES_SHOWN)
+        .map(([i, argv]) => [
+          `${i}: ${JSON.stringify(argv)}`,
+          `ours   ${shown(ours[i])}`,
+          `theirs ${shown(theirs[i])}`,
+        ])
+        .flatMap((lines) => lines.map((line) => line.slice(0, 400)))
+        .join('\n');
+    }
+
+    it.each(MANNERS)('written commands, %s, RESP%s', async (way, resp) => {
+      expect(await differences(WRITTEN, way, resp)).toBe('');
+    });
+
+    it.each(MANNERS)('random commands, %s, RESP%s', async (way, resp) => {
+      for (let n = 0; n < SEQUENCES; n++) {
+        const seed = FIRST_SEED * 1000 + played;
+        const random = new Random(seed);
+        const count = 1000 / cluster.nodes.length;
+        const commands = random.list(Math.floor(count), Math.floor(count), () => randomCommand(random));
+        expect(await differences(commands, way, resp), `seed ${seed}`).toBe('');
+      }
+    });
+
+    it.each(['Q8', 'NOQUANT'])("a search of a %s set has at least Redis's recall", async (option) => {
+      const vector = clustered(new Random(FIRST_SEED), 48, 5);
+      const adds = Array.from({ length: 1000 }, (_, i) => ['VADD', option, 'FP32', vector(), `${i}`, option]);
+      const node = cluster.nodes.at(-1)!;
+      await Promise.all([send(redis, adds), send(node, adds)]);
+      const queries = Array.from({ length: 30 }, vector);
+      const ours = await recallOf(node, redis, option, queries);
+      expect(ours).toBeGreaterThanOrEqual(await recallOf(redis, redis, option, queries));
+    });
+  },
+);
