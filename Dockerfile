@@ -6,10 +6,12 @@
 # Not slim: for ARM there is no built RocksDB, it is compiled here.
 FROM node:24-bookworm AS build
 WORKDIR /app
-COPY package.json package-lock.json .npmrc build-rocksdb.js ./
-COPY no-compiler no-compiler
+COPY package.json package-lock.json .npmrc ./
+COPY build/rocksdb.js build/
+COPY build/no-compiler build/no-compiler
 RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build:rocksdb -- --if-missing
-COPY build.js prepare-global.js tsconfig.json tsconfig.build.json tsconfig.types.json ./
+COPY tsconfig.json ./
+COPY build build
 COPY server server
 COPY cluster cluster
 COPY storage storage

@@ -20,7 +20,7 @@ function project() {
   for (const name of ['g++', 'make', 'python3']) tool(name);
   tool('node-gyp', NODE_GYP);
   const build = (arch: string, args = ['--if-missing']) =>
-    spawnSync(process.execPath, [resolve('build-rocksdb.js'), ...args], {
+    spawnSync(process.execPath, [resolve('build/rocksdb.js'), ...args], {
       cwd: path,
       env: { PATH: path, npm_config_arch: arch },
       encoding: 'utf8',

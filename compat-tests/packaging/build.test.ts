@@ -7,8 +7,8 @@ import { temporaryFolder } from '../harness/servers.js';
 it('npm run build compiles what has changed, and leaves nothing old', () => {
   const { path: project, remove } = temporaryFolder();
   onTestFinished(remove);
-  for (const file of ['build.js', 'build-rocksdb.js', 'package.json', 'tsconfig.json', 'tsconfig.build.json'])
-    cpSync(file, join(project, file));
+  for (const file of ['build', 'package.json', 'tsconfig.json'])
+    cpSync(file, join(project, file), { recursive: true });
   for (const name of ['copy-binaries', 'rocksdb-binding'])
     cpSync(`storage/engine/${name}.ts`, join(project, `storage/engine/${name}.ts`));
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
@@ -24,7 +24,7 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   const write = (name: string, value: number): void =>
     writeFileSync(join(project, `server/${name}.ts`), `export const value = ${value};\n`);
   const build = (): void =>
-    void execFileSync(process.execPath, ['build.js'], { cwd: project, stdio: 'pipe' });
+    void execFileSync(process.execPath, ['build/build.js'], { cwd: project, stdio: 'pipe' });
   const compiled = (name: string): string => join(project, `dist/server/${name}.js`);
 
   for (const name of ['lost', 'changed', 'moved']) write(name, 1);
@@ -41,7 +41,7 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
 
   // Without a binary of RocksDB, the build needs a compiler.
   const env = { npm_config_arch: 'mips', CXX: 'false' };
-  expect(() => execFileSync(process.execPath, ['build.js'], { cwd: project, stdio: 'pipe', env })).toThrow(
-    'without a C++ compiler',
-  );
+  expect(() =>
+    execFileSync(process.execPath, ['build/build.js'], { cwd: project, stdio: 'pipe', env }),
+  ).toThrow('without a C++ compiler');
 });

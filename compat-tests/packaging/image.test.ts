@@ -35,7 +35,7 @@ describe('the container image', () => {
     symlinkSync(resolve('node_modules'), join(app, 'node_modules'));
     // The Lua binary takes seconds to build, and is up to date.
     for (const path of ['dist/lua', 'dist/.lua-stamp']) cpSync(path, join(app, path), { recursive: true });
-    execFileSync(process.execPath, ['build.js'], { cwd: app });
+    execFileSync(process.execPath, ['build/build.js'], { cwd: app });
     mkdirSync(bin);
     symlinkSync(process.execPath, join(bin, 'node'));
     const links = /^RUN (chmod .*)/m.exec(DOCKERFILE)![1];
@@ -57,7 +57,7 @@ describe('the container image', () => {
 
   it('copies only what .dockerignore lets through', () => {
     const allowed = readFileSync('.dockerignore', 'utf8').split('\n');
-    expect(COPIED.filter((source) => !allowed.includes(`!${source}`))).toEqual([]);
+    expect(COPIED.filter((source) => !allowed.includes(`!${source.split('/')[0]}`))).toEqual([]);
   });
 
   it('hands every command of ringkv to it, and runs other programs', async () => {

@@ -18,7 +18,7 @@ async function newRepository(): Promise<string> {
   const files = readdirSync('.', { withFileTypes: true }).filter(
     (one) => one.isFile() && one.name !== '.git',
   );
-  for (const name of [...files.map(({ name }) => name), 'no-compiler', 'server', 'cluster', 'storage'])
+  for (const name of [...files.map(({ name }) => name), 'build', 'server', 'cluster', 'storage'])
     cpSync(name, join(cwd, name), { recursive: true });
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
   for (const args of [['init'], ['add', '.'], [...author, 'commit', '-qm', 'Sources']])

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
 
-/** Tells `build-rocksdb.js` that the compiled binary is up to date. */
+/** Tells `build/rocksdb.js` that the compiled binary is up to date. */
 const STAMP = join(dirname(COMPILED), 'stamp');
 
 /** The licence files that must be distributed with the binaries. */

@@ -6,4 +6,4 @@
 // npm 10 cannot turn off the script of one package: it ignores `allowScripts`, and `ignore-scripts` also turns off
 // this project's `prepare`, which builds the package.
 //
-// On a system without a prebuilt binary, this project's `prepare` compiles one: see build-rocksdb.js.
+// On a system without a prebuilt binary, this project's `prepare` compiles one: see build/rocksdb.js.

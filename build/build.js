@@ -1,5 +1,5 @@
-// `npm run build`: compiles to dist/ what has changed, by the content of the sources. TypeScript does not look into dist/ for that. So what is missing there is
-// compiled again, and what has no source is deleted: nobody runs, or packs, a file of yesterday.
+// `npm run build`: compiles the changed sources to dist/. TypeScript does not look into dist/ to decide what has
+// changed. So this script also restores missing files there, and deletes the files whose source is gone.
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -15,7 +15,7 @@ import { basename, join } from 'node:path';
 
 /** The program, and what runs in browsers; and what TypeScript remembers of each. */
 const PROJECTS = {
-  'tsconfig.build.json': 'dist/.tsbuildinfo',
+  'build/tsconfig.json': 'dist/.tsbuildinfo',
   'server/tools/page': 'dist/.page.tsbuildinfo',
 };
 
@@ -71,7 +71,7 @@ async function assemble() {
   }
 }
 
-run('build-rocksdb.js', '--if-missing');
+run('build/rocksdb.js', '--if-missing');
 compile();
 const there = new Set(compiled());
 const wanted = new Set(sources());
@@ -83,6 +83,6 @@ if ([...wanted].some((path) => !there.has(path))) {
 }
 copyPage();
 await assemble();
-await import('./dist/storage/engine/copy-binaries.js');
-await (await import('./dist/server/services/scripts/lua/build-binary.js')).buildBinary();
-await (await import('./dist/server/bundle/build.js')).refreshBundle();
+await import('../dist/storage/engine/copy-binaries.js');
+await (await import('../dist/server/services/scripts/lua/build-binary.js')).buildBinary();
+await (await import('../dist/server/bundle/build.js')).refreshBundle();
