@@ -21,17 +21,26 @@ export class MinHeap<T> {
   }
 
   pop(): T | undefined {
+    const [first] = this.items;
+    const last = this.items.pop();
+    if (this.items.length > 0) this.replaceFirst(last!);
+    return first;
+  }
+
+  /** Does the work of `pop` and `push` in one pass. The heap must not be empty. */
+  replaceFirst(item: T): void {
     const { items } = this;
-    if (items.length < 2) return items.pop();
-    const [first] = items;
-    const last = items.pop()!;
     let at = 0;
     for (let child = 1; child < items.length; at = child, child = 2 * at + 1) {
       if (child + 1 < items.length && this.precedes(items[child + 1], items[child])) child++;
-      if (!this.precedes(items[child], last)) break;
+      if (!this.precedes(items[child], item)) break;
       items[at] = items[child];
     }
-    items[at] = last;
-    return first;
+    items[at] = item;
+  }
+
+  /** Removes all items, and returns them in no order. */
+  takeAll(): T[] {
+    return this.items.splice(0);
   }
 }

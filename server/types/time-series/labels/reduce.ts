@@ -1,5 +1,6 @@
 // REDUCE: one row for each time that any series of a group has.
 
+import { MinHeap } from '../../../../storage/values/index.js';
 import type { Text } from '../../../services/table/index.js';
 import { aggregate, Totals } from '../aggregators.js';
 import type { Aggregator } from '../choices.js';
@@ -49,44 +50,6 @@ class Cursor {
   }
 }
 
-/** A binary heap of cursors by their time. The values of one time come in the order of their series. */
-class Cursors {
-  constructor(
-    private readonly heap: Cursor[],
-    private readonly isReversed: boolean,
-  ) {
-    for (let at = heap.length >> 1; at-- > 0; ) this.sink(at);
-  }
-
-  get first(): Cursor | undefined {
-    return this.heap[0];
-  }
-
-  advance(): void {
-    const { heap } = this;
-    if (!heap[0].next()) {
-      heap[0] = heap[heap.length - 1];
-      heap.pop();
-    }
-    this.sink(0);
-  }
-
-  private sink(from: number): void {
-    const { heap } = this;
-    for (let at = from, child = 2 * at + 1; child < heap.length; at = child, child = 2 * at + 1) {
-      if (child + 1 < heap.length && this.precedes(heap[child + 1], heap[child])) child++;
-      const cursor = heap[at];
-      if (this.precedes(cursor, heap[child])) return;
-      heap[at] = heap[child];
-      heap[child] = cursor;
-    }
-  }
-
-  private precedes(a: Cursor, b: Cursor): boolean {
-    return a.time === b.time ? a.rank < b.rank : a.time < b.time !== this.isReversed;
-  }
-}
-
 /** Yields at most `mostRows` rows, in batches that may be empty. */
 export function* reduced(
   sources: readonly Text[],
@@ -95,20 +58,25 @@ export function* reduced(
   mostRows: number,
 ): Generator<Samples, void> {
   const rowsAtOnce = Math.max(ROWS.least, Math.min(ROWS.most, Math.floor(ROWS.ofAll / sources.length)));
-  const begun: Cursor[] = [];
+  // The values of one time come in the order of their series.
+  const cursors = new MinHeap<Cursor>((a, b) =>
+    a.time === b.time ? a.rank < b.rank : a.time < b.time !== isReversed,
+  );
   for (const [rank, text] of sources.entries()) {
     const cursor = new Cursor(text, rank, rowsAtOnce);
-    if (cursor.next()) begun.push(cursor);
+    if (cursor.next()) cursors.push(cursor);
     if (rank % 64 === 63) yield noSamples();
   }
-  const cursors = new Cursors(begun, isReversed);
   let batch = noSamples();
   let taken = 0;
   for (let rows = 0; rows < mostRows && cursors.first !== undefined; rows++) {
     const { time } = cursors.first;
     const totals = new Totals();
-    for (; cursors.first?.time === time; cursors.advance()) {
-      totals.add(0, cursors.first.value);
+    while (cursors.first?.time === time) {
+      const cursor: Cursor = cursors.first;
+      totals.add(0, cursor.value);
+      if (cursor.next()) cursors.replaceFirst(cursor);
+      else cursors.pop();
       if (++taken % ROWS_AT_ONCE !== 0) continue;
       yield batch;
       batch = noSamples();
