@@ -52,7 +52,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^server\/types\/json\/documents\/pattern\.ts$/, /^(server\/|re2js$|node:module$)/],
   [/^server\/services\/search\/query\/languages\.ts$/, /^(server\/|porter2$|node:module$)/],
-  [/^server\/protocol\/resp\//, /^(server\/protocol\/resp\/|node:buffer$)/],
+  [/^server\/protocol\/resp\//, /^(server\/protocol\/|node:buffer$)/],
   [
     /^server\/(commands|types)\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),

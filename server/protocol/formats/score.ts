@@ -37,6 +37,7 @@ export function strtod(text: string): number | undefined {
  * numbers with the fewest digits that identify the double.
  */
 export function scoreText(score: number): string {
+  if (Number.isNaN(score)) return 'nan';
   if (!Number.isFinite(score)) return score > 0 ? 'inf' : '-inf';
   if (Object.is(score, -0)) return '-0';
   if (Number.isSafeInteger(score)) return String(score);
@@ -55,7 +56,7 @@ export function scoreText(score: number): string {
   return `${sign}${digits[0]}${rest}e${exponent < 0 ? '-' : '+'}${Math.abs(exponent)}`;
 }
 
-/** Formats a score for storage. Negative zero is stored as `0`, so that integers can be added to it. */
+/** Formats a score for storage or as an argument. Negative zero becomes `0`, which counts as an integer. */
 export function storedScore(score: number): string {
   return scoreText(score === 0 ? 0 : score);
 }

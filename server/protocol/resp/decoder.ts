@@ -1,4 +1,5 @@
 import { constants } from 'node:buffer';
+import { parseInteger } from '../formats/index.js';
 import { splitArguments } from './inline.js';
 import {
   ARGUMENT_OVERHEAD_BYTES,
@@ -24,9 +25,6 @@ const TRUSTED_ARGUMENTS = 32;
 
 /** The most digits of a length that the fast path parses. This keeps the number a safe integer. */
 const FAST_DIGITS = 9;
-
-const INT64_MIN = -(2n ** 63n);
-const INT64_MAX = 2n ** 63n - 1n;
 
 /** The result of `readHeader` if the line is incomplete, or invalid (then `failure` is set). */
 const NO_HEADER = -1;
@@ -338,13 +336,13 @@ export class RequestDecoder {
       this.fail(`expected '$', got '${got}'`);
       return NO_HEADER;
     }
-    const n = parseInt64(this.bytes.latin1Slice(start + 1, lineEnd));
-    if (n === null || (type === DOLLAR && n < 0n)) {
+    const n = parseInteger(this.bytes.latin1Slice(start + 1, lineEnd));
+    if (n === undefined || (type === DOLLAR && n < 0)) {
       this.fail(type === STAR ? 'invalid multibulk length' : 'invalid bulk length');
       return NO_HEADER;
     }
     this.at = lineEnd + 2;
-    return n < 0n ? 0 : Number(n);
+    return Math.max(0, n);
   }
 
   /**
@@ -469,14 +467,4 @@ export class RequestDecoder {
     this.partial.free();
     this.endCommand();
   }
-}
-
-/**
- * Parses an integer as Redis's `string2ll` does: an optional minus, and digits without leading zeros. Returns
- * null for other text, or if the number needs more than 64 bits.
- */
-function parseInt64(text: string): bigint | null {
-  if (!/^(?:0|-?[1-9][0-9]{0,18})$/.test(text)) return null;
-  const n = BigInt(text);
-  return n >= INT64_MIN && n <= INT64_MAX ? n : null;
 }

@@ -16,7 +16,7 @@ const REDIS_BYTES = { header: 80, place: 16 } as const;
 const RANK_IF_EMPTY = -2;
 
 function replyDouble({ reply }: Call, number: number): void {
-  reply.double(Number.isNaN(number) ? 'nan' : scoreText(number));
+  reply.double(scoreText(number));
 }
 
 function replyInteger({ reply }: Call, number: number): void {

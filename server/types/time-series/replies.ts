@@ -16,10 +16,6 @@ export function valueText(value: number): string {
   return value.toExponential().replace(/e\+?/, 'E');
 }
 
-function doubleText(value: number): string {
-  return Number.isNaN(value) ? 'nan' : scoreText(value);
-}
-
 /**
  * Writes each row as an array of its time and its `width` values. The caller writes the outer array's header.
  */
@@ -30,7 +26,7 @@ export function writeRows(reply: ReplyWriter, { times, values }: Samples, width:
   for (let row = 0, at = 0; row < times.length; row++) {
     text += header + times[row];
     for (const end = at + width; at < end; at++)
-      text += isResp3 ? `\r\n,${doubleText(values[at])}` : `\r\n+${valueText(values[at])}`;
+      text += isResp3 ? `\r\n,${scoreText(values[at])}` : `\r\n+${valueText(values[at])}`;
     text += '\r\n';
   }
   if (text !== '') reply.raw(text);

@@ -1,4 +1,4 @@
-import { scoreText } from '../../../protocol/formats/index.js';
+import { storedScore } from '../../../protocol/formats/index.js';
 import { isError } from '../../../protocol/resp/index.js';
 import { sha1hex } from '../script-text.js';
 import { toInt } from './c-integers.js';
@@ -156,16 +156,9 @@ function argumentsOf(state: LuaState, L: Pointer): string[] | string {
   for (let i = 1; i <= count; i++) {
     const text =
       state.givenString(L, i) ??
-      (api.lua_type(L, i) === LuaType.number ? numberText(api.lua_tonumber(L, i)) : undefined);
+      (api.lua_type(L, i) === LuaType.number ? storedScore(api.lua_tonumber(L, i)) : undefined);
     if (text === undefined) return 'ERR Lua redis lib command arguments must be strings or integers';
     argv[i - 1] = text;
   }
   return argv;
-}
-
-function numberText(value: number): string {
-  // Write integers with all their digits, because commands do not accept `1e+8` as an integer.
-  if (Number.isSafeInteger(value)) return String(value);
-  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value));
-  return Number.isNaN(value) ? 'nan' : scoreText(value);
 }

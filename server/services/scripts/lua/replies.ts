@@ -225,14 +225,10 @@ const onOneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 const NAMED: readonly (readonly [name: string, type: number, write: WriteNamed])[] = [
   ['err', LuaType.string, (state, L, reply) => reply.error(state.text(L, -1)!)],
   ['ok', LuaType.string, (state, L, reply) => reply.simple(onOneLine(state.text(L, -1)!))],
-  ['double', LuaType.number, (state, L, reply) => reply.double(doubleText(state.api.lua_tonumber(L, -1)))],
+  ['double', LuaType.number, (state, L, reply) => reply.double(scoreText(state.api.lua_tonumber(L, -1)))],
   ['big_number', LuaType.string, (state, L, reply) => writeBigNumber(reply, onOneLine(state.text(L, -1)!))],
   ['verbatim_string', LuaType.table, writeVerbatim],
 ];
-
-function doubleText(value: number): string {
-  return Number.isNaN(value) ? 'nan' : scoreText(value);
-}
 
 function toDouble(text: string): number {
   if (text === 'nan') return Number.NaN;

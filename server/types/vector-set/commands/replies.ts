@@ -11,7 +11,7 @@ const SHORT_REPLY = 64 * 1024;
 const FRAME_BYTES = 32;
 
 export function writeDouble(reply: ReplyWriter, value: number): void {
-  reply.double(Number.isNaN(value) ? 'nan' : scoreText(value));
+  reply.double(scoreText(value));
 }
 
 /**
