@@ -3,7 +3,7 @@ import type { Clock, Log, Random } from '../cluster/environment.js';
 import { LongWork } from '../cluster/long-work.js';
 import type { Assembly } from '../cluster/node/index.js';
 import { RingMeter } from '../cluster/rebalance/index.js';
-import { ONLY_GROUP } from '../cluster/ring/index.js';
+import { ONLY_SHARD } from '../cluster/ring/index.js';
 import type { Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
@@ -207,7 +207,7 @@ export class Frontend {
       maxKeys: () => settings.values.trackingTableMaxKeys,
       plan: turn.addOnDemand('clients', () => tracking.flush()),
       changes: cluster.changes,
-      livePeers: () => cluster.node.topology.liveReplicas(ONLY_GROUP) - 1,
+      livePeers: () => cluster.node.topology.liveReplicas(ONLY_SHARD) - 1,
       readsEveryStep: ({ readLevel }) => {
         const { ready, topology } = cluster.node;
         if (
@@ -215,7 +215,7 @@ export class Frontend {
           !topology.unsharded ||
           topology.alone ||
           topology.anyFilling ||
-          topology.isReplica[ONLY_GROUP] === 0
+          topology.isReplica[ONLY_SHARD] === 0
         )
           return false;
         return (
@@ -440,10 +440,10 @@ export class Frontend {
   private makeListener(): Listener {
     const { pause, sleep } = this;
     const { cluster, turn, firstClientId, backPressure } = this.host;
-    const { node, regrouping, eviction } = cluster;
+    const { node, shardingChange, eviction } = cluster;
     const resume = (): void => this.listener.wakeAll();
     eviction.onRoom = resume;
-    regrouping.hasCommands = () => this.listener.touchesKeys;
+    shardingChange.hasCommands = () => this.listener.touchesKeys;
     return new Listener({
       server: this.server,
       executor: this.executor,
@@ -456,7 +456,7 @@ export class Frontend {
         cluster.users.isAwaited ||
         sleep.holds(isWrite) ||
         (isWrite && (backPressure.holds() || eviction.holdsWrites())),
-      holdsKeys: () => regrouping.delays(resume),
+      holdsKeys: () => shardingChange.delays(resume),
       paused: (isWrite) => pause.holds(isWrite),
     });
   }

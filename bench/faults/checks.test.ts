@@ -3,10 +3,10 @@ import type { Outcome } from './campaign.js';
 import { FAULTS } from './faults.js';
 import { KeyLedger } from './ledger.js';
 import { failures, table } from './report.js';
-import { type Group, Service } from './service.js';
+import { type Cohort, Service } from './service.js';
 
-const ALIVE: Group = { name: 'the others', nodeIsDead: false };
-const DEAD: Group = { name: 'the dead node', nodeIsDead: true };
+const ALIVE: Cohort = { name: 'the others', nodeIsDead: false };
+const DEAD: Cohort = { name: 'the dead node', nodeIsDead: true };
 const GOOD = { lost: [], untrue: [], differed: 3, differing: [], repairedBy: 'reads at ALL' };
 const KILL = FAULTS.find(({ name }) => name === 'kill')!;
 
@@ -21,8 +21,8 @@ function outcome(service: Service, verdict: Partial<Outcome['verdict']> = {}): O
   };
 }
 
-function served(group: Group, slowestMs = 20): Service {
-  const service = new Service(group);
+function served(cohort: Cohort, slowestMs = 20): Service {
+  const service = new Service(cohort);
   service.acknowledged = 1000;
   service.answered(slowestMs);
   return service;

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { ConnectionLost, type Reply, RespClient } from '../resp-client.js';
 import type { KeyLedger } from './ledger.js';
-import { EVERYBODY, type Group, type Tally } from './service.js';
+import { type Cohort, EVERYBODY, type Tally } from './service.js';
 
 const RECONNECT_MS = 50;
 
@@ -9,7 +9,7 @@ interface Request {
   readonly ledger: KeyLedger;
   readonly write: boolean;
   readonly sentAt: number;
-  group: Group;
+  cohort: Cohort;
   tally: Tally;
 }
 
@@ -19,7 +19,7 @@ interface Request {
  * under way per key.
  */
 export class LoadClient {
-  group = EVERYBODY;
+  cohort = EVERYBODY;
   private connection: RespClient | null = null;
   /** Keys without a request under way, and what comes next for each. */
   private readonly idle: { readonly ledger: KeyLedger; readonly write: boolean }[];
@@ -66,8 +66,8 @@ export class LoadClient {
   send(): void {
     if (!this.connected || this.idle.length === 0) return;
     const { ledger, write } = this.idle.shift()!;
-    const { group, tally } = this;
-    const request = { ledger, write, sentAt: performance.now(), group, tally };
+    const { cohort, tally } = this;
+    const request = { ledger, write, sentAt: performance.now(), cohort, tally };
     this.underWay.add(request);
     const argv = write ? ['SET', ledger.key, ledger.attempt()] : ['GET', ledger.key];
     this.connection!.command(...argv)
@@ -85,11 +85,11 @@ export class LoadClient {
    * Counts for this group from now on. So do requests under way: the fault that begins now is what happens to
    * them.
    */
-  join(group: Group): void {
+  join(cohort: Cohort): void {
     this.closeGap();
     for (const request of this.underWay)
-      if (request.group === EVERYBODY || group.nodeIsDead) request.group = group;
-    this.group = group;
+      if (request.cohort === EVERYBODY || cohort.nodeIsDead) request.cohort = cohort;
+    this.cohort = cohort;
   }
 
   /** Counts in this tally from now on, requests under way too. */
@@ -102,7 +102,7 @@ export class LoadClient {
   /** Counts the time since the last success, which one has come now or is not waited for any more. */
   closeGap(): void {
     const now = performance.now();
-    this.tally.of(this.group).gap(now - this.lastSuccessAt);
+    this.tally.of(this.cohort).gap(now - this.lastSuccessAt);
     this.lastSuccessAt = now;
   }
 
@@ -110,13 +110,13 @@ export class LoadClient {
   end(): void {
     this.ended = true;
     const now = performance.now();
-    for (const { tally, group, sentAt } of this.underWay) tally.of(group).unanswered(now - sentAt);
+    for (const { tally, cohort, sentAt } of this.underWay) tally.of(cohort).unanswered(now - sentAt);
     this.connection?.close();
   }
 
   private note(request: Request, reply: Reply): void {
     const { ledger, write } = request;
-    const service = request.tally.of(request.group);
+    const service = request.tally.of(request.cohort);
     service.answered(performance.now() - request.sentAt);
     if (reply instanceof Error) {
       if (write) ledger.fail(reply.message);
@@ -138,6 +138,6 @@ export class LoadClient {
   private noteLoss(request: Request, error: unknown): void {
     if (this.ended) return;
     if (!(error instanceof ConnectionLost)) throw error;
-    request.tally.of(request.group).lostConnection(error.message);
+    request.tally.of(request.cohort).lostConnection(error.message);
   }
 }

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { KeyLedger } from './ledger.js';
 import { LoadClient } from './load-client.js';
-import { type Group, Tally } from './service.js';
+import { type Cohort, Tally } from './service.js';
 
 const CLIENTS_PER_NODE = 4;
 const KEYS_PER_CLIENT = 250;
@@ -68,8 +68,8 @@ export class Load {
   }
 
   /** Clients of these nodes count for this group from now on. */
-  join(nodes: readonly number[], group: Group): void {
-    for (const client of this.clients) if (nodes.includes(client.node)) client.join(group);
+  join(nodes: readonly number[], cohort: Cohort): void {
+    for (const client of this.clients) if (nodes.includes(client.node)) client.join(cohort);
   }
 
   /** No more requests; waits for the replies under way. Gives back the tally. */

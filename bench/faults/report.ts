@@ -29,8 +29,8 @@ export function details({ fault, services, verdict, slowestBeforeMs, calmAfterMs
   return [
     `  slowest request before: ${duration(slowestBeforeMs)}; calm after ${duration(calmAfterMs)}`,
     `  keys that differed: ${verdict.differed}; after ${verdict.repairedBy}: ${verdict.differing.length}`,
-    ...services.flatMap(({ group, errors }) =>
-      [...errors].map(([text, count]) => `  ${fault.name}, ${group.name}: ${count} x ${text}`),
+    ...services.flatMap(({ cohort, errors }) =>
+      [...errors].map(([text, count]) => `  ${fault.name}, ${cohort.name}: ${count} x ${text}`),
     ),
   ];
 }
@@ -43,7 +43,7 @@ export function failures({ fault, services, verdict }: Outcome): string[] {
     ...some(`${fault.name}: said not to be applied, but read`, untrue),
     ...some(`${fault.name}: replicas differ after the repair`, differing),
     ...services.flatMap((service) => [
-      ...some(`${fault.name}: undocumented error of ${service.group.name}`, [...service.undocumented]),
+      ...some(`${fault.name}: undocumented error of ${service.cohort.name}`, [...service.undocumented]),
       ...(service.untrue > 0
         ? [`${fault.name}: ${service.untrue} reads of what was said not to be applied`]
         : []),
@@ -54,7 +54,7 @@ export function failures({ fault, services, verdict }: Outcome): string[] {
 function line(title: string, lost: string, service: Service): string {
   return row([
     title,
-    service.group.name,
+    service.cohort.name,
     service.acknowledged.toLocaleString('en'),
     lost,
     errors(service),

@@ -1,11 +1,11 @@
 /** Clients for whom a fault means the same. */
-export interface Group {
+export interface Cohort {
   readonly name: string;
   /** Their node is dead: for them alone lost connections are as expected. */
   readonly nodeIsDead: boolean;
 }
 
-export const EVERYBODY: Group = { name: 'all', nodeIsDead: false };
+export const EVERYBODY: Cohort = { name: 'all', nodeIsDead: false };
 
 const DOCUMENTED = /^(NOQUORUM|CLUSTERDOWN|OVERLOADED|LOADING)\b/;
 const CONNECTION = 'connection lost';
@@ -26,7 +26,7 @@ export class Service {
   readonly errors = new Map<string, number>();
   readonly undocumented = new Set<string>();
 
-  constructor(readonly group: Group) {}
+  constructor(readonly cohort: Cohort) {}
 
   get failed(): number {
     return [...this.errors.values()].reduce((sum, count) => sum + count, 0);
@@ -50,7 +50,7 @@ export class Service {
 
   lostConnection(why: string): void {
     const text = `${CONNECTION}: ${why}`;
-    if (!this.group.nodeIsDead) this.undocumented.add(text);
+    if (!this.cohort.nodeIsDead) this.undocumented.add(text);
     this.count(text);
   }
 
@@ -73,18 +73,18 @@ export function kindOf(text: string): string {
 
 /** The services of one measured span, by group, in the order in which they came up. */
 export class Tally {
-  private readonly byGroup = new Map<Group, Service>();
+  private readonly byCohort = new Map<Cohort, Service>();
 
-  of(group: Group): Service {
-    let service = this.byGroup.get(group);
+  of(cohort: Cohort): Service {
+    let service = this.byCohort.get(cohort);
     if (service === undefined) {
-      service = new Service(group);
-      this.byGroup.set(group, service);
+      service = new Service(cohort);
+      this.byCohort.set(cohort, service);
     }
     return service;
   }
 
   get services(): readonly Service[] {
-    return [...this.byGroup.values()].filter((one) => one.acknowledged + one.read + one.failed > 0);
+    return [...this.byCohort.values()].filter((one) => one.acknowledged + one.read + one.failed > 0);
   }
 }

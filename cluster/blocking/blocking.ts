@@ -49,7 +49,7 @@ export interface BlockingHost {
   readonly node: { readonly topology: Topology; addPart(part: NodePart): void };
   readonly store: RecordStore;
   readonly changes: ChangeFeed;
-  readonly regrouping: { delays(resume: () => void): boolean };
+  readonly shardingChange: { delays(resume: () => void): boolean };
 }
 
 /**
@@ -73,13 +73,13 @@ export class Blocking implements NodePart {
     clock: Clock,
     turn: Turn,
   ) {
-    const { node, store, changes, regrouping } = host;
+    const { node, store, changes, shardingChange } = host;
     const leave = (coordinator: PeerId, id: number): void => this.leave(coordinator, id);
     this.clients = new BlockedClients(
       clock,
       () => node.topology,
       leave,
-      (resume) => regrouping.delays(resume),
+      (resume) => shardingChange.delays(resume),
     );
     this.queues = new WaitQueues({
       // Treat an unreadable record as empty. Its repair is reported as another change.

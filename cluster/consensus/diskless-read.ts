@@ -1,7 +1,7 @@
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { KeySource, Operation, QuorumReads, ReadOwner } from '../replication/index.js';
-import { ALL, type Level, ONLY_GROUP, QUORUM, SERIAL } from '../ring/index.js';
+import { ALL, type Level, ONLY_SHARD, QUORUM, SERIAL } from '../ring/index.js';
 import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
 
@@ -65,7 +65,7 @@ export class DisklessRead implements ReadOwner, KeySource {
     const { places, request, neededInRegister } = this.operation;
     const topology = this.world.topology();
     const level: Level = request.readLevel === SERIAL || neededInRegister > 0 ? ALL : QUORUM;
-    const needed = topology.needed(places[0]?.slot ?? ONLY_GROUP, level, level);
+    const needed = topology.needed(places[0]?.slot ?? ONLY_SHARD, level, level);
     this.unanswered = places.length - from + 1;
     for (const [i, { db, slot, key }] of places.slice(from).entries())
       this.world.reads().start(this, from + i, db, slot, key, needed, topology, false, level);

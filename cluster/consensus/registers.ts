@@ -9,7 +9,7 @@ import {
   SweepWaits,
   type WritePause,
 } from '../replication/index.js';
-import { ClusterLevel, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { ClusterLevel, ONLY_SHARD, type Topology } from '../ring/index.js';
 import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
@@ -21,10 +21,10 @@ import { Voter } from './acceptor/voter.js';
 import { admitsStamps } from './admitted-stamps.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
 import type { Batch } from './leader/batch.js';
-import { GroupLeader } from './leader/group-leader.js';
 import type { Leader, LeaderHost } from './leader/leader.js';
 import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
+import { ShardLeader } from './leader/shard-leader.js';
 import { SlotLeader } from './leader/slot-leader.js';
 import {
   encodeProposal,
@@ -138,25 +138,25 @@ export class Registers implements SerialOperations {
   }
 
   /** This node's leader of a shard's register. */
-  groupLeader(group: number): GroupLeader {
-    return this.leaderOf(group) as GroupLeader;
+  shardLeader(register: number): ShardLeader {
+    return this.leaderOf(register) as ShardLeader;
   }
 
   /** Like `Acceptor.follows`, but also while the registers are closed, when no promise can change. */
-  follows(group: number, proposer: string): boolean {
-    if (!this.isClosed) return this.acceptor.follows(group, proposer);
-    return this.acceptor.promised(group).proposer === proposer && this.options.mayVote(group);
+  follows(register: number, proposer: string): boolean {
+    if (!this.isClosed) return this.acceptor.follows(register, proposer);
+    return this.acceptor.promised(register).proposer === proposer && this.options.mayVote(register);
   }
 
-  grantsOf(group: number): Grants {
-    if (!this.grants.has(group)) this.grants.set(group, new Grants(this.options.clock, this.startedMs));
-    return this.grants.get(group)!;
+  grantsOf(register: number): Grants {
+    if (!this.grants.has(register)) this.grants.set(register, new Grants(this.options.clock, this.startedMs));
+    return this.grants.get(register)!;
   }
 
   /** Whether this node leads an unsharded cluster and its data rows contain every chosen write. */
   get isCaughtUp(): boolean {
-    const leader = this.leaders.get(ONLY_GROUP);
-    return leader instanceof GroupLeader && this.options.topology().unsharded && leader.isCaughtUp;
+    const leader = this.leaders.get(ONLY_SHARD);
+    return leader instanceof ShardLeader && this.options.topology().unsharded && leader.isCaughtUp;
   }
 
   /**
@@ -174,14 +174,14 @@ export class Registers implements SerialOperations {
     )
       return operation.move(notApplied(NOT_REPLICA, operation));
     if (!unsharded && !keys.inOneSlot) return operation.end(Failure.of(CROSS_SLOT));
-    const group = topology().groupOf(keys.slot);
-    if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
+    const register = topology().shardOf(keys.slot);
+    if (isReplica[register] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
     operation.mayWait = true;
-    if (lacksWriters(topology(), group) && isLoneRead(operation))
+    if (lacksWriters(topology(), register) && isLoneRead(operation))
       return new DisklessRead(this.options, operation).collect();
     const entries = operation.places.map(this.pin);
-    const leader = this.leaderOf(group);
+    const leader = this.leaderOf(register);
     leader.take(new Task(operation, entries, clock.elapsed()));
     this.plan(leader);
   }
@@ -217,7 +217,7 @@ export class Registers implements SerialOperations {
 
   /** Whether the next `flush` will probably run steps for a long time. */
   get expectsLongBatch(): boolean {
-    return this.planned.some((leader) => leader instanceof GroupLeader && leader.expectsLongBatch);
+    return this.planned.some((leader) => leader instanceof ShardLeader && leader.expectsLongBatch);
   }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
@@ -259,7 +259,7 @@ export class Registers implements SerialOperations {
     }
     const hasMissedSome = topology.epoch > before.epoch + 1;
     for (const leader of this.leaders.values())
-      if (hasMissedSome || !topology.sameReplicas(leader.group, before)) leader.replicasChanged();
+      if (hasMissedSome || !topology.sameReplicas(leader.register, before)) leader.replicasChanged();
   }
 
   /**
@@ -271,7 +271,7 @@ export class Registers implements SerialOperations {
     if (this.formedMs === undefined || !this.hasShards) return run(true);
     // The caller is a script in the running batch, whose earlier steps are not proposed yet. Try again after
     // the batch.
-    if ([...this.active].some((leader) => leader instanceof GroupLeader && leader.isRunning))
+    if ([...this.active].some((leader) => leader instanceof ShardLeader && leader.isRunning))
       this.options.clock.defer(() => this.whenCurrent(run));
     else this.held.whenDecided(run);
   }
@@ -361,7 +361,7 @@ export class Registers implements SerialOperations {
       this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.questionOf(request);
     // The reply is late: its request has already ended.
     if (question === undefined) return body.ok;
-    const answer = this.wire.readPromise(body, question.group, question.entries, question.rebuild);
+    const answer = this.wire.readPromise(body, question.register, question.entries, question.rebuild);
     if (answer === undefined) return false;
     if (!this.options.marks.hasRefused(peer) && admitsStamps(this.options, answer.proposals, answer.records))
       question.answered(peer, request, answer);
@@ -383,8 +383,8 @@ export class Registers implements SerialOperations {
     let leader = this.leaders.get(slot);
     if (leader === undefined) {
       leader =
-        this.hasShards && this.options.topology().groupOf(slot) === slot
-          ? new GroupLeader(slot, this.world)
+        this.hasShards && this.options.topology().shardOf(slot) === slot
+          ? new ShardLeader(slot, this.world)
           : new SlotLeader(slot, this.world);
       this.leaders.set(slot, leader);
     }
@@ -456,7 +456,7 @@ export class Registers implements SerialOperations {
       takeTenure: () => this.nextTenure++,
       plan: (leader) => this.plan(leader),
       isPaused: (leader) =>
-        this.waitsForLongProposal(leader.group) || options.pause.delays(leader, () => this.plan(leader)),
+        this.waitsForLongProposal(leader.register) || options.pause.delays(leader, () => this.plan(leader)),
       encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
       sendPrepare: (peer, question) => {
         this.counters.asks++;
@@ -548,7 +548,7 @@ export class Registers implements SerialOperations {
     // let the sender ask another leader. That is pointless if the step is too large, or if too few replicas
     // are up for its consistency level.
     const isOpen = failure !== null && failure !== TOO_LARGE && operation.request.step?.id.isRetry;
-    const slot = entries[0]?.slot ?? ONLY_GROUP;
+    const slot = entries[0]?.slot ?? ONLY_SHARD;
     if (isOpen && operation.neededInRegister <= this.options.topology().liveReplicas(slot))
       this.world.move(task, failure, IN_DOUBT);
     else endTask(this.options, task, failure);

@@ -2,7 +2,7 @@ import { KEY_OVERHEAD, type LiveCounts } from '../../storage/indexes/index.js';
 import type { DataKey } from '../../storage/records/index.js';
 import type { Version } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { ONLY_GROUP } from '../ring/index.js';
+import { ONLY_SHARD } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import { Candidates } from './candidates.js';
@@ -213,7 +213,7 @@ export class Eviction implements NodePart {
     const excess = liveBytes - (bound - 2 * margin);
     // Nodes with the same keys, limit and policy would choose the same victims, so only one of them evicts.
     if (this.peers.areAlike(bound, this.policy)) {
-      if (topology().coordinates(ONLY_GROUP)) return excess;
+      if (topology().coordinates(ONLY_SHARD)) return excess;
       if (this.overSinceMs === undefined || clock.elapsed() < this.overSinceMs + JOIN_IN_MS) return 0;
     }
     return excess / Math.min(topology().n, 1 + this.peers.bounded);

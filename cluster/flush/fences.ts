@@ -14,30 +14,34 @@ export function shardsOf({ shards }: Topology): number[] {
 }
 
 /** Returns the member that leads a register's fence, or undefined if it needs none or can have none. */
-export function fencerOf(group: number, topology: Topology, members: readonly PeerId[]): PeerId | undefined {
-  const replicas = topology.replicas(group);
+export function fencerOf(
+  register: number,
+  topology: Topology,
+  members: readonly PeerId[],
+): PeerId | undefined {
+  const replicas = topology.replicas(register);
   if (replicas.every((replica) => members.includes(replica))) return undefined;
   const voters = replicas.filter((replica) => members.includes(replica) && !topology.voteless.has(replica));
   // In Dynamo mode, one side of a split flushes without some slots.
-  if (voters.length < topology.majorityOf(group)) return undefined;
-  return voters.includes(topology.firstLive[group]) ? topology.firstLive[group] : voters[0];
+  if (voters.length < topology.majorityOf(register)) return undefined;
+  return voters.includes(topology.firstLive[register]) ? topology.firstLive[register] : voters[0];
 }
 
 /** Has a round chosen in each of these registers. `done` gets false if one has failed. */
 export function fence(
   coordinator: Coordinator,
   now: number,
-  groups: readonly number[],
+  registers: readonly number[],
   done: (areChosen: boolean) => void,
 ): void {
-  let [left, areChosen] = [groups.length + 1, true];
+  let [left, areChosen] = [registers.length + 1, true];
   const finish = (failure: unknown): void => {
     areChosen &&= failure === null;
     if (--left === 0) done(areChosen);
   };
-  for (const group of groups) {
+  for (const register of registers) {
     const keys = new RequestKeys();
-    keys.add(INTERNAL_DB, group, `${tagOf(group)}fence`);
+    keys.add(INTERNAL_DB, register, `${tagOf(register)}fence`);
     coordinator.begin({
       ...{ keys, now, finish, isWrite: true, serial: true, readLevel: QUORUM, writeLevel: QUORUM },
       run: (operation) => coordinator.write(operation, 0, TOMBSTONE, '', 0),

@@ -117,10 +117,10 @@ export class FlushCut extends Cut<null> {
     // leader that nobody reaches runs out.
     const conclude = (): void => this.conclude(attempt, READ_LEASE_MS);
     if (topology.clusterLevel < ClusterLevel.FlushSteps) return conclude();
-    const fenceAll = (groups: readonly number[]): void =>
+    const fenceAll = (registers: readonly number[]): void =>
       attempt.askAll(
         (member, done) => {
-          const own = groups.filter((group) => fencerOf(group, topology, members) === member);
+          const own = registers.filter((register) => fencerOf(register, topology, members) === member);
           this.askFences(member, own, done);
         },
         () => attempt.askAll(confirm, conclude),
@@ -132,12 +132,17 @@ export class FlushCut extends Cut<null> {
     );
   }
 
-  private askFences(member: PeerId, groups: number[], done: (answer: string) => void): void {
-    if (groups.length === 0) return done(YES);
-    this.askMember(member, FlushQuery.Fence, JSON.stringify(groups.splice(0, FENCES_AT_ONCE)), (answer) => {
-      if (answer === STORED) this.askFences(member, groups, done);
-      else done(answer === null ? NO_ANSWER : 'could not get a majority of votes');
-    });
+  private askFences(member: PeerId, registers: number[], done: (answer: string) => void): void {
+    if (registers.length === 0) return done(YES);
+    this.askMember(
+      member,
+      FlushQuery.Fence,
+      JSON.stringify(registers.splice(0, FENCES_AT_ONCE)),
+      (answer) => {
+        if (answer === STORED) this.askFences(member, registers, done);
+        else done(answer === null ? NO_ANSWER : 'could not get a majority of votes');
+      },
+    );
   }
 
   private conclude({ topology, fail }: Attempt, waitMs: number): void {

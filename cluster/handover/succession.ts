@@ -1,6 +1,6 @@
 import type { LineNews } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { NO_LINE, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { NO_LINE, ONLY_SHARD, type Topology } from '../ring/index.js';
 import type { Calls, PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, NO, YES } from './handover.js';
 
@@ -53,7 +53,7 @@ export class Succession {
   }
 
   answer(peer: PeerId): string {
-    return this.context.topology().firstLive[ONLY_GROUP] === peer ? YES : NO;
+    return this.context.topology().firstLive[ONLY_SHARD] === peer ? YES : NO;
   }
 
   tick(elapsedMs: number): void {
@@ -63,7 +63,7 @@ export class Succession {
     const news = this.node.members.line;
     const line = news.current;
     const isStarting = line === NO_LINE && elapsedMs - this.formedMs < START_MS;
-    if (isStarting && this.context.topology().missesReplica(ONLY_GROUP)) return;
+    if (isStarting && this.context.topology().missesReplica(ONLY_SHARD)) return;
     this.notBeforeMs = elapsedMs + AGAIN_MS;
     const term = this.nextTerm();
     this.whenFollowed(() => {
@@ -78,9 +78,9 @@ export class Succession {
    */
   stepDown(): boolean {
     const topology = this.context.topology();
-    if (!topology.unsharded || !topology.coordinates(ONLY_GROUP)) return false;
+    if (!topology.unsharded || !topology.coordinates(ONLY_SHARD)) return false;
     const { self, alive, slow, priorities } = topology;
-    const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
+    const others = [...topology.successors(ONLY_SHARD)].filter((one) => one !== self && alive[one] === 1);
     const next = byPriority(topology, others).find((one) => slow[one] === 0 && !isRefilling(topology, one));
     if (next === undefined || priorities.isLastResort(next)) return false;
     this.node.members.line.announce(this.nextTerm(), [next, ...others.filter((one) => one !== next), self]);
@@ -101,9 +101,9 @@ export class Succession {
    */
   private dueLine(): PeerId[] | null {
     const topology = this.context.topology();
-    if (!topology.unsharded || !topology.coordinates(ONLY_GROUP)) return null;
+    if (!topology.unsharded || !topology.coordinates(ONLY_SHARD)) return null;
     const { self, alive, slow, line } = topology;
-    const live = [...topology.successors(ONLY_GROUP)].filter((member) => alive[member] === 1);
+    const live = [...topology.successors(ONLY_SHARD)].filter((member) => alive[member] === 1);
     const place = live.indexOf(self);
     if (place === -1) return null;
     const passedOver = live.slice(0, place).filter((member) => slow[member] === 1);
@@ -115,12 +115,12 @@ export class Succession {
   /** Calls `run` once if a majority of the replicas regards this node as the leader. */
   private whenFollowed(run: () => void): void {
     const topology = this.context.topology();
-    let missing = topology.majorityOf(ONLY_GROUP);
+    let missing = topology.majorityOf(ONLY_SHARD);
     const count = (answer: string | null): void => {
       if (answer === YES && --missing === 0) run();
     };
-    if (topology.liveReplicas(ONLY_GROUP) < missing) return;
-    for (const member of topology.replicas(ONLY_GROUP))
+    if (topology.liveReplicas(ONLY_SHARD) < missing) return;
+    for (const member of topology.replicas(ONLY_SHARD))
       if (member === topology.self) count(YES);
       else if (topology.alive[member] === 1) this.node.calls.query(member, HANDOVER_QUERY, FOLLOWS, count);
   }

@@ -7,7 +7,14 @@ import { type FrameReader, type FrameWriter, type PeerCall, PeerCalls, type Peer
 import { digestA, digestB, highestHlc } from '../versions/index.js';
 import type { Grace } from './grace.js';
 import { PARTS, partOf, RangeClaim, type RowRange } from './ranges/range-claim.js';
-import { BY_RANGE, DROP, isSettled, MARKED, type TombstoneVote, type VoteOptions } from './tombstone-vote.js';
+import {
+  BY_RANGE,
+  DROP,
+  isSettled,
+  type TombstoneVote,
+  type VoteOptions,
+  WITH_GENERATIONS,
+} from './tombstone-vote.js';
 
 export interface CollectorOptions extends VoteOptions {
   readonly grace: Pick<Grace, 'ms' | 'longMs' | 'isShort' | 'isHurried'>;
@@ -110,13 +117,14 @@ export abstract class Collector<One extends Candidate> {
   /** The candidates of parts that differ. They stay pinned, and are listed when the others are dropped. */
   private readonly unproven: One[] = [];
   /**
-   * The folder marks (see `FolderMarks`) of this node and of the members that have answered in this round, by
-   * node id. A copy of a data folder with a lower mark will count as old. It is null on a single node.
+   * The folder marks (see `FolderGenerations`) of this node and of the members that have answered in this
+   * round, by node id. A copy of a data folder with a lower mark will count as old. It is null on a single
+   * node.
    */
-  private marks: Record<string, number> | null = null;
+  private generations: Record<string, number> | null = null;
   /**
-   * The folder marks (see `FolderMarks`) and the highest clock reading of the records being collected, as the
-   * JSON of a `Forgotten`. It is sent with the order to drop them.
+   * The folder marks (see `FolderGenerations`) and the highest clock reading of the records being collected,
+   * as the JSON of a `Forgotten`. It is sent with the order to drop them.
    */
   private note = '';
   private disturbedAt = Number.NEGATIVE_INFINITY;
@@ -193,18 +201,18 @@ export abstract class Collector<One extends Candidate> {
    * other replicas drop theirs.
    */
   protected prepare(candidates: readonly One[], source?: Source): void {
-    const { marks } = this.options;
+    const { generations } = this.options;
     this.walking = true;
     this.claims.clear();
-    this.marks = null;
+    this.generations = null;
     if (this.context.topology().alone) {
       // Do not raise the folder's mark on a single node. The folder may be an old copy from before the node
       // had peers, which recognise it as old by its low mark.
-      marks.forgetsAlone();
+      generations.forgetsAlone();
       return this.context.store.sync((error) => this.begin(candidates, error));
     }
-    marks.advance((error, mark) => {
-      this.marks = { [marks.nodeId]: mark };
+    generations.advance((error, generation) => {
+      this.generations = { [generations.nodeId]: generation };
       if (source !== undefined) this.makeClaims(candidates, source);
       this.begin(candidates, error);
     });
@@ -237,7 +245,7 @@ export abstract class Collector<One extends Candidate> {
    * Records the dots and folder marks of the records that are about to be forgotten. Other members do the
    * same when they are told to drop them.
    */
-  private takeNote(candidates: readonly One[], marks: Forgotten['marks']): void {
+  private takeNote(candidates: readonly One[], generations: Forgotten['marks']): void {
     const { forgotten } = this.context.store;
     let upTo = 0;
     for (const candidate of candidates) {
@@ -247,8 +255,8 @@ export abstract class Collector<One extends Candidate> {
       candidate.dots = forgotten.namesOf(entry, record);
       forgotten.add(candidate.dots);
     }
-    this.note = JSON.stringify({ upTo, marks });
-    this.options.marks.learn({ upTo, marks });
+    this.note = JSON.stringify({ upTo, marks: generations });
+    this.options.generations.learn({ upTo, marks: generations });
   }
 
   /**
@@ -257,10 +265,12 @@ export abstract class Collector<One extends Candidate> {
    */
   private dropElsewhere(candidates: readonly One[]): void {
     const topology = this.context.topology();
-    if (this.marks !== null) this.takeNote(candidates, this.marks);
+    if (this.generations !== null) this.takeNote(candidates, this.generations);
     // Send the folder marks, by which old data folders are recognised, to every member. A node with an old
     // folder may connect to any of them first.
-    const told = new Map<PeerId, One[]>(this.marks === null ? [] : topology.peers.map((peer) => [peer, []]));
+    const told = new Map<PeerId, One[]>(
+      this.generations === null ? [] : topology.peers.map((peer) => [peer, []]),
+    );
     for (const candidate of candidates) {
       for (const replica of topology.replicas(candidate.entry.slot)) {
         if (replica === topology.self) continue;
@@ -289,12 +299,12 @@ export abstract class Collector<One extends Candidate> {
     out.begin();
     out.u8(this.judge.askType);
     out.u32(id);
-    out.u8((drop ? DROP : 0) | (this.marks === null ? 0 : MARKED) | (claim ? BY_RANGE : 0));
+    out.u8((drop ? DROP : 0) | (this.generations === null ? 0 : WITH_GENERATIONS) | (claim ? BY_RANGE : 0));
     out.u16(claim ? PARTS : candidates.length);
     if (claim === undefined) this.writeKeys(out, candidates);
     else if (drop) for (const isGoing of partsOf(candidates)) out.u8(isGoing);
     else claim.write(out);
-    if (drop && this.marks !== null) {
+    if (drop && this.generations !== null) {
       // A member with equal sums has the records, and takes the dots from them.
       const listed = claim ? [] : candidates;
       out.u32(listed.reduce((sum, { dots }) => sum + (dots?.length ?? 0), 0));
@@ -326,13 +336,14 @@ export abstract class Collector<One extends Candidate> {
     const id = body.u32();
     const count = body.u16();
     const verdicts = body.bytes(count);
-    const folder = body.left > 0 ? { nodeId: body.latin1(), mark: body.f64() } : undefined;
+    const folder = body.left > 0 ? { nodeId: body.latin1(), generation: body.f64() } : undefined;
     if (!body.finished) return false;
     const asked = this.calls.get(peer, id)?.candidates;
     if (asked === undefined) return true;
     const isByRange = this.claims.has(peer);
     if (count !== (isByRange ? PARTS : asked.length)) return false;
-    if (folder !== undefined && this.marks !== null) this.marks[folder.nodeId] = folder.mark;
+    if (folder !== undefined && this.generations !== null)
+      this.generations[folder.nodeId] = folder.generation;
     asked.forEach((candidate, i) => {
       if (verdicts[isByRange ? partOf(candidate.entry.hash) : i] !== 1) candidate.agreed = false;
     });
@@ -350,7 +361,7 @@ export abstract class Collector<One extends Candidate> {
     this.round = null;
     for (const candidate of candidates) {
       const { entry, record } = candidate;
-      const isFree = drop || this.marks === null || entry.pins === 1;
+      const isFree = drop || this.generations === null || entry.pins === 1;
       candidate.agreed &&= isFree && entry.record === record && isSettled(this.context.store, entry);
     }
     const isByRange = this.claims.size > 0;

@@ -1,6 +1,6 @@
 import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
 import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../storage/values/index.js';
-import { type FolderMarks, parseForgotten, type Shortfall } from '../membership/index.js';
+import { type FolderGenerations, parseForgotten, type Shortfall } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { covers } from '../versions/index.js';
@@ -28,7 +28,7 @@ export const Verdict = {
 } as const;
 
 export interface WitnessWorld extends NodeContext {
-  readonly marks: FolderMarks;
+  readonly generations: FolderGenerations;
   readonly isReady: () => boolean;
   readonly isFilling: () => boolean;
   /** Returns a reading of the hybrid clock that is later than every delete on this node. */
@@ -56,15 +56,15 @@ interface Asked {
  * It also tells a node with such an old folder which records it may keep (see `old-folder.ts`).
  */
 export class OldFolderWitness {
-  readonly messages = [Message.FolderMarks, Message.OldFolderAsk];
+  readonly messages = [Message.FolderGenerations, Message.OldFolderAsk];
   readonly beforeRing = true;
 
   constructor(private readonly world: WitnessWorld) {}
 
   formed(): void {
-    const { topology, marks, latestReading } = this.world;
+    const { topology, generations, latestReading } = this.world;
     if (topology().alone) return;
-    marks.endAlone(latestReading(), () => this.tellAll());
+    generations.endAlone(latestReading(), () => this.tellAll());
   }
 
   /**
@@ -72,9 +72,12 @@ export class OldFolderWitness {
    * forgotten, as in a new cluster, since no folder can then count as old.
    */
   allLost(): void {
-    const { marks, clock } = this.world;
-    const { known } = marks;
-    if (Object.keys(known.marks).length > 0 && marks.learn({ ...known, lostAt: Math.floor(clock.now()) }))
+    const { generations, clock } = this.world;
+    const { known } = generations;
+    if (
+      Object.keys(known.marks).length > 0 &&
+      generations.learn({ ...known, lostAt: Math.floor(clock.now()) })
+    )
       this.tellAll();
   }
 
@@ -87,19 +90,19 @@ export class OldFolderWitness {
   }
 
   linkUp(peer: PeerId): void {
-    const { marks, transport } = this.world;
-    const { known } = marks;
+    const { generations, transport } = this.world;
+    const { known } = generations;
     if (Object.keys(known.marks).length === 0) return;
     const out = transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
-    out.u8(Message.FolderMarks);
+    out.u8(Message.FolderGenerations);
     out.latin1(JSON.stringify(known));
     out.end();
   }
 
   tick(_: number, elapsedMs: number): void {
-    this.world.marks.tick();
+    this.world.generations.tick();
     this.world.store.forgotten.tick(elapsedMs);
   }
 
@@ -107,17 +110,17 @@ export class OldFolderWitness {
     if (type === Message.OldFolderAsk) return this.onAsk(peer, body);
     const forgotten = parseForgotten(body.latin1());
     if (!body.finished || forgotten === undefined) return false;
-    const { marks, fellShort, isReady } = this.world;
-    const shortfall = marks.shortfallBy(forgotten);
+    const { generations, fellShort, isReady } = this.world;
+    const shortfall = generations.shortfallBy(forgotten);
     if (shortfall !== undefined) fellShort(shortfall);
     // Pass newly learned folder marks on to all peers. Before it knew them, this node may have admitted a
     // peer whose data folder they show to be old.
-    else if (marks.learn(forgotten) && isReady()) this.tellAll();
+    else if (generations.learn(forgotten) && isReady()) this.tellAll();
     return true;
   }
 
   private onAsk(peer: PeerId, body: FrameReader): boolean {
-    const { store, marks, isReady, topology, isFilling } = this.world;
+    const { store, generations, isReady, topology, isFilling } = this.world;
     const request = body.u32();
     const epoch = body.u32();
     const count = body.u16();
@@ -140,8 +143,8 @@ export class OldFolderWitness {
       return true;
     };
     const isAtRing = isReady() && topology().epoch === epoch;
-    if (!isAtRing && !marks.holdsNode) verdicts.fill(Verdict.Later);
-    if (isAtRing && !marks.holdsNode && !isFilling()) visitRecords(store, asked, visit, answer);
+    if (!isAtRing && !generations.holdsNode) verdicts.fill(Verdict.Later);
+    if (isAtRing && !generations.holdsNode && !isFilling()) visitRecords(store, asked, visit, answer);
     else answer();
     return true;
   }
@@ -152,15 +155,15 @@ export class OldFolderWitness {
   }
 
   private answer(peer: PeerId, request: number, verdicts: readonly number[]): void {
-    const { transport, marks } = this.world;
+    const { transport, generations } = this.world;
     const out = transport.writer(peer);
     if (out === undefined) return;
     out.begin();
     out.u8(Message.OldFolderAnswer);
     out.u32(request);
-    out.latin1(marks.nodeId);
-    out.f64(marks.mark);
-    out.latin1(JSON.stringify(marks.known));
+    out.latin1(generations.nodeId);
+    out.f64(generations.generation);
+    out.latin1(JSON.stringify(generations.known));
     out.u16(verdicts.length);
     for (const verdict of verdicts) out.u8(verdict);
     out.end();

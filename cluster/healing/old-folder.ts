@@ -14,7 +14,7 @@ import {
   SLOTS,
   TOMBSTONE,
 } from '../../storage/values/index.js';
-import { type FolderMarks, type Members, parseForgotten } from '../membership/index.js';
+import { type FolderGenerations, type Members, parseForgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { everybody, Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
@@ -37,7 +37,7 @@ const ANSWER_WITHIN_MS = 10_000;
 const ABSENT_REPLICAS_WAIT_MS = 60_000;
 
 export interface OldFolderWorld extends Omit<NodeContext, 'topology'> {
-  readonly marks: FolderMarks;
+  readonly generations: FolderGenerations;
   readonly members: Pick<Members, 'ring' | 'ownName' | 'peerOf' | 'settleIfComplete'>;
   readonly settings: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy' | 'gcGrace'>;
 }
@@ -59,7 +59,7 @@ interface Check {
 
 interface Answer {
   readonly nodeId: string;
-  readonly mark: number;
+  readonly generation: number;
   readonly suspects: readonly Suspect[];
   readonly verdicts: readonly number[];
 }
@@ -70,7 +70,7 @@ interface Asked extends PeerCall {
 
 /**
  * Removes deleted keys from a data folder that is older than a forgotten tombstone (see
- * `membership/folder-marks.ts`). It runs before the node serves clients or sends any record.
+ * `membership/folder-generations.ts`). It runs before the node serves clients or sends any record.
  *
  * A record that is newer than all forgotten tombstones stays. For any other record the key's replicas are
  * asked, and only those that have lost no data count. The record stays if one of them confirms it, and is
@@ -95,7 +95,7 @@ export class OldFolder {
    * The mark that this data folder must reach to stop counting as old, and the clock reading of the newest
    * forgotten tombstone, as known when the scan began. If either rises, the scan starts again.
    */
-  private goal = { mark: 0, upTo: 0 };
+  private goal = { generation: 0, upTo: 0 };
   private goOnAt = 0;
   private readonly startedAt: number;
   private dropped = 0;
@@ -107,7 +107,7 @@ export class OldFolder {
   }
 
   tick(_: number, elapsedMs: number): void {
-    if (!this.world.marks.isCleaning) return;
+    if (!this.world.generations.isCleaning) return;
     this.calls.expire(elapsedMs);
     if (!this.isBusy && elapsedMs >= this.goOnAt) this.walk();
   }
@@ -117,7 +117,7 @@ export class OldFolder {
   }
 
   onMessage(_: number, peer: PeerId, body: FrameReader): boolean {
-    const [id, nodeId, mark] = [body.u32(), body.latin1(), body.f64()];
+    const [id, nodeId, generation] = [body.u32(), body.latin1(), body.f64()];
     const forgotten = parseForgotten(body.latin1());
     const verdicts = [...body.bytes(body.u16())];
     if (!body.finished || forgotten === undefined) return false;
@@ -125,17 +125,17 @@ export class OldFolder {
     if (suspects === undefined) return true;
     if (suspects.length !== verdicts.length) return false;
     this.calls.take(peer, id);
-    this.world.marks.learn(forgotten);
-    this.check!.answers.push({ nodeId, mark, suspects, verdicts });
+    this.world.generations.learn(forgotten);
+    this.check!.answers.push({ nodeId, generation, suspects, verdicts });
     this.answered();
     return true;
   }
 
   /** Restarts the scan and returns true if more tombstones were forgotten than was known when it began. */
   private beginsAnew(): boolean {
-    const { marks } = this.world;
-    const goal = { mark: marks.markOf(marks.nodeId), upTo: marks.upTo };
-    if (goal.mark === this.goal.mark && goal.upTo === this.goal.upTo) return false;
+    const { generations } = this.world;
+    const goal = { generation: generations.generationOf(generations.nodeId), upTo: generations.upTo };
+    if (goal.generation === this.goal.generation && goal.upTo === this.goal.upTo) return false;
     this.goal = goal;
     this.cursor = dataKeyFrom(0);
     return true;
@@ -222,8 +222,8 @@ export class OldFolder {
     if (check === null || this.calls.size > 0) return;
     this.check = null;
     if (this.stopped || this.beginsAnew()) return this.pause();
-    for (const { nodeId, mark, suspects, verdicts } of check.answers) {
-      const isOld = mark < this.world.marks.markOf(nodeId);
+    for (const { nodeId, generation, suspects, verdicts } of check.answers) {
+      const isOld = generation < this.world.generations.generationOf(nodeId);
       suspects.forEach((suspect, i) => void suspect.verdicts.push(isOld ? Verdict.NoSay : verdicts[i]));
     }
     const fates = check.suspects.map((suspect) => this.fateOf(suspect, check.topology));
@@ -234,7 +234,7 @@ export class OldFolder {
   }
 
   private fateOf({ slot, verdicts }: Suspect, topology: Topology): number {
-    if (verdicts.includes(Verdict.Keep) || this.world.marks.predatesLoss) return Verdict.Keep;
+    if (verdicts.includes(Verdict.Keep) || this.world.generations.predatesLoss) return Verdict.Keep;
     if (verdicts.includes(Verdict.Later)) return Verdict.Later;
     if (verdicts.includes(Verdict.Drop)) return Verdict.Drop;
     // A node that is alone in its saved ring has not yet learned the ring of the cluster that refused it, so
@@ -272,11 +272,11 @@ export class OldFolder {
   }
 
   private finish(): void {
-    const { marks, members, log } = this.world;
+    const { generations, members, log } = this.world;
     if (this.stopped || this.beginsAnew()) return this.pause();
-    marks.cleaned(this.goal.mark, (error) => {
+    generations.cleaned(this.goal.generation, (error) => {
       this.pause(error);
-      if (marks.isCleaning || this.stopped) return;
+      if (generations.isCleaning || this.stopped) return;
       log.info(
         { dropped: this.dropped },
         'this node was started on an outdated copy of its data folder, and has removed the keys that the cluster deleted after that copy was made; no action is needed',

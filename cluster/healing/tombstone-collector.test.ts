@@ -13,7 +13,7 @@ import {
   testContext,
   topologyIn,
 } from '../kit.test-support.js';
-import { FolderMarks } from '../membership/folder-marks.js';
+import { FolderGenerations } from '../membership/folder-generations.js';
 import { applyRecord } from '../replication/apply.js';
 import type { Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
@@ -24,7 +24,7 @@ import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { tombstoneSince } from './grace.js';
 import { OtherSlots } from './ranges/other-slots.js';
 import { TombstoneCollector } from './tombstone-collector.js';
-import { DROP, KEYS_PER_ASK, MARKED } from './tombstone-vote.js';
+import { DROP, KEYS_PER_ASK, WITH_GENERATIONS } from './tombstone-vote.js';
 
 const HOUR = 3_600_000;
 const GRACE = 72 * HOUR;
@@ -74,7 +74,7 @@ class CollectorBench {
       trees,
       otherSlots: new OtherSlots({ trees, areTreesExact: () => false, busyKeys: () => [] }),
       grace: this.grace,
-      marks: new FolderMarks('a'.repeat(32), this.store, context.clock, undefined),
+      generations: new FolderGenerations('a'.repeat(32), this.store, context.clock, undefined),
       keysInUse: () => (key) => this.inUse.has(key),
       requestTimeout: () => 2 * SECOND,
       isClockRight: () => this.isClockRight,
@@ -130,7 +130,7 @@ class CollectorBench {
         keys.push(body.latin1());
         body.bytes(8);
       }
-      if (how === (MARKED | DROP)) {
+      if (how === (WITH_GENERATIONS | DROP)) {
         body.bytes(8 * body.u32());
         body.latin1();
       }
@@ -161,7 +161,7 @@ class CollectorBench {
   askedAll(keys: readonly string[], slot: number, about: KeyRecord, drop = false): boolean[] {
     const body = bodyOf((message) => {
       message.u32(77);
-      message.u8(drop ? MARKED | DROP : MARKED);
+      message.u8(drop ? WITH_GENERATIONS | DROP : WITH_GENERATIONS);
       message.u16(keys.length);
       for (const key of keys) {
         message.u8(0);

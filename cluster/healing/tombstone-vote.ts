@@ -10,7 +10,7 @@ import {
   visitRecords,
 } from '../../storage/records/index.js';
 import { afterCollecting, isCollectable, isGone, newestOf } from '../../storage/values/index.js';
-import { type FolderMarks, parseForgotten } from '../membership/index.js';
+import { type FolderGenerations, parseForgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import { digestA, digestB, highestHlc, stateOf } from '../versions/index.js';
@@ -29,15 +29,16 @@ export const AHEAD_BYTES = 256 * 1024;
 
 /**
  * Flags of a `TombstoneAsk`. `DROP` means that all members have agreed, so the receiver drops the tombstones.
- * `MARKED` means that the sender can recognise old data folders (see `FolderMarks`); a message without it is
- * rejected. With `BY_RANGE` the message has the parts of a `RangeClaim` in place of keys.
+ * `WITH_GENERATIONS` means that the sender can recognise old data folders (see `FolderGenerations`); a
+ * message without it is rejected. With `BY_RANGE` the message has the parts of a `RangeClaim` in place of
+ * keys.
  */
 export const DROP = 1;
-export const MARKED = 2;
+export const WITH_GENERATIONS = 2;
 export const BY_RANGE = 4;
 
 export interface VoteOptions {
-  readonly marks: FolderMarks;
+  readonly generations: FolderGenerations;
   readonly trees: SlotTrees;
   readonly otherSlots: OtherSlots;
   /** Returns a test for the keys that clients of this node watch or read at this moment. */
@@ -100,7 +101,7 @@ export class TombstoneVote {
     const request = body.u32();
     const how = body.u8();
     const count = body.u16();
-    if (!body.ok || !(how & MARKED) || count > KEYS_PER_ASK) return false;
+    if (!body.ok || !(how & WITH_GENERATIONS) || count > KEYS_PER_ASK) return false;
     const drop = (how & DROP) !== 0;
     const judge = how & BY_RANGE ? this.readRange(peer, body, drop) : this.readKeys(body, count, drop);
     if (judge === undefined || (drop && !this.takeNote(body))) return false;
@@ -152,7 +153,7 @@ export class TombstoneVote {
     const forgotten = parseForgotten(body.latin1());
     if (forgotten === undefined) return false;
     this.context.store.forgotten.add(dots);
-    this.options.marks.learn(forgotten);
+    this.options.generations.learn(forgotten);
     return true;
   }
 
@@ -160,12 +161,12 @@ export class TombstoneVote {
     const { store } = this.context;
     const { failedSeq } = store;
     return (verdicts) => {
-      const answer = (error: Error | null, mark?: number): void =>
-        this.answer(peer, request, verdicts, error === null && store.failedSeq === failedSeq, mark);
+      const answer = (error: Error | null, generation?: number): void =>
+        this.answer(peer, request, verdicts, error === null && store.failedSeq === failedSeq, generation);
       // After dropping tombstones, answer once that is logged. Before agreeing to drop them, sync the disk
       // (`advance` does): a tombstone may have only just arrived, and must survive a power loss.
       if (drop) this.whenDropped(answer);
-      else this.options.marks.advance(answer);
+      else this.options.generations.advance(answer);
     };
   }
 
@@ -281,7 +282,7 @@ export class TombstoneVote {
     request: number,
     verdicts: readonly boolean[],
     valid: boolean,
-    mark: number | undefined,
+    generation: number | undefined,
   ): void {
     const out = this.context.transport.writer(peer);
     if (out === undefined) return;
@@ -290,9 +291,9 @@ export class TombstoneVote {
     out.u32(request);
     out.u16(verdicts.length);
     for (const yes of verdicts) out.u8(yes && valid ? 1 : 0);
-    if (mark !== undefined) {
-      out.latin1(this.options.marks.nodeId);
-      out.f64(valid ? mark : 0);
+    if (generation !== undefined) {
+      out.latin1(this.options.generations.nodeId);
+      out.f64(valid ? generation : 0);
     }
     out.end();
   }

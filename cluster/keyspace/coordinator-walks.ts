@@ -1,6 +1,6 @@
 import { LAST_CURSOR } from '../../storage/records/index.js';
 import { SLOTS, type VersionType } from '../../storage/values/index.js';
-import { ClusterLevel, NOBODY, ONLY_GROUP } from '../ring/index.js';
+import { ClusterLevel, NOBODY, ONLY_SHARD } from '../ring/index.js';
 import { type Peers, SELF } from '../rpc/index.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
 import type { ScanRequest } from './listed-scan.js';
@@ -24,7 +24,7 @@ export class CoordinatorWalks {
   get isElsewhere(): boolean {
     const { coordinator, node } = this;
     if (!node.topology.unsharded || coordinator === SELF || coordinator === NOBODY) return false;
-    return this.stale.freshest(node.topology, ONLY_GROUP, coordinator) === coordinator;
+    return this.stale.freshest(node.topology, ONLY_SHARD, coordinator) === coordinator;
   }
 
   scan(
@@ -59,6 +59,6 @@ export class CoordinatorWalks {
   }
 
   private get coordinator(): number {
-    return this.node.topology.firstLive[ONLY_GROUP];
+    return this.node.topology.firstLive[ONLY_SHARD];
   }
 }

@@ -246,9 +246,10 @@ export class GossipPart implements NodePart, Names {
       .slice(0, MAX_SUSPECTS);
     const { hints, topology } = this.options;
     const hinted = topology().shards > 1 ? hints.targets().slice(0, MAX_HINTED) : [];
+    const claim = this.scriptClaims.own;
     const facts = {
       ...this.options.facts(),
-      scriptClaim: this.scriptClaims.own,
+      scriptClaim: claim && { group: claim.register, round: claim.round },
       ...(suspects.length > 0 && { suspects }),
       ...(hinted.length > 0 && { hinted: hinted.map(({ target }) => target) }),
     };
@@ -313,8 +314,9 @@ function copyOf({ bytes, total, secondsLeft }: Record<string, unknown>): CopyPro
   return { bytes: Number(bytes), total: Number(total), secondsLeft: Number(secondsLeft) };
 }
 
+/** In gossip, the key of the register's number is `group`. It is frozen. */
 function claimOf({ group, round }: Record<string, unknown>): ScriptClaim {
-  return { group: Number(group), round: Number(round) };
+  return { register: Number(group), round: Number(round) };
 }
 
 function sentinelOf({ port, since, isUsed }: Record<string, unknown>): SentinelFacts {

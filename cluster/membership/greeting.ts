@@ -25,7 +25,7 @@ export interface Greeting {
   /**
    * The mark of the sender's data folder: a number by which peers recognise a copy that predates a forgotten
    * tombstone. `cleaning` is set while deleted keys are being removed from such a copy (see
-   * `folder-marks.ts`).
+   * `folder-generations.ts`).
    */
   readonly mark?: number | undefined;
   readonly cleaning?: boolean | undefined;

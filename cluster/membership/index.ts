@@ -3,13 +3,13 @@
 
 export { ClockGuard } from './clock-guard.js';
 export {
-  FolderMarks,
+  FolderGenerations,
   type Forgotten,
-  MARKS_ROW,
+  GENERATIONS_ROW,
   parseForgotten,
-  type SavedMarks,
+  type SavedGenerations,
   type Shortfall,
-} from './folder-marks.js';
+} from './folder-generations.js';
 export { GossipPart } from './gossip-part.js';
 export type { Greeting } from './greeting.js';
 export type { LineNews } from './line-news.js';

@@ -53,7 +53,7 @@ export interface MemberFacts {
 
 /** A leader's request that the other leaders of a register wait until its long script has ended. */
 export interface ScriptClaim {
-  readonly group: number;
+  readonly register: number;
   /** The ballot round in which the script first began. A lower round is an older claim. */
   readonly round: number;
 }

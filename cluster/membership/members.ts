@@ -14,7 +14,7 @@ import {
 import type { ClusterSettings } from '../settings.js';
 import type { ClockGuard } from './clock-guard.js';
 import { DialList } from './dial-list.js';
-import type { FolderMarks } from './folder-marks.js';
+import type { FolderGenerations } from './folder-generations.js';
 import { type Greeting, greetingText, memberOf, parseGreeting, UNKNOWN_ADDRESS } from './greeting.js';
 import { LineNews } from './line-news.js';
 import { type Membership, MISNAMED } from './membership.js';
@@ -125,11 +125,11 @@ export class Members implements RingHost {
     private readonly options: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy'> & {
       readonly savedStarts: SavedStarts | undefined;
       readonly clocks: ClockGuard;
-      readonly marks: FolderMarks;
+      readonly generations: FolderGenerations;
     },
     private readonly events: MemberEvents,
   ) {
-    this.starts = new ProcessStarts(options.savedStarts, (nodeId) => options.marks.displace(nodeId));
+    this.starts = new ProcessStarts(options.savedStarts, (nodeId) => options.generations.displace(nodeId));
     this.dialList = new DialList(membership, context.transport);
     this.line = new LineNews(membership, this.greetings, () => this.topology, this.tellAll.bind(this));
   }
@@ -332,7 +332,7 @@ export class Members implements RingHost {
    * moment.
    */
   get settling(): boolean {
-    return this.awaited !== undefined && !this.options.marks.holdsNode;
+    return this.awaited !== undefined && !this.options.generations.holdsNode;
   }
 
   /** Handles timeouts. Call it several times a second. */
@@ -358,7 +358,7 @@ export class Members implements RingHost {
       return { accept: false, reason: NOT_YET };
     const reason =
       this.membership.objection(greeting) ??
-      this.starts.objection(greeting, this.options.marks.objection(greeting)) ??
+      this.starts.objection(greeting, this.options.generations.objection(greeting)) ??
       this.options.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
     if (this.numbers.areUsedUp)
@@ -406,9 +406,10 @@ export class Members implements RingHost {
     // Check for an outdated data folder only if the peer was cleaning one. Other peers were checked at the
     // handshake, and could fail wrongly here: the folder mark required of them may have risen since they sent
     // this message.
-    const byMark = this.greetings[peer]?.cleaning === true ? this.options.marks.objection(greeting) : null;
+    const byGeneration =
+      this.greetings[peer]?.cleaning === true ? this.options.generations.objection(greeting) : null;
     this.greetings[peer] = greeting;
-    const objection = this.membership.levelObjection(greeting) ?? byMark;
+    const objection = this.membership.levelObjection(greeting) ?? byGeneration;
     if (objection === null) this.heard(peer, greeting);
     else this.context.transport.drop(peer, objection);
     return true;
@@ -459,7 +460,10 @@ export class Members implements RingHost {
   private onDial(address: string, outcome: DialOutcome): void {
     const knowsItselfNow = this.membership.tried(address);
     this.dialList.ended(address, outcome);
-    const by = outcome.kind === 'refused' ? outlivedBy(outcome.reason, this.options.marks.mark) : undefined;
+    const by =
+      outcome.kind === 'refused'
+        ? outlivedBy(outcome.reason, this.options.generations.generation)
+        : undefined;
     // Report this before `tried`, which could let a node with an old folder begin to serve.
     if (by !== undefined) this.events.outlived(by);
     if (outcome.kind !== 'up') this.tried(address);
@@ -484,7 +488,7 @@ export class Members implements RingHost {
 
   /** Begins to serve, unless this node still waits for members or its data folder is old. */
   settleIfComplete(): void {
-    if (this.awaited?.size !== 0 || this.options.marks.holdsNode) return;
+    if (this.awaited?.size !== 0 || this.options.generations.holdsNode) return;
     this.awaited = undefined;
     this.membership.settled();
     this.tellAll();

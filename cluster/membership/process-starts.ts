@@ -1,6 +1,6 @@
 import { metaKey } from '../../storage/records/index.js';
 import type { Member } from '../ring/index.js';
-import { type Shortfall, shortfallIn } from './folder-marks.js';
+import { type Shortfall, shortfallIn } from './folder-generations.js';
 import type { Greeting } from './greeting.js';
 
 /** One run of a node's process, as its peers remember it. */
@@ -70,14 +70,14 @@ export class ProcessStarts {
 
   /**
    * Returns the reason to refuse a node whose data folder is older than its latest known start, or null.
-   * `byMark` is the reason that `FolderMarks` has to refuse it, if any. It is included in the result, so that
-   * the node needs only one restart for both.
+   * `byGeneration` is the reason that `FolderGenerations` has to refuse it, if any. It is included in the
+   * result, so that the node needs only one restart for both.
    */
-  objection({ nodeId, life, boot }: Greeting, byMark: string | null = null): string | null {
+  objection({ nodeId, life, boot }: Greeting, byGeneration: string | null = null): string | null {
     const known = this.starts.get(nodeId);
     if (known === undefined || life > known.life || (life === known.life && boot === known.boot))
-      return byMark;
-    return `${byMark === null ? '' : `${byMark}; `}its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
+      return byGeneration;
+    return `${byGeneration === null ? '' : `${byGeneration}; `}its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
   }
 
   /**
@@ -125,10 +125,10 @@ export class ProcessStarts {
  * Parses a refusal made by `objection`. Returns undefined if the node was refused for another reason. `mark`
  * is the current mark of the refused node's folder, which may have risen since it sent its greeting.
  */
-export function outlivedBy(reason: string, mark = 0): Outlived | undefined {
+export function outlivedBy(reason: string, generation = 0): Outlived | undefined {
   const match = /older than what was seen of it: life (\d{1,15}), incarnation (\d{1,5})$/.exec(reason);
   const asked = shortfallIn(reason);
-  const shortfall = asked !== undefined && asked.mark > mark ? asked : undefined;
+  const shortfall = asked !== undefined && asked.generation > generation ? asked : undefined;
   if (match === null && shortfall === undefined) return undefined;
   return { life: Number(match?.[1] ?? 0), incarnation: Number(match?.[2] ?? 0), shortfall };
 }

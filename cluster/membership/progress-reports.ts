@@ -18,7 +18,7 @@ const SATURATED_MS = 0.8 * TICK_MS;
  */
 const LONG_TURN_MS = 1.5 * TICK_MS;
 /** A disk or connection that has been occupied for this many ms has a backlog. */
-const BACKLOG_MS = 200;
+const OVERLOAD_MS = 200;
 /**
  * If the process uses at least this share of a processor while a commit waits, RocksDB is assumed to be
  * writing or compacting rows, which counts as progress.
@@ -91,14 +91,14 @@ export class ProgressReports implements NodePart {
     const { store } = this.context;
     const { isWriting } = store;
     const hasCommitted = store.batches > this.before.batches;
-    const hasBacklog = now - this.diskIdleMs >= BACKLOG_MS;
+    const hasMoreWork = now - this.diskIdleMs >= OVERLOAD_MS;
     if (!isWriting) this.diskIdleMs = now;
     if (!isWriting || hasCommitted) this.committed = { atMs: now, processorMs };
     if (store.counters.loads - this.before.loads >= MANY_LOADS) return true;
     if (store.bodies.continuedLoads > this.before.continuedLoads) return true;
     const readMs = store.engine.readTicks * TICK_MS;
-    if (readMs >= BACKLOG_MS && this.isStallAwaited(readMs, now)) return true;
-    if (!hasBacklog || store.writeError !== null) return false;
+    if (readMs >= OVERLOAD_MS && this.isStallAwaited(readMs, now)) return true;
+    if (!hasMoreWork || store.writeError !== null) return false;
     if (hasCommitted || !isWriting) return hasCommitted;
     const waitedMs = now - this.committed.atMs;
     if (processorMs - this.committed.processorMs >= DATABASE_SHARE * waitedMs) return true;
@@ -120,7 +120,7 @@ export class ProgressReports implements NodePart {
     const { transport, progress } = this.context;
     for (const peer of peers) {
       if (alive[peer] === 0 || !transport.isHeldUp(peer)) this.linkIdleMs[peer] = now;
-      else if (now - (this.linkIdleMs[peer] ?? 0) >= BACKLOG_MS) progress.made();
+      else if (now - (this.linkIdleMs[peer] ?? 0) >= OVERLOAD_MS) progress.made();
     }
   }
 

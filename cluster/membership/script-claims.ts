@@ -37,35 +37,36 @@ export class ScriptClaims {
   ) {}
 
   /** Call when a run of a long script begins, with the round of its leader's ballot. */
-  runBegan(group: number, round: number): void {
-    const firstRound = this.begun.get(group);
-    if (firstRound === undefined) return void this.begun.set(group, round);
+  runBegan(register: number, round: number): void {
+    const firstRound = this.begun.get(register);
+    if (firstRound === undefined) return void this.begun.set(register, round);
     this.lapsesAtMs = Number.POSITIVE_INFINITY;
-    if (this.own?.group !== group && !this.hasDiskTrouble()) this.announce({ group, round: firstRound });
+    if (this.own?.register !== register && !this.hasDiskTrouble())
+      this.announce({ register, round: firstRound });
   }
 
   /** Call when that run is over, whether or not its script must start anew. */
-  runEnded(group: number): void {
-    if (this.own?.group === group) this.lapsesAtMs = this.context.clock.elapsed() + LAPSE_MS;
+  runEnded(register: number): void {
+    if (this.own?.register === register) this.lapsesAtMs = this.context.clock.elapsed() + LAPSE_MS;
   }
 
   /** Call when a long script has its reply. */
-  scriptEnded(group: number): void {
-    this.begun.delete(group);
-    if (this.own?.group === group) this.announce(undefined);
+  scriptEnded(register: number): void {
+    this.begun.delete(register);
+    if (this.own?.register === register) this.announce(undefined);
   }
 
   /**
    * Whether this node's leader of the group must wait for another member's script. Of two claims the older
    * one goes first, so leaders never wait for each other, and each gets its turn.
    */
-  mustWait(group: number): boolean {
+  mustWait(register: number): boolean {
     if (this.others.length === 0) return false;
     const { members, self } = this.context.topology();
-    const ownRound = this.own?.group === group ? this.own.round : Number.POSITIVE_INFINITY;
+    const ownRound = this.own?.register === register ? this.own.round : Number.POSITIVE_INFINITY;
     return this.others.some(
-      ({ group: claimed, round, member }) =>
-        claimed === group &&
+      ({ register: claimed, round, member }) =>
+        claimed === register &&
         (round === ownRound ? members[member].name < members[self].name : round < ownRound),
     );
   }

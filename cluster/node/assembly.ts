@@ -45,11 +45,11 @@ import {
   type AutoSharding,
   type CrossSlotUses,
   MigrationTasks,
-  Regrouping,
   type RingControl,
   type RingDriver,
   type RingJoining,
   type RingRegister,
+  ShardingChange,
 } from '../rebalance/index.js';
 import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
@@ -104,7 +104,7 @@ export class Assembly {
   readonly voteRecovery: VoteRecovery;
   readonly filling: Filling;
   readonly availability: Availability;
-  readonly regrouping: Regrouping;
+  readonly shardingChange: ShardingChange;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
   readonly reads: ReadParts;
@@ -146,7 +146,7 @@ export class Assembly {
     this.damaged = this.makeDamaged();
     this.hints = new HintStore(store, settings.maxHintsBytes);
     this.handoff = this.makeHandoff();
-    const membership = ownMembership(inputs, this.records.folderMarks);
+    const membership = ownMembership(inputs, this.records.folderGenerations);
     this.node = this.makeNode(membership);
 
     this.add(new ProgressReports(this.context, inputs.vitals, settings, this.node.members));
@@ -188,8 +188,8 @@ export class Assembly {
     this.add({ tick, skippedTick: tick, needsTicks: () => this.records.scrub.isDue });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
-    this.regrouping = this.add(this.makeRegrouping());
-    this.node.objection = () => this.regrouping.refusal;
+    this.shardingChange = this.add(this.makeShardingChange());
+    this.node.objection = () => this.shardingChange.refusal;
     this.migrationTasks = this.add(this.makeMigrationTasks());
     this.add(this.changes);
     this.keyspace = this.add(this.makeKeyspace());
@@ -255,7 +255,7 @@ export class Assembly {
       vitals: this.inputs.vitals,
       savedStarts: saved.starts,
       clocks: this.clocks,
-      marks: this.records.folderMarks,
+      generations: this.records.folderGenerations,
       forgottenUpTo: this.records.forgottenUpTo,
       outlived: (by) => this.forgetting.outlived(by),
       removed,
@@ -373,7 +373,7 @@ export class Assembly {
       isLeased: (request) => this.reads.leased.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
-      tenureVersion: (group) => this.node.absences.tenureVersion(group),
+      tenureVersion: (register) => this.node.absences.tenureVersion(register),
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead && !this.isProvisional,
       doubt: (slot) => this.voteRecovery.doubt(slot),
@@ -423,9 +423,9 @@ export class Assembly {
     });
   }
 
-  private makeRegrouping(): Regrouping {
+  private makeShardingChange(): ShardingChange {
     const { node, gossip, registers, voteRecovery, driver, context } = this;
-    return new Regrouping({
+    return new ShardingChange({
       ...context,
       requestTimeout: this.inputs.settings.requestTimeout,
       isBusy: () => node.forwarder.underWay + node.coordinator.writing > 0 || node.forwarder.holdsAny,
@@ -443,7 +443,7 @@ export class Assembly {
     const { writeQuorum, requestTimeout } = this.inputs.settings;
     return new MigrationTasks({
       ...this.context,
-      regrouping: this.regrouping,
+      shardingChange: this.shardingChange,
       streams: this.repair,
       voteRecovery: this.voteRecovery,
       registers: this.registers,

@@ -42,7 +42,7 @@ export class ForgettingParts {
   ) {
     const { settings, clock, saved } = inputs;
     const { node, records, isClockRight, filling, sweeper } = others;
-    const { grace, folderMarks: marks, hlc, counts, trees } = records;
+    const { grace, folderGenerations: generations, hlc, counts, trees } = records;
     const otherSlots = new OtherSlots({
       trees,
       areTreesExact: () =>
@@ -50,7 +50,7 @@ export class ForgettingParts {
       busyKeys: () => this.busyKeys(),
     });
     const options = {
-      ...{ grace, marks, isClockRight, trees, otherSlots },
+      ...{ grace, generations, isClockRight, trees, otherSlots },
       bulkAt: settings.bulkAt,
       requestTimeout: settings.requestTimeout,
       keysInUse: () => {
@@ -65,9 +65,9 @@ export class ForgettingParts {
     this.expiries = new ExpiryCollector(context, { ...options, sweeper, unfinished, counts });
     node.addPart(this.expiries);
     node.hasChore = () => sweeper.delays.isInRound;
-    node.addPart(new OldFolder({ ...context, marks, settings, members: node.members }));
+    node.addPart(new OldFolder({ ...context, generations, settings, members: node.members }));
     const witness = new OldFolderWitness({
-      ...{ ...context, marks },
+      ...{ ...context, generations },
       isFilling: () => filling.isFilling,
       isReady: () => node.ready,
       latestReading: () => Math.max(hlc.highest, hlc.timeScale.readingAt(clock.now())),
@@ -92,9 +92,9 @@ export class ForgettingParts {
    */
   outlived(by: Outlived): void {
     const { engine, log, outlived } = this.inputs;
-    const { folderMarks } = this.others.records;
+    const { folderGenerations } = this.others.records;
     const { shortfall } = by;
-    if (shortfall !== undefined) folderMarks.isRefused = true;
+    if (shortfall !== undefined) folderGenerations.isRefused = true;
     if (this.isOutlived) return;
     this.isOutlived = true;
     const noted = (error: Error | null): void => {
@@ -106,7 +106,7 @@ export class ForgettingParts {
       );
     };
     forgetMemory(engine, (error) => {
-      if (error === null && shortfall !== undefined) folderMarks.fallShort(shortfall, noted);
+      if (error === null && shortfall !== undefined) folderGenerations.fallShort(shortfall, noted);
       else noted(error);
     });
   }

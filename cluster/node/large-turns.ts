@@ -1,6 +1,6 @@
 import type { ClusterTurn, MemoryLedger } from '../memory-ledger.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { NOBODY, ONLY_GROUP } from '../ring/index.js';
+import { NOBODY, ONLY_SHARD } from '../ring/index.js';
 import type { CallDone, PeerId } from '../rpc/index.js';
 
 /** The kind of query for turns. The number and the words below are part of the wire format. */
@@ -105,7 +105,7 @@ export class LargeTurns implements NodePart, ClusterTurn {
   private ask(): void {
     if (this.question !== null) return;
     const question = {};
-    const leader = this.context.topology().firstLive[ONLY_GROUP];
+    const leader = this.context.topology().firstLive[ONLY_SHARD];
     if (leader !== this.leader) this.send(DONE, () => {});
     this.question = question;
     this.leader = leader;

@@ -7,12 +7,12 @@ import {
   Scrub,
   SlotTrees,
   Summaries,
-  SummaryJournal,
+  SummaryLog,
 } from '../../storage/indexes/index.js';
 import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
 import { type KeyRecord, SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
-import { FolderMarks, randomId } from '../membership/index.js';
+import { FolderGenerations, randomId } from '../membership/index.js';
 import {
   digestA,
   digestB,
@@ -62,12 +62,12 @@ export class LocalStore {
   readonly store: RecordStore;
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
-  private readonly journal: SummaryJournal;
+  private readonly summaryLog: SummaryLog;
   readonly scrub: Scrub;
   private readonly forkRows: ForkRows;
   readonly derivedUpkeep: DerivedUpkeep;
   readonly grace: Grace;
-  readonly folderMarks: FolderMarks;
+  readonly folderGenerations: FolderGenerations;
 
   constructor(
     private readonly inputs: NodeInputs,
@@ -83,7 +83,7 @@ export class LocalStore {
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
     this.grace = new Grace(settings, clock);
     const newNumber = (): number => Math.floor(random.next() * 2 ** 48);
-    this.journal = new SummaryJournal(
+    this.summaryLog = new SummaryLog(
       this.summaries,
       {
         isExact: () => this.recounter.isRight && this.isUnharmed,
@@ -91,11 +91,11 @@ export class LocalStore {
         newLap: newNumber,
         hasRow: (key) => inputs.engine.getManyNow([key])[0] !== undefined,
       },
-      saved.summaries?.journal,
+      saved.summaries?.summaryLog,
     );
-    this.summaries.listener = this.journal;
+    this.summaries.listener = this.summaryLog;
     this.store = new RecordStore(inputs.engine, this.writers, this.siblings, {
-      journal: this.journal,
+      summaryLog: this.summaryLog,
       Entry: ReplicaEntry,
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,
@@ -112,7 +112,7 @@ export class LocalStore {
       mayChunk: events.mayChunk,
       markRows: inputs.markRows,
     });
-    this.folderMarks = new FolderMarks(nodeId, this.store, clock, saved.folderMarks);
+    this.folderGenerations = new FolderGenerations(nodeId, this.store, clock, saved.folderGenerations);
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);
     this.quarantine.start();
     this.recounter = new Recounter(this.store, this.summaries, (error) => {
@@ -159,7 +159,7 @@ export class LocalStore {
 
   tick(elapsedMs: number, isCalm: boolean, isMended: boolean): void {
     this.recounter.tick(elapsedMs, isCalm);
-    if (this.journal.wantsCommit) this.store.probe();
+    if (this.summaryLog.wantsCommit) this.store.probe();
     this.store.upkeep.tick();
     this.store.cache.tick();
     this.store.names.tick();
@@ -174,7 +174,7 @@ export class LocalStore {
    * is as far ahead as allowed.
    */
   readonly forgottenUpTo = (): number =>
-    Math.max(this.folderMarks.upTo, this.hlc.furthest(this.inputs.clock.now() - this.grace.longMs));
+    Math.max(this.folderGenerations.upTo, this.hlc.furthest(this.inputs.clock.now() - this.grace.longMs));
 
   /**
    * Returns true if a deleted key needs no tombstone: the node has no peers that could bring the key back,
@@ -182,7 +182,7 @@ export class LocalStore {
    */
   private forgetsAtOnce({ key }: RecordEntry): boolean {
     if (!this.events.isAlone() || !this.grace.isShort || this.events.isWatched(key)) return false;
-    this.folderMarks.forgetsAlone();
+    this.folderGenerations.forgetsAlone();
     return true;
   }
 

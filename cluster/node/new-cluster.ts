@@ -3,7 +3,7 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
 import { jsonRow } from '../../storage/records/index.js';
 import { MEMORY_ROW, WHOLE } from '../consensus/index.js';
-import { MARKS_ROW, MEMBERS_ROW } from '../membership/index.js';
+import { GENERATIONS_ROW, MEMBERS_ROW } from '../membership/index.js';
 import { NO_VOTES_YET, RING_VOTES_ROW } from '../rebalance/index.js';
 import { continuedBy, type Member, type SavedRing, SLOTS, Topology } from '../ring/index.js';
 import type { SavedFacts } from './saved-facts.js';
@@ -49,6 +49,7 @@ export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name:
   batch.put(MEMORY_ROW, WHOLE);
   // Clear the folder marks, the numbers that show whether a data folder predates a purged tombstone.
   // Otherwise an outdated folder would wait forever for peers to tell it which keys were deleted.
-  if (facts.folderMarks !== undefined) batch.put(MARKS_ROW, jsonRow({ ...facts.folderMarks, marks: {} }));
+  if (facts.folderGenerations !== undefined)
+    batch.put(GENERATIONS_ROW, jsonRow({ ...facts.folderGenerations, marks: {} }));
   batch.write(true, done);
 }

@@ -3,7 +3,7 @@ import { Traffic } from '../handover/index.js';
 import { LatencyMeter, WatchedKeys } from '../healing/index.js';
 import {
   type ClockGuard,
-  type FolderMarks,
+  type FolderGenerations,
   type Greeting,
   Members,
   type Membership,
@@ -49,7 +49,7 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
   readonly vitals: Vitals;
   readonly savedStarts: SavedStarts | undefined;
   readonly clocks: ClockGuard;
-  readonly marks: FolderMarks;
+  readonly generations: FolderGenerations;
   /** Called when a peer refuses this node because its data folder is outdated. See `MemberEvents`. */
   readonly outlived: (by: Outlived) => void;
   readonly removed: (left: boolean) => void;
@@ -159,7 +159,7 @@ export class Node {
     this.replica = new Replica(context, hlc, hints, maxPendingWriteBytes);
     this.replica.answered = (peer, call, answer) => this.calls.answer(peer, call, answer);
     const { shipments, reads, flow } = this.coordinator;
-    flow.isDiskBehind = () => this.replica.backlog.isFull;
+    flow.isDiskBehind = () => this.replica.backpressure.isFull;
     this.addPart(flow);
     reads.fetchMissing = (peer, entry, resume, isAwaited) =>
       this.replica.bases.wait(peer, entry, { resume, isAwaited });

@@ -1,5 +1,5 @@
 import { SEARCH_INDEXES, USERS, VotedFact } from '../facts/index.js';
-import { type FolderMarks, type GossipPart, Membership } from '../membership/index.js';
+import { type FolderGenerations, type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { proposerName } from '../paxos/index.js';
 import {
@@ -19,7 +19,7 @@ import type { NodeInputs } from './node-inputs.js';
  * Builds this node's membership state: the identity in its greetings, its seeds, and the ring that it starts
  * from.
  */
-export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membership {
+export function ownMembership(inputs: NodeInputs, generations: FolderGenerations): Membership {
   const { settings, nodeId, incarnation, startNumber, clock, clientAddress, random, saved } = inputs;
   const { replicas, vnodes, databases, slotPrefixes, rack, weight, sloppy } = settings;
   // Omit the `slot-prefixes` field from greetings if no prefixes are set.
@@ -37,7 +37,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
         incarnation,
         life: startNumber,
         boot,
-        ...marks.told,
+        ...generations.told,
         clock: clock.now(),
         clientAddress: clientAddress(),
         rack,

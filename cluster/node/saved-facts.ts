@@ -1,10 +1,5 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import {
-  COUNTS_ROW,
-  readSummaryJournal,
-  type SavedSummaries,
-  SCRUB_ROW,
-} from '../../storage/indexes/index.js';
+import { COUNTS_ROW, readSummaryLog, type SavedSummaries, SCRUB_ROW } from '../../storage/indexes/index.js';
 import {
   checked,
   DamagedRow,
@@ -28,10 +23,10 @@ import {
 } from '../healing/index.js';
 import {
   type CrossSlotUse,
-  FolderMarks,
-  MARKS_ROW,
+  FolderGenerations,
+  GENERATIONS_ROW,
   MEMBERS_ROW,
-  type SavedMarks,
+  type SavedGenerations,
   type SavedStarts,
   STARTS_ROW,
 } from '../membership/index.js';
@@ -86,10 +81,11 @@ export interface SavedFacts {
    */
   readonly starts: SavedStarts | undefined;
   /**
-   * The numbers that show whether each member's data folder predates a purged tombstone (see `FolderMarks`).
-   * It is undefined if the row is missing or damaged, and peers then treat this folder as outdated.
+   * The numbers that show whether each member's data folder predates a purged tombstone (see
+   * `FolderGenerations`). It is undefined if the row is missing or damaged, and peers then treat this folder
+   * as outdated.
    */
-  readonly folderMarks: SavedMarks | undefined;
+  readonly folderGenerations: SavedGenerations | undefined;
   readonly registers: SavedRegisters;
   /**
    * The kinds of commands that clients have used with keys in different slots, which a sharded cluster would
@@ -115,7 +111,7 @@ export function readFacts(
   done: (error: Error | null, facts: SavedFacts | undefined) => void,
 ): void {
   const rows = [
-    MARKS_ROW,
+    GENERATIONS_ROW,
     ...[USERS, SEARCH_INDEXES].flatMap(({ row, caughtUpRow }) => [row, caughtUpRow]),
     SCRUB_ROW,
     NEWEST_ROW,
@@ -137,15 +133,17 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [marksRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, drops, ...own] = values;
+    const [generationsRow, users, usersCaughtUp, indexes, indexesCaughtUp, scrub, newest, drops, ...own] =
+      values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, stored, keys, uses, slew, swept] =
       own;
     const flushedSlots = own.at(-1);
-    const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
+    const folderGenerations =
+      generationsRow && (parseJsonRow(generationsRow) as SavedGenerations | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
       if (counts === undefined || trees === undefined)
-        readSummaryJournal(engine, counts, (summaries) => finish(registers, summaries));
+        readSummaryLog(engine, counts, (summaries) => finish(registers, summaries));
       else
         finish(registers, {
           counts,
@@ -156,7 +154,7 @@ export function readFacts(
     });
     const finish = (registers: SavedRegisters, summaries: SavedSummaries | undefined): void => {
       const batch = engine.batch();
-      if (summaries?.journal === undefined) batch.del(COUNTS_ROW);
+      if (summaries?.summaryLog === undefined) batch.del(COUNTS_ROW);
       batch.del(TREES_ROW);
       batch.del(KEYS_ROW);
       batch.del(NEWEST_ROW);
@@ -165,7 +163,7 @@ export function readFacts(
         batch.del(CLOCK_ROW);
         return batch.write(true, (failure) => done(failure ?? new LostClock(), undefined));
       }
-      const isOld = FolderMarks.voidsProposals(folderMarks);
+      const isOld = FolderGenerations.voidsProposals(folderGenerations);
       if (isOld) dropProposals(registers, batch);
       let facts: SavedFacts;
       try {
@@ -181,7 +179,7 @@ export function readFacts(
           ring: members && readRing(members),
           ringVotes: readVotes(votes),
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
-          folderMarks,
+          folderGenerations,
           registers: isOld ? { ...registers, proposals: [] } : registers,
           users: readVoted(USERS, users, usersCaughtUp),
           searchIndexes: readVoted(SEARCH_INDEXES, indexes, indexesCaughtUp),

@@ -2,7 +2,7 @@ import type { Registers, VoteRecovery } from '../consensus/index.js';
 import type { StreamPace, Throttle } from '../healing/index.js';
 import type { GossipPart, SlowMembers } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { DEFAULT, ONLY_GROUP } from '../ring/index.js';
+import { DEFAULT, ONLY_SHARD } from '../ring/index.js';
 import { OldRounds, TableCopy, type TableDisk, TableSource } from '../table-copy/index.js';
 import type { LocalStore } from './local-store.js';
 import type { Node } from './node.js';
@@ -37,7 +37,7 @@ export class TableParts {
     this.release = inputs.settings.release ?? '';
     // A refill counts as a repair, and a join as slots that move.
     const throttleFor = (newcomer: number): Throttle =>
-      node.topology.sources(ONLY_GROUP).includes(newcomer) ? pace.repairs : pace;
+      node.topology.sources(ONLY_SHARD).includes(newcomer) ? pace.repairs : pace;
     this.copy = new TableCopy({
       ...{ ...context, disk, throttleFor },
       isBlank: inputs.saved.ring === undefined || inputs.saved.ring.isUnused === true,
@@ -48,7 +48,7 @@ export class TableParts {
       setProvisional: (isProvisional) => this.setProvisional(isProvisional),
     });
     node.coordinator.needsReplicas = (needed) => this.copy.claimReplicas(needed);
-    node.replica.backlog.isHeld = () => this.copy.isEnding;
+    node.replica.backpressure.isHeld = () => this.copy.isEnding;
     node.addPart(this.copy);
     node.addPart(this.makeSource(disk, throttleFor));
     node.addPart(
@@ -88,7 +88,7 @@ export class TableParts {
     const { node, records, slowMembers, gossip } = this.others;
     const { clock } = this.context;
     node.replica.isProvisional = isProvisional;
-    records.folderMarks.isProvisional = isProvisional;
+    records.folderGenerations.isProvisional = isProvisional;
     node.coordinator.beforePlainWrite = isProvisional ? () => this.makeWayForWrite() : null;
     // The node names itself as slow. That must take effect before its first client writes.
     slowMembers.tick(clock.now(), clock.elapsed());

@@ -1,8 +1,8 @@
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import type { Audience } from './audience.js';
-import { FOREIGN_EVENT } from './backlog.js';
 import { readDropped } from './dropped-channels.js';
 import { Kind } from './listeners.js';
+import { FOREIGN_EVENT } from './unconfirmed-messages.js';
 import type { UnheardSubscriptions } from './unheard-subscriptions.js';
 
 /**

@@ -1,6 +1,11 @@
 import { type FrameReader, type FrameWriter, Message, type PeerId, type Transport } from '../rpc/index.js';
-import { bytesOf, FOREIGN_EVENT, type Publication, type UnconfirmedMessages } from './backlog.js';
 import { writeDropped } from './dropped-channels.js';
+import {
+  bytesOf,
+  FOREIGN_EVENT,
+  type Publication,
+  type UnconfirmedMessages,
+} from './unconfirmed-messages.js';
 
 /**
  * How many bytes of published messages can be added to a peer's full queue, so that large writes do not crowd
@@ -28,12 +33,12 @@ export class PeerOutbox {
     private readonly peer: PeerId,
     /** Distinguishes this outbox's numbers from those of earlier outboxes and processes. */
     private readonly stream: number,
-    readonly backlog: UnconfirmedMessages,
+    readonly unconfirmed: UnconfirmedMessages,
     private readonly transport: Transport,
   ) {}
 
   post(publication: Publication): void {
-    this.backlog.add(publication);
+    this.unconfirmed.add(publication);
     this.send(publication.at);
   }
 
@@ -47,7 +52,7 @@ export class PeerOutbox {
   }
 
   tick(now: number): void {
-    if (this.confirmed === this.backlog.last) this.waitsSince = now;
+    if (this.confirmed === this.unconfirmed.last) this.waitsSince = now;
     else if (now - this.waitsSince > ASK_AFTER_MS && !this.transport.isFull(this.peer))
       this.owesPosition = true;
     this.send(now);
@@ -57,11 +62,11 @@ export class PeerOutbox {
     const [stream, received, hasGap] = [body.f64(), body.f64(), body.u8() === 1];
     if (!body.finished) return false;
     if (stream !== this.stream) return true;
-    if (!Number.isInteger(received) || received > this.backlog.last) return false;
+    if (!Number.isInteger(received) || received > this.unconfirmed.last) return false;
     if (received > this.confirmed) {
       this.confirmed = received;
       this.waitsSince = now;
-      this.backlog.confirm(received);
+      this.unconfirmed.confirm(received);
     }
     if (hasGap) this.rewind(now);
     return true;
@@ -73,7 +78,7 @@ export class PeerOutbox {
     const out = this.begin(Message.SkippedTold);
     if (out === undefined) return true;
     out.f64(change);
-    writeDropped(out, this.backlog.skipped.from(0), now);
+    writeDropped(out, this.unconfirmed.skipped.from(0), now);
     return out.end();
   }
 
@@ -84,31 +89,31 @@ export class PeerOutbox {
   }
 
   private send(now: number): void {
-    while (this.confirmed < this.backlog.last && this.sendNext(now)) {}
+    while (this.confirmed < this.unconfirmed.last && this.sendNext(now)) {}
     // Trim last, so that a connected peer gets even a message that is larger than the backlog.
-    this.backlog.trim(now);
+    this.unconfirmed.trim(now);
   }
 
   /** Returns false if nothing is left to send, or the connection takes no more. */
   private sendNext(now: number): boolean {
-    const { backlog } = this;
-    if (this.owesPosition || this.sent < backlog.gone) return this.sendPosition(now);
-    const out = this.sent < backlog.last ? this.begin(Message.Published) : undefined;
+    const { unconfirmed } = this;
+    if (this.owesPosition || this.sent < unconfirmed.gone) return this.sendPosition(now);
+    const out = this.sent < unconfirmed.last ? this.begin(Message.Published) : undefined;
     if (out === undefined) return false;
     const number = this.sent + 1;
-    const publication = backlog.get(number);
+    const publication = unconfirmed.get(number);
     out.f64(this.stream);
     out.f64(number);
     out.f64(now - publication.at);
-    if (this.end(out, publication, backlog.isObsolete(number))) this.sent = number;
-    else backlog.dropUpTo(number);
+    if (this.end(out, publication, unconfirmed.isObsolete(number))) this.sent = number;
+    else unconfirmed.dropUpTo(number);
     return true;
   }
 
   private sendPosition(now: number): boolean {
     const out = this.begin(Message.PublishedUpTo);
     if (out === undefined) return false;
-    const { gone, lost } = this.backlog;
+    const { gone, lost } = this.unconfirmed;
     this.sent = Math.max(this.sent, gone);
     this.owesPosition = false;
     this.waitsSince = now;

@@ -3,11 +3,11 @@ import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { Announcer, type AnnouncerOptions } from './announcer.js';
 import type { Audience, Subscription } from './audience.js';
-import { type Publication, publicationOf, UnconfirmedMessages } from './backlog.js';
 import { Inbox } from './inbox.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
 import { PeerOutbox } from './outbox.js';
 import { PeerListeners } from './peer-listeners.js';
+import { type Publication, publicationOf, UnconfirmedMessages } from './unconfirmed-messages.js';
 import { UnheardSubscriptions } from './unheard-subscriptions.js';
 
 export interface PubSubOptions extends AnnouncerOptions {
@@ -99,7 +99,7 @@ export class PubSub implements NodePart {
       const isPresent = isUsable(id);
       if (!isPresent && !isForAbsent) continue;
       if (isPresent && listeners.isKnown && listeners.current!.reached(kind, channel, matches) === 0) {
-        outbox.backlog.skip(kind, channel, now);
+        outbox.unconfirmed.skip(kind, channel, now);
         continue;
       }
       publication ??= publicationOf(kind, channel, message, now);
@@ -217,15 +217,15 @@ export class PubSub implements NodePart {
   private newPeer(id: PeerId): Peer {
     const { transport, audience, options, early, lastPublishedAt } = this;
     const listeners = new PeerListeners(id, transport);
-    const backlog = new UnconfirmedMessages(
+    const unconfirmed = new UnconfirmedMessages(
       ({ kind, channel }) => listeners.lastKnown?.reached(kind, channel, options.matches) !== 0,
     );
-    if (early !== undefined) backlog.copyFrom(early);
+    if (early !== undefined) unconfirmed.copyFrom(early);
     // A joining node may have had subscribers before it was a member.
-    else if (lastPublishedAt !== undefined) backlog.skipped.addAny(0, lastPublishedAt);
+    else if (lastPublishedAt !== undefined) unconfirmed.skipped.addAny(0, lastPublishedAt);
     const unheard = new UnheardSubscriptions(id, audience, transport);
     unheard.promised(this.promised, Number.NEGATIVE_INFINITY);
-    const outbox = new PeerOutbox(id, options.boot + this.outboxCount++, backlog, transport);
+    const outbox = new PeerOutbox(id, options.boot + this.outboxCount++, unconfirmed, transport);
     return { id, listeners, outbox, inbox: new Inbox(id, audience, transport, unheard), unheard };
   }
 }

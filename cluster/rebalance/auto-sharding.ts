@@ -42,7 +42,7 @@ export interface AutoShardingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly log: Log;
-  readonly control: Pick<RingControl, 'regroup' | 'cutIntoShards' | 'shardingObjection'>;
+  readonly control: Pick<RingControl, 'changeMode' | 'cutIntoShards' | 'shardingObjection'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
   /** Whether replicas follow the cluster by PSYNC. */
   readonly isFollowed: () => boolean;

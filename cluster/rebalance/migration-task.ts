@@ -32,7 +32,7 @@ export interface MigrationWorld {
    * The task for the `joint` and `sealed` phases of sharding or unsharding the cluster. Unlike other tasks,
    * it is reused for every such change.
    */
-  readonly regrouping: MigrationTask;
+  readonly shardingChange: MigrationTask;
   readonly store: RecordStore;
   readonly trees: SlotTrees;
   /** Estimates how many rows this node has in a slot. */
@@ -84,9 +84,9 @@ export class PeerBackoff {
 }
 
 /** Returns the numbers of the slots whose entry in `marks` is 1. */
-export function slotsIn(marks: Uint8Array): number[] {
+export function slotsIn(flags: Uint8Array): number[] {
   const slots: number[] = [];
-  for (let slot = 0; slot < marks.length; slot++) if (marks[slot] === 1) slots.push(slot);
+  for (let slot = 0; slot < flags.length; slot++) if (flags[slot] === 1) slots.push(slot);
   return slots;
 }
 

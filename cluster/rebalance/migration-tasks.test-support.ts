@@ -55,7 +55,7 @@ export class MigrationNode extends ReplicaBench {
         remembers: (slot) => this.registers.has(slot),
         forget: (slot) => this.registers.delete(slot),
       },
-      regrouping: { done: false, left: 0, total: 0, tick: () => {} },
+      shardingChange: { done: false, left: 0, total: 0, tick: () => {} },
       store,
       trees,
       rowsIn: (slot) => counts.inSlot(slot),

@@ -68,7 +68,7 @@ export class MigrationTasks {
     this.hasToldEnd = ring.phase === 'stable' || ring.regrouping === true;
     this.wasIdle = ring.phase === 'clearing' && !world.isBusy();
     this.clearing = new Clearing(world);
-    if (ring.regrouping) this.migrationTask = world.regrouping;
+    if (ring.regrouping) this.migrationTask = world.shardingChange;
     else if (ring.phase === 'copying') this.migrationTask = new Copying(world);
     else if (ring.phase === 'sealed') this.migrationTask = new Sealing(world);
     else this.migrationTask = ring.phase === 'clearing' ? this.clearing : NOTHING_TO_DO;

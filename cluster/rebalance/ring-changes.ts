@@ -9,10 +9,10 @@ import {
   type RingChange,
   type RingShape,
   type RingState,
-  regrouped,
   replicasToBe,
   resized,
   rolledBack,
+  withShardingChange,
 } from '../ring/index.js';
 
 /**
@@ -75,7 +75,7 @@ export function nextRingForMode(ring: RingState, unsharded: boolean, founded: Ri
   const { length } = membersToBe(ring);
   if (unsharded && length > replicas)
     return `an unsharded cluster has at most ${replicas} members, the number of replicas, and this one has ${length}`;
-  return regrouped(ring) ?? WAIT;
+  return withShardingChange(ring) ?? WAIT;
 }
 
 /**
@@ -90,7 +90,7 @@ export function nextRingForShards(
   const { phase, current, unsharded, shards, shardsToBe, table } = ring;
   if (phase !== 'stable') return shardsToBe === count ? null : WAIT;
   if (shards !== count && (unsharded || (table !== undefined && table.length <= count)))
-    return { ...regrouped(ring)!, shardsToBe: count };
+    return { ...withShardingChange(ring)!, shardsToBe: count };
   const next = dealt(changed(ring, current)!, replicasToBe(ring, founded.replicas), count);
   return JSON.stringify(next.otherTable) === JSON.stringify(table) ? null : next;
 }

@@ -132,8 +132,8 @@ export class RingControl {
    * Unshards the cluster (all slots share one register) or shards it (each slot has its own). Commands with
    * keys pause briefly.
    */
-  regroup(unsharded: boolean, done: RingControlDone): void {
-    this.changeGroups((ring) => nextRingForMode(ring, unsharded, this.world.shape), done);
+  changeMode(unsharded: boolean, done: RingControlDone): void {
+    this.changeSharding((ring) => nextRingForMode(ring, unsharded, this.world.shape), done);
   }
 
   /**
@@ -144,7 +144,7 @@ export class RingControl {
     const { clusterLevel, epoch } = this.world.topology();
     if (clusterLevel < ClusterLevel.Shards) return done(NO_SHARDS_YET, null);
     // The count was chosen for the members of this epoch.
-    this.changeGroups(
+    this.changeSharding(
       (ring) =>
         ring.epoch === epoch || ring.shardsToBe === count
           ? nextRingForShards(ring, count, this.world.shape)
@@ -153,7 +153,10 @@ export class RingControl {
     );
   }
 
-  private changeGroups(nextOf: (ring: RingState) => RingState | string | null, done: RingControlDone): void {
+  private changeSharding(
+    nextOf: (ring: RingState) => RingState | string | null,
+    done: RingControlDone,
+  ): void {
     const { register, topology } = this.world;
     register.change(
       (ring) => {

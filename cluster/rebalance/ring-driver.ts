@@ -4,9 +4,9 @@ import { READ_LEASE_MS } from '../paxos/index.js';
 import { advanced, DEFAULT, type Level, type RingState, rolledBack, type Topology } from '../ring/index.js';
 import { MAX_WAIT_MS, type Progress } from '../rpc/index.js';
 import { costsQuorum } from './costs-quorum.js';
-import { regroupMs } from './regrouping.js';
 import type { RingChange, RingChanged } from './ring-proposals.js';
 import { replicasMissed, slotsToSeal } from './sealing.js';
+import { shardingChangeMs } from './sharding-change.js';
 
 /** How often the driver checks whether the ring can enter its next phase, in ms. */
 const LOOK_MS = 100;
@@ -29,7 +29,7 @@ const COSTLY_MS = 30_000;
 const TAKEN_BACK =
   'rolling back the ring change: it waits for members that are down, and leaves some slots without a quorum; start it again when those members are up or removed';
 
-const NOT_REGROUPED =
+const SHARDING_GIVEN_UP =
   'rolling back the sharding change: a member is down, or did not finish its running commands in time; the cluster keeps its previous mode, and the change can be repeated when all members are up';
 
 export interface RingDriverWorld {
@@ -75,7 +75,7 @@ export class RingDriver {
   private sinceMs = 0;
   private nowMs = 0;
   /** The deadline at which unfinished sharding or unsharding is rolled back. */
-  private regroupUntilMs = 0;
+  private shardingUntilMs = 0;
   private lookedMs = Number.NEGATIVE_INFINITY;
   /**
    * Since when no member has been blocking the next phase. Undefined while one is, and reset after each
@@ -146,7 +146,7 @@ export class RingDriver {
     const { holding } = this;
     if (holding.length > 0) {
       this.freeMs = undefined;
-      if (topology.ring.regrouping) return this.giveUpRegrouping(topology, holding, rank);
+      if (topology.ring.regrouping) return this.giveUpShardingChange(topology, holding, rank);
       if (this.quorumLostForMs(topology) < COSTLY_MS + rank * STAGGER_MS) return;
       this.world.log.warn({ epoch: topology.epoch }, TAKEN_BACK);
       return this.propose(topology.epoch, rolledBack);
@@ -160,11 +160,14 @@ export class RingDriver {
     this.propose(topology.epoch, advanced);
   }
 
-  private giveUpRegrouping(topology: Topology, holding: readonly number[], rank: number): void {
+  private giveUpShardingChange(topology: Topology, holding: readonly number[], rank: number): void {
     const { alive, peers, members, epoch } = topology;
-    const isLate = this.nowMs >= this.regroupUntilMs + rank * STAGGER_MS;
+    const isLate = this.nowMs >= this.shardingUntilMs + rank * STAGGER_MS;
     if (!isLate && peers.every((peer) => alive[peer] === 1)) return;
-    this.world.log.warn({ epoch, waitingFor: holding.map((member) => members[member].name) }, NOT_REGROUPED);
+    this.world.log.warn(
+      { epoch, waitingFor: holding.map((member) => members[member].name) },
+      SHARDING_GIVEN_UP,
+    );
     this.propose(epoch, rolledBack);
   }
 
@@ -198,7 +201,7 @@ export class RingDriver {
   private trackEpoch({ epoch, ring }: Topology): void {
     if (epoch === this.epoch) return;
     if (ring.phase === 'joint' || epoch !== this.epoch + 1)
-      this.regroupUntilMs = this.nowMs + regroupMs(this.world.requestTimeout());
+      this.shardingUntilMs = this.nowMs + shardingChangeMs(this.world.requestTimeout());
     this.epoch = epoch;
     this.sinceMs = this.nowMs;
     this.freeMs = undefined;
@@ -225,7 +228,7 @@ export class RingDriver {
     // Wait longer for a busy member. If it fell two epochs behind, its clients' requests would be refused.
     const patienceMs = this.world.progress.isBusy(member) ? MAX_WAIT_MS : BEHIND_PATIENCE_MS;
     if (this.nowMs - this.sinceMs > patienceMs) return false;
-    if (ring.regrouping && this.nowMs >= this.regroupUntilMs) return false;
+    if (ring.regrouping && this.nowMs >= this.shardingUntilMs) return false;
     return (view?.facts?.ring?.epoch ?? 0) < ring.epoch;
   }
 

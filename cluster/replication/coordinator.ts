@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { MemoryLedger } from '../memory-ledger.js';
-import { DEFAULT, ONLY_GROUP, type Topology, writesThroughRegisters } from '../ring/index.js';
+import { DEFAULT, ONLY_SHARD, type Topology, writesThroughRegisters } from '../ring/index.js';
 import { Effect, Failure, tooFewReachable } from '../rpc/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
@@ -182,9 +182,9 @@ export class Coordinator extends Versioning {
   neededInRegister({ request }: Operation): number {
     const topology = this.topology();
     const keepsLevel = request.isWrite ? writesThroughRegisters(topology) : topology.hasSteps && request.step;
-    const group = topology.groupOf(request.keys.slot);
-    const above = keepsLevel || request.isJoint ? this.aboveMajority(request, group) : 0;
-    return above > 0 ? topology.majorityOf(group) + above : 0;
+    const register = topology.shardOf(request.keys.slot);
+    const above = keepsLevel || request.isJoint ? this.aboveMajority(request, register) : 0;
+    return above > 0 ? topology.majorityOf(register) + above : 0;
   }
 
   /**
@@ -483,13 +483,13 @@ export class Coordinator extends Versioning {
    */
   aboveMajority(
     { isWrite, readLevel, writeLevel }: Pick<Request, 'isWrite' | 'readLevel' | 'writeLevel'>,
-    group: number = ONLY_GROUP,
+    register: number = ONLY_SHARD,
   ): number {
     const topology = this.topology();
     const needed = isWrite
-      ? topology.needed(group, writeLevel, this.options.writeQuorum())
-      : topology.needed(group, readLevel, this.options.readQuorum());
-    return needed - topology.majorityOf(group);
+      ? topology.needed(register, writeLevel, this.options.writeQuorum())
+      : topology.needed(register, readLevel, this.options.readQuorum());
+    return needed - topology.majorityOf(register);
   }
 
   /**

@@ -4,7 +4,7 @@ import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, renewed } from '../rpc/index.js';
 import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
-import { DiskBacklog } from './disk-backlog.js';
+import { DiskBackpressure } from './disk-backpressure.js';
 import { HintAnswer, type Hints } from './hints.js';
 import { IncomingShipment } from './incoming-shipment.js';
 import { BorrowedRecords } from './large/borrowed-records.js';
@@ -60,7 +60,7 @@ export class Replica {
   answered: (peer: number, call: number, answer: string) => void = () => {};
   private readonly incoming = new Map<number, Map<number, IncomingShipment>>();
   private acksDue: { peer: number; shipmentId: number; shipment: IncomingShipment }[] = [];
-  readonly backlog: DiskBacklog;
+  readonly backpressure: DiskBackpressure;
   private readonly store: RecordStore;
 
   constructor(
@@ -72,7 +72,7 @@ export class Replica {
   ) {
     const { store, transport, topology, clock } = context;
     this.store = store;
-    this.backlog = new DiskBacklog(context, maxPendingBytes);
+    this.backpressure = new DiskBackpressure(context, maxPendingBytes);
     this.bases = new MissingBases(context, (entry, record) => {
       const isAdmitted = this.admitClock(record);
       if (isAdmitted) applyRecord(store, entry, record);
@@ -257,7 +257,7 @@ export class Replica {
    * Also does the periodic work for the disk backlog, collection fetches and delayed read answers.
    */
   expire(limitMs: number): void {
-    this.backlog.tick();
+    this.backpressure.tick();
     this.bases.expire(limitMs);
     this.borrowed.expire(limitMs);
     this.reads.sendWaiting(limitMs);
@@ -310,9 +310,9 @@ export class Replica {
    * shipment. A refused shipment is sent again later, or arrives as hints.
    */
   private turnsAway(shipment: IncomingShipment | undefined): boolean {
-    if (this.isProvisional && !this.backlog.isHeld()) return true;
-    if (shipment === undefined) return this.backlog.isFull;
-    if (shipment.received === 1) shipment.isTurnedAway = this.backlog.isFull;
+    if (this.isProvisional && !this.backpressure.isHeld()) return true;
+    if (shipment === undefined) return this.backpressure.isFull;
+    if (shipment.received === 1) shipment.isTurnedAway = this.backpressure.isFull;
     return shipment.isTurnedAway;
   }
 
@@ -352,11 +352,11 @@ export class Replica {
     const { length } = bytes;
     const isFallback = topology.isReplica[slot] === 0;
     this.fallbackLoads += Number(isFallback);
-    this.backlog.loadingBytes += length;
+    this.backpressure.loadingBytes += length;
     const waiter: LoadWaiter = {
       loaded: () => {
         this.fallbackLoads -= Number(isFallback);
-        this.backlog.loadingBytes -= length;
+        this.backpressure.loadingBytes -= length;
         // Do not overwrite a local record that could not be read: it may hold newer versions.
         const isRead = entry.record !== undefined;
         const isDamaged = !isRead && entry.corrupt;
@@ -432,7 +432,7 @@ export class Replica {
     // The shipment may have been dropped meanwhile, because it expired or its sender is down.
     if (open?.get(shipmentId) !== shipment) return;
     open.delete(shipmentId);
-    if (shipment.isTurnedAway && !shipment.isHint && this.backlog.defer(peer, shipmentId)) return;
+    if (shipment.isTurnedAway && !shipment.isHint && this.backpressure.defer(peer, shipmentId)) return;
     if (shipment.received !== shipment.expected) shipment.ok = false;
     if (shipment.seq <= this.store.committedSeq) return this.confirm(peer, shipmentId, shipment);
     this.acksDue.push({ peer, shipmentId, shipment });

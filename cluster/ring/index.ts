@@ -12,7 +12,6 @@ export {
   UNNAMED_CLUSTER_LEVEL,
   writesStamps,
 } from './cluster-level.js';
-export { beginsUnsharded, mayBeIn, modeName, ONLY_GROUP, type Sharding } from './groups.js';
 export {
   ALL,
   DEFAULT,
@@ -48,10 +47,10 @@ export {
   membersToBe,
   type Phase,
   type RingState,
-  regrouped,
   replicasToBe,
   resized,
   rolledBack,
+  withShardingChange,
   withShards,
 } from './ring-state.js';
 export { isWeight } from './ring-tokens.js';
@@ -71,6 +70,7 @@ export {
   slotRegistersSeeAllWrites,
   writesThroughRegisters,
 } from './sharded-by-slot.js';
+export { beginsUnsharded, mayBeIn, modeName, ONLY_SHARD, type Sharding } from './shards.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
 export { vitalRacks } from './vital-racks.js';

@@ -1,5 +1,5 @@
 import { SLOTS } from '../../storage/values/slots.js';
-import { ONLY_GROUP } from './groups.js';
+import { ONLY_SHARD } from './shards.js';
 import type { Topology } from './topology.js';
 
 /**
@@ -18,7 +18,7 @@ export function mastersOf(topology: Topology, namesPorts = false): Uint16Array {
   if (namesPorts || !topology.unsharded) return topology.masters;
   const kept = known.get(topology);
   if (kept?.version === topology.membershipVersion) return kept.masters;
-  const replicas = [...topology.sources(ONLY_GROUP)];
+  const replicas = [...topology.sources(ONLY_SHARD)];
   const masters = topology.masters.slice();
   const start = (range: number): number => Math.round((range * SLOTS) / replicas.length);
   for (let range = 0; range < replicas.length; range++) {

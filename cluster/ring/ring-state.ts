@@ -35,7 +35,7 @@ export interface RingState {
    * are formed without them.
    */
   readonly gone: readonly string[];
-  /** If set, all slots form one group (`groups.ts`). */
+  /** If set, all slots form one group (`shards.ts`). */
   readonly unsharded?: true;
   /** The number of shards, each of which is a group. In a sharded ring without it, each slot is a group. */
   readonly shards?: number;
@@ -214,7 +214,7 @@ export function resized(ring: RingState, from: number, to: number): RingState | 
  * Returns the ring that starts switching between sharded and unsharded, which needs no copying. Returns null
  * if another change is under way.
  */
-export function regrouped(ring: RingState): RingState | null {
+export function withShardingChange(ring: RingState): RingState | null {
   if (ring.phase !== 'stable') return null;
   const { serialWrites: _, ...plain } = ring;
   const promised = ring.unsharded ? plain : ring;

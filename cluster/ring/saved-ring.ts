@@ -1,10 +1,10 @@
 import { fnv1a } from '../../storage/values/writers.js';
 import { UNNAMED_CLUSTER_LEVEL } from './cluster-level.js';
-import type { Sharding } from './groups.js';
 import { ringOf } from './ring-json.js';
 import type { RingShape } from './ring-replicas.js';
 import { everybody, firstRing, type RingState, withShards } from './ring-state.js';
 import { shardsFor } from './shard-table.js';
+import type { Sharding } from './shards.js';
 import type { Member } from './topology.js';
 
 /**

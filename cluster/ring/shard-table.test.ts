@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { membersOf } from '../kit.test-support.js';
-import { mayBeIn } from './groups.js';
 import { parseRing, ringOf, ringText } from './ring-json.js';
 import { rackOf } from './ring-share.js';
 import { advanced, changed, dealt, firstRing, type RingState, withShards } from './ring-state.js';
 import { deal, recut, type ShardTable, shardsFor } from './shard-table.js';
+import { mayBeIn } from './shards.js';
 import { tagOf } from './slot.js';
 
 const member = (i: number, rack = '', weight = 1) => ({ name: `n${i}`, tokens: `n${i}`, rack, weight });

@@ -84,14 +84,14 @@ export class Topology {
   readonly peers: readonly number[];
   /** True if this node is the ring's only member. */
   readonly alone: boolean;
-  /** True if all slots form one group (see `groups.ts`). */
+  /** True if all slots form one group (see `shards.ts`). */
   readonly unsharded: boolean;
   /** True if one atomic request may use keys of several slots. */
   readonly allowsCrossSlot: boolean;
   /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has a register of its own. */
   readonly shards: number;
   /** The number of slots in a group. */
-  readonly groupWidth: number;
+  readonly shardWidth: number;
   /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
   readonly sloppy: boolean;
   /**
@@ -168,7 +168,7 @@ export class Topology {
     this.unsharded = ring.unsharded === true;
     this.factors = replicasOf(ring, founded);
     this.shards = this.unsharded ? 1 : (ring.shards ?? 0);
-    this.groupWidth = this.shards === 0 ? 1 : SLOTS / this.shards;
+    this.shardWidth = this.shards === 0 ? 1 : SLOTS / this.shards;
     const numberOf = ({ name }: Member): number => numbers.get(name)!;
     const place = (list: readonly Member[], replicas: number, table?: ShardTable): Placement =>
       (table && placedByTable(table, list.map(numberOf))) ??
@@ -244,8 +244,8 @@ export class Topology {
     return this.numbers.get(name);
   }
 
-  groupOf(slot: number): number {
-    return slot & -this.groupWidth;
+  shardOf(slot: number): number {
+    return slot & -this.shardWidth;
   }
 
   /**

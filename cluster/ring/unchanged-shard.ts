@@ -4,7 +4,7 @@ import type { Sample } from './placement.js';
 interface RingView {
   readonly epoch: number;
   readonly shards: number;
-  readonly groupWidth: number;
+  readonly shardWidth: number;
   readonly gone: ReadonlySet<number>;
   readonly firstLive: Uint16Array;
   sameReplicas(slot: number, than: this): boolean;
@@ -21,6 +21,6 @@ export function isUnchangedShard({ slot, count }: Sample, now: RingView, before:
   // A lost member's number may stand for another disk.
   if (now.gone.size + before.gone.size > 0) return false;
   // Shards that share a list of replicas may have had different ones.
-  if (count !== now.groupWidth) return false;
+  if (count !== now.shardWidth) return false;
   return now.sameReplicas(slot, before) && now.firstLive[slot] === before.firstLive[slot];
 }

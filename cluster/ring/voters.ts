@@ -1,7 +1,7 @@
 // Checks whether enough members are up and able to vote.
 import { SLOTS } from '../../storage/values/slots.js';
-import { ONLY_GROUP } from './groups.js';
 import { type Level, QUORUM } from './levels.js';
+import { ONLY_SHARD } from './shards.js';
 import { NOBODY, type Topology } from './topology.js';
 
 export function liveVoters(topology: Topology, slot: number): number {
@@ -52,14 +52,14 @@ export function slotsWithoutMajority(topology: Topology): number {
 export function leaderOf(topology: Topology): number {
   if (topology.alone) return topology.self;
   if (!topology.unsharded || spareVoters(topology) < 0) return NOBODY;
-  return topology.firstLiveReplica(ONLY_GROUP, topology.voteless);
+  return topology.firstLiveReplica(ONLY_SHARD, topology.voteless);
 }
 
 /** Returns the leader of each shard, or `NOBODY` for a shard that has no majority. */
 export function shardLeaders(topology: Topology): number[] {
   return Array.from({ length: topology.shards }, (_, shard) => {
     if (topology.alone) return topology.self;
-    const slot = shard * topology.groupWidth;
+    const slot = shard * topology.shardWidth;
     if (liveVoters(topology, slot) < topology.majorityOf(slot)) return NOBODY;
     return topology.firstLiveReplica(slot, topology.voteless);
   });

@@ -103,14 +103,14 @@ export abstract class ForwardedRequest {
    * Called before each attempt at a step. If the groups have changed, and no earlier attempt can have been
    * applied, the step starts anew in the group that has its keys.
    */
-  followGroups(topology: Topology): void {
+  followShards(topology: Topology): void {
     if (this.doubtful || !topology.hasSteps || (!this.isOfSlot && this.shards === topology.shards)) return;
     this.window?.end(this.number);
     this.window = null;
     this.passedBy = undefined;
     this.isOfSlot = false;
     this.shards = topology.shards;
-    this.slot = topology.groupOf(this.keySlot);
+    this.slot = topology.shardOf(this.keySlot);
   }
 
   protected get keySlot(): number {

@@ -258,7 +258,7 @@ export class Forwarder {
 
   private attempt(request: ForwardedRequest): void {
     if (request.fallsApart(this.topology())) return;
-    if (request.isStep) request.followGroups(this.topology());
+    if (request.isStep) request.followShards(this.topology());
     const owner = this.ownerOf(request);
     if (request.isStep && this.needsReplyLog(request, owner)) return this.attemptStep(request, owner);
     const { laneEntry } = request;

@@ -1,4 +1,4 @@
-import { ONLY_GROUP } from '../ring/index.js';
+import { ONLY_SHARD } from '../ring/index.js';
 import type { PeerId } from './transport.js';
 
 /** A request's entry in a `Lane`, the queue that keeps one connection's writes to a slot in order. */
@@ -143,16 +143,16 @@ export class Lanes {
   private first: Lane | undefined;
 
   /** Whether the connection has an unanswered step in this shard. */
-  hasSteps(group: number): boolean {
-    return (group === ONLY_GROUP ? this.first : this.bySlot?.get(group))?.isEmpty === false;
+  hasSteps(shard: number): boolean {
+    return (shard === ONLY_SHARD ? this.first : this.bySlot?.get(shard))?.isEmpty === false;
   }
 
   enter(slot: number): LaneEntry {
-    return (slot === ONLY_GROUP && this.first !== undefined ? this.first : this.of(slot)).enter();
+    return (slot === ONLY_SHARD && this.first !== undefined ? this.first : this.of(slot)).enter();
   }
 
   private of(slot: number): Lane {
-    if (slot === ONLY_GROUP) {
+    if (slot === ONLY_SHARD) {
       this.first ??= new Lane(() => this.first!.renew());
       return this.first;
     }

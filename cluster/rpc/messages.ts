@@ -301,7 +301,7 @@ export const Message = {
    * json -- Shares the mark that each member's data folder must have (`Forgotten`). A folder with a lower
    * mark may hold values whose tombstones were purged.
    */
-  FolderMarks: 79,
+  FolderGenerations: 79,
   /**
    * request:u32 epoch:u32 count:u16, then for each key db:u8 slot:u16 key length:u32 record -- A node that
    * started from an old data folder asks whether it may keep the records with these version ids (dots).

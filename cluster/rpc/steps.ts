@@ -45,10 +45,10 @@ export function hasSlotSteps(topology: Topology, slot: number): boolean {
  * Whether a shard has a majority of live replicas, but no majority of live replicas with a
  * working disk. Reads then bypass the register.
  */
-export function lacksWriters(topology: Topology, group: number): boolean {
+export function lacksWriters(topology: Topology, register: number): boolean {
   if (topology.shards === 0 || topology.failingDisks.length === 0) return false;
-  const [live, needed] = [topology.liveReplicas(group), topology.majorityOf(group)];
-  const failing = topology.replicas(group).filter((replica) => topology.failingDisks.includes(replica));
+  const [live, needed] = [topology.liveReplicas(register), topology.majorityOf(register)];
+  const failing = topology.replicas(register).filter((replica) => topology.failingDisks.includes(replica));
   return live >= needed && live - failing.length < needed;
 }
 
@@ -154,13 +154,13 @@ export class StepWindows {
   /** `chance` returns a uniform random number in [0, 1). */
   constructor(private readonly chance: () => number) {}
 
-  open(group: number, isOfSlot: boolean, now: number): StepWindow {
+  open(register: number, isOfSlot: boolean, now: number): StepWindow {
     const windows = isOfSlot ? this.ofSlots : this.ofShards;
-    let window = windows.get(group);
+    let window = windows.get(register);
     if (!window?.isOpen(now)) {
       const untilMs = now + (isOfSlot ? SLOT_REPLY_LOG_OPEN_MS : REPLY_LOG_OPEN_MS);
       window = new StepWindow(1 + Math.floor(this.chance() * 2 ** 52), untilMs);
-      windows.set(group, window);
+      windows.set(register, window);
     }
     return window;
   }

@@ -81,7 +81,7 @@ export class SnapshotCut extends Cut<Views> {
       summaries.set(member, summary);
     }
     const votes = (member: PeerId, slot: number): boolean =>
-      summaries.get(member)?.has(topology.groupOf(slot), VOTES) === true;
+      summaries.get(member)?.has(topology.shardOf(slot), VOTES) === true;
     const lack = this.lackOf(topology, votes);
     return lack === null ? summaries : `${lack} are reachable and complete`;
   }

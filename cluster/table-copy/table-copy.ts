@@ -1,7 +1,7 @@
 import { metaKey } from '../../storage/records/index.js';
 import type { CopyProgress } from '../membership/index.js';
 import type { NodePart } from '../node-part.js';
-import { ClusterLevel, ONLY_GROUP } from '../ring/index.js';
+import { ClusterLevel, ONLY_SHARD } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { Download, type DownloadFailure, type DownloadWorld } from './download.js';
 
@@ -132,7 +132,7 @@ export class TableCopy implements NodePart {
     const copying = this.otherSources().filter(
       (one) => alive[one] === 1 && (voteless.has(one) || filling[one] === 1),
     );
-    if (topology.liveReplicas(ONLY_GROUP) - copying.length >= needed) return;
+    if (topology.liveReplicas(ONLY_SHARD) - copying.length >= needed) return;
     for (const peer of copying) {
       const out = this.world.transport.writer(peer, true);
       out?.begin();
@@ -172,13 +172,13 @@ export class TableCopy implements NodePart {
     const topology = this.world.topology();
     const { unsharded, clusterLevel, ring, self, isReplica } = topology;
     if (!unsharded || clusterLevel < ClusterLevel.TableFiles || ring.regrouping) return false;
-    if (!topology.targets(ONLY_GROUP).includes(self)) return false;
-    return isReplica[ONLY_GROUP] === 0 || !this.world.isNeeded();
+    if (!topology.targets(ONLY_SHARD).includes(self)) return false;
+    return isReplica[ONLY_SHARD] === 0 || !this.world.isNeeded();
   }
 
   private otherSources(): PeerId[] {
     const topology = this.world.topology();
-    return [...topology.sources(ONLY_GROUP)].filter((member) => member !== topology.self);
+    return [...topology.sources(ONLY_SHARD)].filter((member) => member !== topology.self);
   }
 
   private candidates(): PeerId[] {
@@ -203,7 +203,7 @@ export class TableCopy implements NodePart {
     // Just after a start, a connected follower may not count as alive yet.
     const mayImprove = this.sourceId !== '' || live.length === 0 || live.length < candidates.length;
     if (former === undefined && mayImprove && elapsedMs < this.patientUntilMs) return;
-    const leader = topology.firstLiveReplica(ONLY_GROUP, topology.voteless);
+    const leader = topology.firstLiveReplica(ONLY_SHARD, topology.voteless);
     const source = former ?? live.find((peer) => peer !== leader) ?? live.at(0);
     if (source !== undefined) {
       this.noteSource(world.idOf(source)!);

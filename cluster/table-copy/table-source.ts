@@ -1,6 +1,6 @@
 import type { Throttle } from '../healing/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { ONLY_GROUP } from '../ring/index.js';
+import { ONLY_SHARD } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { LinkedTables, TableDisk } from './table-disk.js';
 import { BYTES_PER_RECORD, bytesAt, type Place, WINDOW, Wire } from './wire.js';
@@ -87,7 +87,7 @@ export class TableSource implements NodePart {
   private objection(): string | null {
     const { isSound, disk, topology } = this.world;
     const { unsharded, self } = topology();
-    if (!unsharded || !topology().sources(ONLY_GROUP).includes(self) || !isSound())
+    if (!unsharded || !topology().sources(ONLY_SHARD).includes(self) || !isSound())
       return 'the source may lack some data';
     return disk.hasRoom() ? null : 'the disk of the source is nearly full';
   }

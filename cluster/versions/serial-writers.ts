@@ -1,8 +1,8 @@
-import { INCARNATION_AT, SERIAL_MARK, writerId } from '../../storage/values/index.js';
+import { INCARNATION_AT, SERIAL_FLAG, writerId } from '../../storage/values/index.js';
 
 /** Converts a writer id to its serial form, which marks versions written through Paxos. */
 export function serialNameOf(id: string): string {
-  const first = String.fromCharCode(id.charCodeAt(INCARNATION_AT) | SERIAL_MARK);
+  const first = String.fromCharCode(id.charCodeAt(INCARNATION_AT) | SERIAL_FLAG);
   return id.slice(0, INCARNATION_AT) + first + id.slice(INCARNATION_AT + 1);
 }
 

@@ -6,7 +6,7 @@ import { parseReply, type Reply } from '../differential/reply-tree.js';
 import { certificates } from '../harness/certificates.js';
 import { RespConnection } from '../harness/connection.js';
 import { freePorts } from '../harness/ports.js';
-import { agreedPrimary, askSentinel, SentinelGroup, sentinelPortOf } from '../harness/sentinel-group.js';
+import { agreedPrimary, askSentinel, RedisSentinels, sentinelPortOf } from '../harness/redis-sentinels.js';
 import { RedisServer, RingCluster, temporaryFolder } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
@@ -32,7 +32,7 @@ async function eventsAt(port: number): Promise<string[]> {
 describe('beside real Sentinels', () => {
   let ring: RingCluster;
   let servers: RedisServer[];
-  let group: SentinelGroup;
+  let group: RedisSentinels;
   beforeAll(async () => {
     const first = await RedisServer.start('--repl-diskless-sync-delay', '0');
     servers = [
@@ -41,7 +41,7 @@ describe('beside real Sentinels', () => {
     ];
     await becomes(first, ['INFO', 'replication'], /online.*online/s);
     for (const replica of servers.slice(1)) await becomes(replica, ['ROLE'], /connected/);
-    group = await SentinelGroup.start(3, first.port, 3000);
+    group = await RedisSentinels.start(3, first.port, 3000);
     ring = await RingCluster.start(3, { 'sentinel-port': '0', 'sentinel-name': 'shop' });
     await Promise.all([group.say(/\+sentinel.*\+sentinel/s), agreedPrimary(ring.nodes, 'shop')]);
     // A Sentinel announces its peers and replicas before it has connected to them.
@@ -190,7 +190,9 @@ describe('+switch-master', () => {
   });
   afterAll(() => ring.stop());
 
-  /** Subscribes as ioredis and as Jedis, ends the primary's service, and resolves once Jedis has the event. */
+  /**
+   * Subscribes as ioredis and as Jedis, ends the primary's service, and resolves once Jedis has the event.
+   */
   async function switchBy(signal: NodeJS.Signals) {
     const primary = await agreedPrimary(ring.nodes);
     const port = await sentinelPortOf(ring.nodes.find((one) => one !== primary)!);

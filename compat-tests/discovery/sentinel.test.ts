@@ -1,7 +1,7 @@
 // @module-tag redis
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SentinelGroup } from '../harness/sentinel-group.js';
+import { RedisSentinels } from '../harness/redis-sentinels.js';
 import { RingCluster } from '../harness/servers.js';
 
 /**
@@ -9,11 +9,11 @@ import { RingCluster } from '../harness/servers.js';
  */
 const HOST = '127.0.0.1';
 let ring: RingCluster;
-let group: SentinelGroup;
+let group: RedisSentinels;
 
 beforeAll(async () => {
   ring = await RingCluster.start(1);
-  group = await SentinelGroup.start(2, ring.nodes[0].port, 500);
+  group = await RedisSentinels.start(2, ring.nodes[0].port, 500);
 });
 afterAll(() => Promise.all([ring?.stop(), group?.stop()]));
 

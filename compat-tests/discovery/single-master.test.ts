@@ -1,6 +1,6 @@
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { agreedPrimary, askSentinel } from '../harness/sentinel-group.js';
+import { agreedPrimary, askSentinel } from '../harness/redis-sentinels.js';
 import { RedisServer, type RingNode } from '../harness/servers.js';
 import { becomes, settles, until } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';

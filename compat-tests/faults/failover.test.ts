@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
+import { agreedPrimary } from '../harness/redis-sentinels.js';
 import { parseReply } from '../harness/replies.js';
-import { agreedPrimary } from '../harness/sentinel-group.js';
 import { temporaryFolder } from '../harness/servers.js';
 import { settles } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';

@@ -8,7 +8,7 @@ import { RespConnection } from '../harness/connection.js';
 import { startAs } from '../harness/layouts.js';
 import { Move } from '../harness/move.js';
 import { RedisCluster } from '../harness/redis-cluster.js';
-import { SentinelGroup } from '../harness/sentinel-group.js';
+import { RedisSentinels } from '../harness/redis-sentinels.js';
 import { RedisServer } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { bullmq, type Job } from '../programs/bullmq-library.js';
@@ -45,7 +45,7 @@ it(
   async () => {
     const { master, replica } = await masterAndReplica();
     const cluster = stopped(await startAs('three nodes'));
-    const sentinels = stopped(await SentinelGroup.start(3, master.port, 30_000));
+    const sentinels = stopped(await RedisSentinels.start(3, master.port, 30_000));
     const tellSentinels = (...words: string[]) =>
       Promise.all(sentinels.ports.map((port) => RespConnection.once(port, ['SENTINEL', ...words])));
     await sentinels.say(/(\+sentinel sentinel.*){2}/s);
@@ -115,7 +115,7 @@ it(
   async () => {
     const { master, replica } = await masterAndReplica();
     const [node] = stopped(await startAs('one node')).nodes;
-    const sentinels = stopped(await SentinelGroup.start(1, master.port, 30_000));
+    const sentinels = stopped(await RedisSentinels.start(1, master.port, 30_000));
     await sentinels.say(/\+slave/);
     const [port] = sentinels.ports;
     expect(await new Move(`redis+sentinel://${HOST}:${port}/other`, node).ends(1, 'import')).toContain(
@@ -138,7 +138,7 @@ it(
 it('refuses to switch while a Sentinel could promote a replica that cannot be paused', SLOW, async () => {
   const { master } = await masterAndReplica('--requirepass', 'another');
   const [node] = stopped(await startAs('one node')).nodes;
-  await stopped(await SentinelGroup.start(1, master.port, 30_000)).say(/\+slave/);
+  await stopped(await RedisSentinels.start(1, master.port, 30_000)).say(/\+slave/);
   const move = stopped(Move.of(master, node));
   await move.follow();
   expect(await move.ends(1, 'switch')).toMatch(/cannot be paused.*SENTINEL REMOVE/);
@@ -170,7 +170,7 @@ it('FAILOVER never picks the importer, which warns of min-replicas-to-write', SL
 
 it('holds a replica that only the Sentinels know of', SLOW, async () => {
   const { master, replica } = await masterAndReplica();
-  await stopped(await SentinelGroup.start(1, master.port, 30_000)).say(/\+slave/);
+  await stopped(await RedisSentinels.start(1, master.port, 30_000)).say(/\+slave/);
   const move = stopped(Move.of(master, stopped(await startAs('one node')).nodes[0]));
   await move.follow();
   await replica.command('CONFIG', 'SET', 'masterauth', 'wrong');

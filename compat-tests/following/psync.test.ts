@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { certificates } from '../harness/certificates.js';
 import { freePorts } from '../harness/ports.js';
-import { askSentinel } from '../harness/sentinel-group.js';
+import { askSentinel } from '../harness/redis-sentinels.js';
 import { RedisServer, RingCluster, type RingNode, temporaryFolder } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 

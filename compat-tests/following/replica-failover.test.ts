@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { Balancer } from '../harness/balancer.js';
 import { hasSuccessors } from '../harness/cluster-sight.js';
-import { agreedPrimary, askSentinel } from '../harness/sentinel-group.js';
+import { agreedPrimary, askSentinel } from '../harness/redis-sentinels.js';
 import { RedisServer, type RingNode } from '../harness/servers.js';
 import { until } from '../harness/waiting.js';
 import { bullmq } from '../programs/bullmq-library.js';

@@ -113,7 +113,7 @@ function clientsPlan(given: SwarmOptions): Plan {
   if (options.handovers === true) plan = withHandovers(plan, new SimRandom(`handovers ${options.seed}`));
   if (options.commands === true) plan = withCommands(plan, new SimRandom(`commands ${options.seed}`));
   const bySeed = given.mixed === true && new SimRandom(`mode ${options.seed}`).chance(UNSHARDED_CHANCE);
-  if (options.unsharded ?? bySeed) plan = withOneGroup(plan, new SimRandom(`unsharded ${options.seed}`));
+  if (options.unsharded ?? bySeed) plan = withOneShard(plan, new SimRandom(`unsharded ${options.seed}`));
   const ofReplicas = new SimRandom(`replicas ${options.seed}`);
   const resizes = ofReplicas.chance(REPLICAS_CHANCE);
   if (plan.ringChanges !== undefined && (options.replicas ?? resizes))
@@ -194,7 +194,7 @@ function withCommands(plan: Plan, random: SimRandom): Plan {
  * Makes a plan unsharded, with step clients and at most `replicas` members. In one seed of eight only the
  * coordinator fails, and then steps must not fail or wait long.
  */
-function withOneGroup(plan: Plan, random: SimRandom): Plan {
+function withOneShard(plan: Plan, random: SimRandom): Plan {
   const replicas = plan.settings!.replicas!;
   const steps = {
     clients: 2 + random.below(4),

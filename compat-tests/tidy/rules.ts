@@ -36,7 +36,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [SIMULATOR_PROGRAM, /^(compat-tests\/sim\/|cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.
   [
-    /^compat-tests\/sim\/(commands\/|mutants\/(command|group|load)-)/,
+    /^compat-tests\/sim\/(commands\/|mutants\/(command|unsharded|load)-)/,
     /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
   [

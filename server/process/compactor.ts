@@ -38,7 +38,7 @@ export function compactorOf({ records, store }: Assembly, engine: DiskEngine, lo
       recounter.known && counts.isMeasured
         ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
         : undefined,
-    marks: store.bodies.reclaimer.marks,
+    freeLists: store.bodies.reclaimer.freeLists,
     removed: () => store.counters.removedRecords + records.derivedUpkeep.removedRows,
   });
 }

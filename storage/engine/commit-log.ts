@@ -4,7 +4,7 @@ import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import type { LogFile } from './log-file.js';
-import { markFor, type ReadFrame, seqBefore } from './log-frame.js';
+import { type ReadFrame, seqBefore, syncFrameFor } from './log-frame.js';
 import { LogReader } from './log-reader.js';
 
 export interface CommitLogOptions {
@@ -181,11 +181,11 @@ export class CommitLog {
    * Appends a sync mark for frame `seq`, so that recovery can detect a database that has lost that frame. No
    * other append may be in progress. A full disk only costs the mark.
    */
-  mark(seq: number): void {
+  appendSyncFrame(seq: number): void {
     if (this.isBroken) return;
     const from = this.file.size;
     try {
-      this.file.append(markFor(seq));
+      this.file.append(syncFrameFor(seq));
     } catch {
       this.cut(from);
     }
@@ -200,7 +200,7 @@ export class CommitLog {
     this.file.cut(0);
     this.other.cut(0);
     this.otherUnsynced = false;
-    this.file.append(markFor(seq));
+    this.file.append(syncFrameFor(seq));
     this.isBroken = false;
   }
 

@@ -27,7 +27,7 @@ it.each([
     failed: () => {},
     live: () => ({ keys: 1000, bytes }),
     removed: () => removed,
-    marks: { queued: 0, ended: 0 },
+    freeLists: { queued: 0, ended: 0 },
     hasRoom: () => true,
   });
   compactor.tick();
@@ -56,7 +56,7 @@ function database(liveBytes: number, tableBytes: number) {
     failed: () => {},
     live: () => ({ keys: 1000, bytes: state.liveBytes }),
     removed: () => 0,
-    marks: state,
+    freeLists: state,
     hasRoom: () => state.hasRoom,
   });
   compactor.tick();
@@ -99,7 +99,7 @@ it('reports a failed merge, and repeats it after growing pauses until it succeed
     failed: (_, seconds) => pauses.push(seconds),
     live: () => ({ keys: 1000, bytes: 100 * MB }),
     removed: () => 600,
-    marks: { queued: 0, ended: 0 },
+    freeLists: { queued: 0, ended: 0 },
     hasRoom: () => true,
   });
   for (; tick < 1000; tick++) {

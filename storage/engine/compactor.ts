@@ -35,7 +35,7 @@ export interface CompactorWorld {
   /** Returns how many records have been deleted from the disk since the node started. */
   readonly removed: () => number;
   /** The counts of the deletion marks of freed pages (`Reclaimer`). */
-  readonly marks: { readonly queued: number; readonly ended: number };
+  readonly freeLists: { readonly queued: number; readonly ended: number };
   readonly hasRoom: () => boolean;
 }
 
@@ -48,9 +48,9 @@ export class Compactor {
   private isBusy = false;
   private removedBefore = 0;
   /** The number of deletion marks whose pages the last compaction has covered. */
-  private marksBefore = 0;
+  private listsBefore = 0;
   /** Set while a compaction is due. It starts when so many deletion marks have ended. */
-  private dueAtMarks: number | undefined;
+  private dueAtLists: number | undefined;
   /** The most live bytes since a compaction last became due. */
   private peakBytes = 0;
   /** The size of the table files at the start, or after the last compaction. */
@@ -69,24 +69,25 @@ export class Compactor {
 
   /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
   tick(): void {
-    const { tableBytes, live, removed, marks, hasRoom } = this.world;
+    const { tableBytes, live, removed, freeLists, hasRoom } = this.world;
     if (++this.ticks < this.retryAtTick) return;
     const now = live();
     if (this.isBusy || now === undefined) return;
     if (this.compactedBytes === undefined) {
       this.compactedBytes = tableBytes();
-      if (this.compactedBytes > MOST_TIMES_AT_START * now.bytes + SLACK_BYTES) this.dueAtMarks = 0;
+      if (this.compactedBytes > MOST_TIMES_AT_START * now.bytes + SLACK_BYTES) this.dueAtLists = 0;
     }
     this.peakBytes = Math.max(this.peakBytes, now.bytes);
     const hasLostKeys =
       now.bytes <= LARGEST_BYTES && removed() - this.removedBefore > REMOVED_SHARE * now.keys;
-    if (!hasLostKeys && marks.queued === this.marksBefore && this.dueAtMarks === undefined) return;
+    if (!hasLostKeys && freeLists.queued === this.listsBefore && this.dueAtLists === undefined) return;
     const bytes = tableBytes();
     if (bytes <= MOST_TIMES * now.bytes + SLACK_BYTES) return;
-    if (this.dueAtMarks === undefined && marks.queued > this.marksBefore) this.planForPages(bytes, now.bytes);
-    const isDue = this.dueAtMarks !== undefined && marks.ended >= this.dueAtMarks;
+    if (this.dueAtLists === undefined && freeLists.queued > this.listsBefore)
+      this.planForPages(bytes, now.bytes);
+    const isDue = this.dueAtLists !== undefined && freeLists.ended >= this.dueAtLists;
     if (!(hasLostKeys || isDue) || !hasRoom()) return;
-    if (isDue) this.dueAtMarks = undefined;
+    if (isDue) this.dueAtLists = undefined;
     this.compact(bytes);
   }
 
@@ -95,15 +96,15 @@ export class Compactor {
       this.peakBytes - liveBytes > SHRUNK_SHARE * tableBytes || tableBytes > 2 * this.compactedBytes!;
     if (!hasCause && !this.mayRepeat) return;
     this.isRepeat = !hasCause;
-    this.dueAtMarks = this.world.marks.queued;
+    this.dueAtLists = this.world.freeLists.queued;
     this.peakBytes = liveBytes;
   }
 
   private compact(bytesBefore: number): void {
-    const { tableBytes, compact, removed, marks } = this.world;
+    const { tableBytes, compact, removed, freeLists } = this.world;
     this.isBusy = true;
     this.removedBefore = removed();
-    this.marksBefore = marks.ended;
+    this.listsBefore = freeLists.ended;
     void compact().then((error) => {
       this.isBusy = false;
       if (error !== null) return this.planRetry(error);
@@ -115,7 +116,7 @@ export class Compactor {
 
   private planRetry(error: Error): void {
     this.world.failed(error, this.pauseTicks);
-    this.dueAtMarks ??= 0;
+    this.dueAtLists ??= 0;
     this.retryAtTick = this.ticks + this.pauseTicks;
     this.pauseTicks = Math.min(LONGEST_PAUSE_TICKS, 2 * this.pauseTicks);
   }

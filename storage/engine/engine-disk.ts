@@ -1,4 +1,3 @@
-import { LOGGED_ROW } from './backlog.js';
 import { CommitLog, type CommitLogOptions } from './commit-log.js';
 import { absentLogFiles, hasCommitLog, openLogFiles } from './commit-log-files.js';
 import type { DroppedLog } from './dropped-log.js';
@@ -7,6 +6,7 @@ import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } f
 import { SYSTEM_CLOCK } from './log-clock.js';
 import { cutAtHole } from './recovery/cut-at-hole.js';
 import { SplittingEngine } from './split/engine-split.js';
+import { LOGGED_ROW } from './write-behind.js';
 
 /**
  * How long `close` waits for a running `compact`, in ms, before it calls `EngineWatch.closing` and starts to

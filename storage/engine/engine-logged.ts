@@ -1,6 +1,5 @@
 import { assert } from '../invariants.js';
 import { keepShape } from '../keep-shape.js';
-import { Backlog, LOGGED_ROW, parseLogged, putLogged } from './backlog.js';
 import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
@@ -8,6 +7,7 @@ import { SYSTEM_CLOCK } from './log-clock.js';
 import { copyRows, LogFrame, type LoggedRow, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
 import { CLOSED } from './rocks-calls.js';
+import { LOGGED_ROW, parseLogged, putLogged, WriteBehind } from './write-behind.js';
 
 /**
  * The key of the row that records a loss from the commit log until the loss is repaired. It sorts just before
@@ -45,7 +45,7 @@ export class LoggedEngine implements StorageEngine {
   onHandedOver: () => void = () => {};
   private isOpen = false;
   private log!: CommitLog;
-  private backlog: Backlog;
+  private writeBehind: WriteBehind;
   /** The number of the last frame appended to the log. */
   private seq = 0;
   /**
@@ -76,22 +76,22 @@ export class LoggedEngine implements StorageEngine {
     private readonly openLog: () => CommitLog,
     private readonly clock = SYSTEM_CLOCK,
   ) {
-    this.backlog = this.newBacklog();
+    this.writeBehind = this.newWriteBehind();
   }
 
-  private newBacklog(): Backlog {
+  private newWriteBehind(): WriteBehind {
     const syncLog = (done: Done): void => (this.log.isSynced ? done(null) : this.log.sync(done));
-    return new Backlog(this.database, this.clock, this.seq, syncLog, () => this.onHandedOver());
+    return new WriteBehind(this.database, this.clock, this.seq, syncLog, () => this.onHandedOver());
   }
 
   /** True if the database takes rows more slowly than they arrive, so writes will soon have to wait. */
   get lags(): boolean {
-    return this.backlog.lags;
+    return this.writeBehind.lags;
   }
 
   /** An earlier warning than `lags`. While it is true, background work should hold back its writes. */
   get beginsToLag(): boolean {
-    return this.backlog.grows;
+    return this.writeBehind.grows;
   }
 
   /**
@@ -151,7 +151,7 @@ export class LoggedEngine implements StorageEngine {
     // (`recovery/cut-at-hole.ts`).
     this.replay(this.log.framesAfter(this.seq), (error) => {
       if (error !== null) return end(error);
-      this.backlog = this.newBacklog();
+      this.writeBehind = this.newWriteBehind();
       // New frames must not follow a torn end, where the next recovery would stop before them.
       this.renew(end);
     });
@@ -178,7 +178,7 @@ export class LoggedEngine implements StorageEngine {
   stop(done: Done): void {
     this.isOpen = false;
     this.whenIdle = () =>
-      this.backlog.finish((refusal) => {
+      this.writeBehind.finish((refusal) => {
         // If the database refused the last rows, keep the log so that the next start replays them.
         done(errorOf(() => (refusal === null ? this.log.remove() : this.log.close())));
       });
@@ -187,14 +187,14 @@ export class LoggedEngine implements StorageEngine {
 
   /** Hands all logged rows to the database, unless it refuses them. */
   protected handOver(): Promise<unknown> {
-    return new Promise((resolve) => (this.isOpen ? this.backlog.settle(resolve) : resolve(null)));
+    return new Promise((resolve) => (this.isOpen ? this.writeBehind.settle(resolve) : resolve(null)));
   }
 
   /** Calls `run` when the database has synced the batches so far, holds no half of one, and writes none. */
   betweenBatches<Result>(run: () => Result): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (!this.isOpen) return reject(new Error(CLOSED));
-      this.backlog.settle((refusal) => {
+      this.writeBehind.settle((refusal) => {
         const error = refusal ?? errorOf(() => resolve(run()));
         if (error !== null) reject(error);
       });
@@ -209,8 +209,8 @@ export class LoggedEngine implements StorageEngine {
     keys: readonly Buffer[],
     done: (error: Error | null, values: (Buffer | undefined)[]) => void,
   ): void {
-    if (this.backlog.isEmpty) return this.database.getMany(keys, done);
-    const rows = keys.map((key) => this.backlog.find(key.latin1Slice()));
+    if (this.writeBehind.isEmpty) return this.database.getMany(keys, done);
+    const rows = keys.map((key) => this.writeBehind.find(key.latin1Slice()));
     const others = keys.filter((_, i) => rows[i] === undefined);
     if (others.length === keys.length) return this.database.getMany(keys, done);
     const merge = (error: Error | null, values: (Buffer | undefined)[]): void =>
@@ -220,8 +220,8 @@ export class LoggedEngine implements StorageEngine {
   }
 
   getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[] {
-    if (this.backlog.isEmpty) return this.database.getManyNow(keys);
-    const rows = keys.map((key) => this.backlog.find(key.latin1Slice()));
+    if (this.writeBehind.isEmpty) return this.database.getManyNow(keys);
+    const rows = keys.map((key) => this.writeBehind.find(key.latin1Slice()));
     const others = keys.filter((_, i) => rows[i] === undefined);
     return valuesOf(rows, others.length === 0 ? [] : this.database.getManyNow(others));
   }
@@ -231,7 +231,7 @@ export class LoggedEngine implements StorageEngine {
   }
 
   iterateMany(range: Range, count: number): EngineIterator[] {
-    const rows = this.backlog.rowsIn(range);
+    const rows = this.writeBehind.rowsIn(range);
     return Array.from({ length: count }, () => {
       const iterator = this.database.iterate(range);
       return rows.length === 0 ? iterator : new MergedIterator(iterator, rows, range, this.clock);
@@ -249,7 +249,7 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private next(one = this.waiting.shift()): void {
-    this.markReleased();
+    this.recordReleased();
     this.writing = one !== undefined;
     if (one === undefined) return this.checkIdle();
     const { frame, sync, done } = one;
@@ -316,34 +316,35 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private taken(frame: LogFrame, isSynced: boolean, done: Done): void {
-    this.backlog.add(frame, ++this.seq, isSynced);
+    this.writeBehind.add(frame, ++this.seq, isSynced);
     if (isSynced) this.syncedSeq = this.seq;
     if (!this.hasFullFile) this.fullFileSeq = this.seq;
     this.hasFullFile ||= this.log.turn();
-    if (this.hasFullFile && !this.releasing && !this.backlog.hasLongRowUpTo(this.fullFileSeq)) this.release();
-    if (this.backlog.isBehind) this.backlog.whenCaughtUp(() => done(null));
+    if (this.hasFullFile && !this.releasing && !this.writeBehind.hasLongRowUpTo(this.fullFileSeq))
+      this.release();
+    if (this.writeBehind.isBehind) this.writeBehind.whenCaughtUp(() => done(null));
     else this.tell(done, null);
   }
 
   private release(): void {
     const { seq } = this;
     this.releasing = true;
-    this.backlog.settle((error) => {
+    this.writeBehind.settle((error) => {
       this.releasing = false;
       if (error !== null) return;
-      assert(this.backlog.syncedSeq >= seq, KEEPS_FRAMES);
+      assert(this.writeBehind.syncedSeq >= seq, KEEPS_FRAMES);
       this.hasFullFile = false;
       this.log.release();
       this.releasedSeq = this.fullFileSeq;
-      if (!this.writing) this.markReleased();
+      if (!this.writing) this.recordReleased();
     });
   }
 
   /** Call it between two appends. A file must not start with an older number (see `append`). */
-  private markReleased(): void {
+  private recordReleased(): void {
     const { releasedSeq, log } = this;
     this.releasedSeq = 0;
-    if (releasedSeq > 0 && (log.end > 0 || releasedSeq === this.seq)) log.mark(releasedSeq);
+    if (releasedSeq > 0 && (log.end > 0 || releasedSeq === this.seq)) log.appendSyncFrame(releasedSeq);
   }
 
   /**
@@ -351,21 +352,21 @@ export class LoggedEngine implements StorageEngine {
    * an error if that fails.
    */
   private whenSound(done: Done): void {
-    if (!this.log.isBroken && this.backlog.refusal === null) return done(null);
+    if (!this.log.isBroken && this.writeBehind.refusal === null) return done(null);
     // An earlier sync may fail during the repair.
     const repaired: Done = (error) =>
       error === null && this.log.isBroken ? this.whenSound(done) : done(error);
     // After a failed sync nobody knows which bytes of the log are on the disk. The rows are still in memory,
     // so the database syncs them and the log begins anew.
     if (this.log.isBroken) this.renew(repaired);
-    else this.backlog.settle(repaired);
+    else this.writeBehind.settle(repaired);
   }
 
   /** Writes all pending rows to the database, syncs it, and restarts the log empty. */
   private renew(done: Done): void {
-    this.backlog.settle((refusal) => {
+    this.writeBehind.settle((refusal) => {
       if (refusal !== null) return done(refusal);
-      assert(this.backlog.syncedSeq >= this.seq, KEEPS_FRAMES);
+      assert(this.writeBehind.syncedSeq >= this.seq, KEEPS_FRAMES);
       const hadFrames = this.log.bytes > 0;
       const error = errorOf(() => this.log.clear(this.seq));
       if (error !== null) return done(error);

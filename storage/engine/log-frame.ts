@@ -227,7 +227,7 @@ function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): v
 }
 
 /** Returns the bytes of a sync mark for frame `seq`. */
-export function markFor(seq: number): Buffer {
+export function syncFrameFor(seq: number): Buffer {
   const bytes = Buffer.alloc(FRAME_HEADER_BYTES);
   writeHeader(bytes, 0, bytes.length, seq);
   return bytes;
@@ -237,7 +237,7 @@ export function markFor(seq: number): Buffer {
  * Returns the highest frame number of any sync mark (an empty frame that records a sync) in these bytes, or
  * -1 if there is none. The bytes need not start at a frame boundary.
  */
-export function highestSyncMark(bytes: Buffer): number {
+export function highestSyncFrame(bytes: Buffer): number {
   let highest = -1;
   for (let at = 0; at + FRAME_HEADER_BYTES <= bytes.length; at++) {
     if (bytes[at] !== FRAME_HEADER_BYTES || bytes.readInt32LE(at + 4) !== ~FRAME_HEADER_BYTES) continue;

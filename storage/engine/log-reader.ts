@@ -3,7 +3,7 @@ import type { LogFile } from './log-file.js';
 import {
   FRAME_HEADER_BYTES,
   frameLength,
-  highestSyncMark,
+  highestSyncFrame,
   parseFrame,
   type ReadFrame,
   seqBefore,
@@ -66,7 +66,7 @@ export class LogReader {
       length > left ||
       this.isZeroFrom(Math.max(this.at, lastPage)) ||
       (hasBlankSector(this.at, end, (at, bytes) => this.file.read(at, bytes)) &&
-        !this.marksBeyond(recovered, this.at));
+        !this.hasSyncFrameBeyond(recovered, this.at));
     return { bytes: left, reason: isTornTail ? 'truncated' : 'checksum mismatch', isTornTail };
   }
 
@@ -76,7 +76,7 @@ export class LogReader {
    */
   behindGap(frame: ReadFrame, recovered: number): DroppedLog {
     const from = this.at - frame.length;
-    const isTornTail = !this.marksBeyond(recovered, from);
+    const isTornTail = !this.hasSyncFrameBeyond(recovered, from);
     return { bytes: this.file.size - from, reason: 'a gap before it', isTornTail };
   }
 
@@ -89,9 +89,9 @@ export class LogReader {
    * Whether a sync mark (an empty frame that records a sync) from offset `from` on covers a frame after
    * number `seq`. If so, that frame was once safe, and has been damaged since.
    */
-  private marksBeyond(seq: number, from: number): boolean {
+  private hasSyncFrameBeyond(seq: number, from: number): boolean {
     for (let at = from; at < this.file.size; at += AHEAD_BYTES)
-      if (highestSyncMark(this.file.read(at, AHEAD_BYTES + FRAME_HEADER_BYTES)) > seq) return true;
+      if (highestSyncFrame(this.file.read(at, AHEAD_BYTES + FRAME_HEADER_BYTES)) > seq) return true;
     return false;
   }
 

@@ -24,7 +24,7 @@ type Part = Buffer | undefined;
 
 const ABSENT = 0;
 const APART = 1;
-const MARK_BYTES = 8;
+const TAG_BYTES = 8;
 export const APART_BYTES = 256 * 1024;
 /**
  * A list that fits in this buffer is sent as a latin1 string, which costs a third as much as transferring a
@@ -33,7 +33,7 @@ export const APART_BYTES = 256 * 1024;
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 
 function packedSize(part: Part): number {
-  return MARK_BYTES + (part === undefined || part.length >= APART_BYTES ? 0 : padded(part.length));
+  return TAG_BYTES + (part === undefined || part.length >= APART_BYTES ? 0 : padded(part.length));
 }
 
 function padded(length: number): number {
@@ -72,7 +72,7 @@ export class Packer {
       this.apart.push(this.takesOver ? part : copyOf(part));
     } else {
       this.room.writeUInt32LE(part.length + 2, at);
-      this.room.set(part, at + MARK_BYTES);
+      this.room.set(part, at + TAG_BYTES);
     }
   }
 }
@@ -120,13 +120,13 @@ export class Unpacker {
 
   /** `cutter` makes a buffer of a part of the packed memory. */
   next(cutter: Cutter): Part {
-    const mark = this.all.readUInt32LE(this.at);
-    const start = this.at + MARK_BYTES;
+    const tag = this.all.readUInt32LE(this.at);
+    const start = this.at + TAG_BYTES;
     this.at = start;
-    if (mark === ABSENT) return undefined;
-    if (mark === APART) return bufferOf(this.apart[this.nextApart++]);
-    this.at += padded(mark - 2);
-    return cutter.of(this.all, start, start + mark - 2);
+    if (tag === ABSENT) return undefined;
+    if (tag === APART) return bufferOf(this.apart[this.nextApart++]);
+    this.at += padded(tag - 2);
+    return cutter.of(this.all, start, start + tag - 2);
   }
 }
 

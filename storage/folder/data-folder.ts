@@ -25,7 +25,7 @@ const BROKEN = /^db\.broken-(\d+)$/;
 const SHORT_MS = 15_000;
 /** The names that a folder may contain and still count as empty. A new ext4 volume has `lost+found`. */
 const IGNORED_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
-/** A writer id has 16 bits for the incarnation, but the highest of them is `SERIAL_MARK`. */
+/** A writer id has 16 bits for the incarnation, but the highest of them is `SERIAL_FLAG`. */
 const MAX_INCARNATION = 0x7fff;
 
 interface Identity extends FolderStart {

@@ -69,9 +69,9 @@ class CrashBench extends BodyBench {
   }
 
   /** Lets the node rest. Returns how many rows the key's body does not need, and how many marks are left. */
-  leftOver(key: string): { rows: number; marks: number } {
+  leftOver(key: string): { rows: number; intents: number } {
     this.tick(FIRST_LOOK_TICKS + 5 * GRACE.ticks);
-    return { rows: this.rows().length - this.rowsNeeded(key), marks: this.rowsIn(forkRange()).length };
+    return { rows: this.rows().length - this.rowsNeeded(key), intents: this.rowsIn(forkRange()).length };
   }
 }
 
@@ -81,7 +81,7 @@ function filled(): CrashBench {
   return bench;
 }
 
-const NOTHING = { rows: 0, marks: 0 };
+const NOTHING = { rows: 0, intents: 0 };
 const INTERRUPTED = [
   ['checkpoint', (bench: CrashBench, key: string) => bench.beginCheckpoint(key)],
   ['fork', (bench: CrashBench, key: string) => void bench.beginFork(key)],
@@ -145,7 +145,7 @@ it('a held version stays readable while the rows of a crash are freed', () => {
   const held = bench.recordAt(0, 'key')!;
   const release = bench.store.bodies.hold(held);
   bench.change('key', members('member', 50, 'later'));
-  expect(bench.leftOver('key').marks).toBe(0);
+  expect(bench.leftOver('key').intents).toBe(0);
   expect(contentOf(held)).toBe(contentOf(before.recordAt(0, 'key')));
   release();
   expect(bench.leftOver('key')).toEqual(NOTHING);
@@ -154,7 +154,7 @@ it('a held version stays readable while the rows of a crash are freed', () => {
 it('an open fork keeps its rows and its mark', () => {
   const bench = filled();
   const staged = bench.beginFork('key');
-  expect(bench.leftOver('key').marks).toBe(1);
+  expect(bench.leftOver('key').intents).toBe(1);
   expect([...staged.elements]).toHaveLength(MEMBERS + 100);
   staged.end();
   expect(bench.leftOver('key')).toEqual(NOTHING);

@@ -22,7 +22,7 @@ const FIRST_LOOK_TICKS = 1200;
  * The most fork marks (rows that record a second tree in a large collection) handled in one pass. Further
  * marks wait until these are deleted.
  */
-const MARKS_AT_ONCE = 256;
+const INTENTS_AT_ONCE = 256;
 
 /**
  * Frees the rows of abandoned forks and of unfinished checkpoints. A fork is a second tree in a large
@@ -41,41 +41,41 @@ export class ForkRows {
 
   tick(): void {
     const { reclaimer } = this.store.bodies;
-    if (++this.ticks === FIRST_LOOK_TICKS) reclaimer.hasForkMarks = true;
-    if (!reclaimer.hasForkMarks || this.isBusy || this.ticks % GRACE.ticks !== 0) return;
+    if (++this.ticks === FIRST_LOOK_TICKS) reclaimer.hasForkIntents = true;
+    if (!reclaimer.hasForkIntents || this.isBusy || this.ticks % GRACE.ticks !== 0) return;
     this.isBusy = true;
-    reclaimer.hasForkMarks = false;
+    reclaimer.hasForkIntents = false;
     // Wait for pending commits first, because one may carry the mark that has set the flag.
     this.store.whenSettled(() =>
-      this.read(forkRange(), MARKS_AT_ONCE, (marks) => {
-        reclaimer.hasForkMarks ||= marks?.length !== 0;
-        this.visit([...(marks ?? [])]);
+      this.read(forkRange(), INTENTS_AT_ONCE, (intents) => {
+        reclaimer.hasForkIntents ||= intents?.length !== 0;
+        this.visit([...(intents ?? [])]);
       }),
     );
   }
 
-  private visit(marks: Entry[]): void {
+  private visit(intents: Entry[]): void {
     const { store } = this;
-    const mark = marks.pop();
-    this.isBusy = mark !== undefined;
-    if (mark === undefined) return;
-    const named = verifiedContent(mark.value);
+    const intent = intents.pop();
+    this.isBusy = intent !== undefined;
+    if (intent === undefined) return;
+    const named = verifiedContent(intent.value);
     if (named === undefined) {
-      store.putFirst(mark.key, null);
-      return this.visit(marks);
+      store.putFirst(intent.key, null);
+      return this.visit(intents);
     }
     const { db, slot, key } = parseDataKey(named);
     const entry = store.pin(db, slot, key);
-    const range = { ...elementRange(parseForkKey(mark.key).prefix), reverse: true, keysOnly: true };
+    const range = { ...elementRange(parseForkKey(intent.key).prefix), reverse: true, keysOnly: true };
     loadAll(store, [entry], () => {
       const hadFork = hasOpenFork(entry);
       this.read(range, 1, (rows) =>
         store.whenSettled((error) => {
           const isQuiet = !hadFork && !hasOpenFork(entry);
-          if (rows !== undefined && error === null && isQuiet && this.isUnchanged(mark))
-            this.free(entry, mark.key, rows.at(0)?.key);
+          if (rows !== undefined && error === null && isQuiet && this.isUnchanged(intent))
+            this.free(entry, intent.key, rows.at(0)?.key);
           store.unpin(entry);
-          this.visit(marks);
+          this.visit(intents);
         }),
       );
     });
@@ -85,16 +85,16 @@ export class ForkRows {
    * Deletes the row that marks a fork (a second tree in a large collection), or arranges for the fork's rows
    * to be freed. No write to the collection may be in progress. `lastRow` is the key of its last row on disk.
    */
-  private free(entry: RecordEntry, mark: Buffer, lastRow: Buffer | undefined): void {
+  private free(entry: RecordEntry, intent: Buffer, lastRow: Buffer | undefined): void {
     const { store } = this;
     if (entry.record === undefined) return;
-    const { body } = parseForkKey(mark);
+    const { body } = parseForkKey(intent);
     const paged = bodiesOf(entry.body).find(({ id }) => id === body)?.paged;
     const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
     // A fork (second tree) that is still tracked in memory is freed or adopted by the key's next commit.
     if (paged?.fork !== undefined) return store.upkeep.requestCheckpoint(entry);
     if (paged?.isCheckpointing) return;
-    if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
+    if (paged === undefined || end <= paged.pages.next) return store.putFirst(intent, null);
     // Reserved rows force a checkpoint into one commit. So save many changes first, in slices, and leave the
     // rows that remain to the next pass.
     if (paged.hasShortCheckpoint) store.bodies.reserve(paged.file, Math.max(end, paged.reserved));

@@ -16,5 +16,5 @@ export { SCRUB_ROW, Scrub } from './scrub.js';
 export { LEAVES, leafOf, leafRange, SlotTrees } from './slot-trees.js';
 export { addSlots, allSlots, type SlotSet, walkSlots } from './slot-walk.js';
 export { type SavedSummaries, Summaries } from './summaries.js';
-export { SummaryJournal } from './summary-journal.js';
-export { COUNTS_ROW, readSummaryJournal } from './summary-rows.js';
+export { SummaryLog } from './summary-log.js';
+export { COUNTS_ROW, readSummaryLog } from './summary-rows.js';

@@ -1,6 +1,6 @@
 import type { WriteBatch } from '../engine/index.js';
-import type { JournalPlace } from './summaries.js';
-import { type JournalHead, summaryRowKey } from './summary-rows.js';
+import type { SummaryLogPlace } from './summaries.js';
+import { type SummaryLogHead, summaryRowKey } from './summary-rows.js';
 
 /** A lane keeps this many times the rows of its last lap, so that laps of varying length delete nothing. */
 const KEPT_TIMES = 2;
@@ -27,12 +27,12 @@ export class LaneTail {
     return this.isMeasured && this.end > this.kept;
   }
 
-  wrote({ index }: JournalPlace): void {
+  wrote({ index }: SummaryLogPlace): void {
     this.kept = Math.max(this.kept, index);
     this.end = Math.max(this.end, index);
   }
 
-  lapEnded({ rows }: JournalHead): void {
+  lapEnded({ rows }: SummaryLogHead): void {
     this.kept = KEPT_TIMES * rows;
     if (!this.isMeasured) this.measure();
   }

@@ -123,9 +123,9 @@ describe('trees', () => {
         15,
       ]);
     const usedSlots = () => {
-      const marks = new Uint8Array(16384);
-      kept.markUsed(marks);
-      return [...marks.keys()].filter((slot) => marks[slot] === 1);
+      const flags = new Uint8Array(16384);
+      kept.markUsed(flags);
+      return [...flags.keys()].filter((slot) => flags[slot] === 1);
     };
     expect(usedSlots()).toEqual(slots);
     for (const db of trees.databases) kept.addDatabase(trees, db, -1);

@@ -152,9 +152,9 @@ export class SlotTrees implements RecordObserver {
   }
 
   /** Sets the mark of each slot that has records in any database to 1. */
-  markUsed(marks: Uint8Array): void {
+  markUsed(flags: Uint8Array): void {
     for (const { slotA, slotB } of this.used)
-      for (let slot = 0; slot < slotA.length; slot++) if ((slotA[slot] | slotB[slot]) !== 0) marks[slot] = 1;
+      for (let slot = 0; slot < slotA.length; slot++) if ((slotA[slot] | slotB[slot]) !== 0) flags[slot] = 1;
   }
 
   /** Returns the first 32-bit half of a slot's sum over all databases. */

@@ -6,7 +6,7 @@ import { leafOf, type SlotTrees } from './slot-trees.js';
 export const ALL_DATABASES: readonly number[] = Array.from({ length: DATABASES }, (_, db) => db);
 
 /** The place of the summary journal's next row. */
-export interface JournalPlace {
+export interface SummaryLogPlace {
   readonly lane: number;
   /** A random number that tells this lap's rows from those that earlier laps have left in the lane. */
   readonly lap: number;
@@ -24,7 +24,7 @@ export interface SavedSummaries {
   /** `Summaries.newest`, as one f64 for each database. Older releases did not save it. */
   readonly newest?: Buffer | undefined;
   /** Set after a crash, when they come from the summary journal. */
-  readonly journal?: JournalPlace;
+  readonly summaryLog?: SummaryLogPlace;
 }
 
 /** Hears of each change of the summaries. */

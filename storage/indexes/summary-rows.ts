@@ -3,10 +3,10 @@ import { checked, metaKey, parseJsonRow, verifiedContent } from '../records/inde
 import { SLOTS, WriterTable } from '../values/index.js';
 import { LiveCounts } from './live-counts.js';
 import { LEAVES, SlotTrees } from './slot-trees.js';
-import { type JournalPlace, type SavedSummaries, Summaries } from './summaries.js';
+import { type SavedSummaries, Summaries, type SummaryLogPlace } from './summaries.js';
 
 /**
- * The rows of the summary journal (`summary-journal.ts`):
+ * The rows of the summary journal (`summary-log.ts`):
  *
  *     'm' 'summary ' lane:u8 index:u32   ->   crc:u32 lap:u48 cursor:u32 isMeasured:u8 entries
  *
@@ -25,13 +25,13 @@ const ROWS_AT_ONCE = 1000;
 const USUAL_ROW_BYTES = 64 * 1024;
 
 /**
- * Holds the `JournalHead` while the node runs, and the key counts after a clean stop. Releases without a
+ * Holds the `SummaryLogHead` while the node runs, and the key counts after a clean stop. Releases without a
  * journal delete this row at their start, so a journal that has missed their writes is never read.
  */
 export const COUNTS_ROW = metaKey('counts');
 
 /** Names the last complete lap, and the one that follows it in the other lane. */
-export interface JournalHead {
+export interface SummaryLogHead {
   readonly lane: number;
   readonly lap: number;
   readonly rows: number;
@@ -72,7 +72,7 @@ export class SummaryRowWriter {
     this.begin(CLEARED, db);
   }
 
-  take({ lap, cursor }: JournalPlace, isMeasured: boolean): Buffer {
+  take({ lap, cursor }: SummaryLogPlace, isMeasured: boolean): Buffer {
     const out = Buffer.from(this.out.buffer, 0, HEADER_BYTES + this.length);
     out.writeUInt8(Number(isMeasured), out.writeUInt32BE(cursor, out.writeUIntBE(lap, 0, 6)));
     this.out = this.usual;
@@ -107,29 +107,29 @@ export class SummaryRowWriter {
  * Replays the journal that `countsRow` names. `done` gets undefined if it names none, or if a row is damaged
  * or cannot be read.
  */
-export function readSummaryJournal(
+export function readSummaryLog(
   engine: StorageEngine,
   countsRow: Buffer | undefined,
   done: (saved: SavedSummaries | undefined) => void,
 ): void {
   const head =
-    countsRow && verifiedContent(countsRow) && (parseJsonRow(countsRow) as JournalHead | undefined);
+    countsRow && verifiedContent(countsRow) && (parseJsonRow(countsRow) as SummaryLogHead | undefined);
   if (head === undefined) return done(undefined);
   // A replay sets sums, and hashes no record.
   const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
   const summaries = new Summaries(new LiveCounts(SLOTS, new WriterTable()), trees);
   const complete = { lane: head.lane, lap: head.lap, index: 0, cursor: 0 };
-  const journal = { lane: 1 - head.lane, lap: head.nextLap, index: 0, cursor: 0 };
+  const summaryLog = { lane: 1 - head.lane, lap: head.nextLap, index: 0, cursor: 0 };
   replayLap(engine, complete, summaries, (error) => {
     if (error !== null || complete.index !== head.rows) return done(undefined);
-    replayLap(engine, journal, summaries, (failure) =>
-      done(failure === null ? { ...summaries.save(), journal } : undefined),
+    replayLap(engine, summaryLog, summaries, (failure) =>
+      done(failure === null ? { ...summaries.save(), summaryLog } : undefined),
     );
   });
 }
 
 /** Applies the rows of a lap, and moves `place` behind them. */
-function replayLap(engine: StorageEngine, place: JournalPlace, summaries: Summaries, done: Done): void {
+function replayLap(engine: StorageEngine, place: SummaryLogPlace, summaries: Summaries, done: Done): void {
   const iterator = engine.iterate({
     from: summaryRowKey(place.lane, 0),
     to: summaryRowKey(place.lane + 1, 0),

@@ -30,7 +30,7 @@ import { largeSiblings } from './large-records.js';
 import type { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile, type RowSink } from './page-file.js';
 import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
-import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
+import { type FreeList, freeListValue, type Reclaimer } from './reclaimer.js';
 import { FORMAT_WITH } from './row-formats.js';
 
 /** The rows on disk that hold the elements of a large collection, or the chunks of a long string. */
@@ -153,7 +153,7 @@ export class Bodies implements PageDisk {
    * The latest deletion mark queued for each abandoned body. It is kept so that the deletion can be cancelled
    * if a record uses the body again.
    */
-  private readonly marks = new WeakMap<PagedBody, Mark>();
+  private readonly freeLists = new WeakMap<PagedBody, FreeList>();
   /** Bodies that their keys have dropped. Another key may take one over, as in `RENAME`. */
   private readonly dropped = new WeakSet<PagedBody>();
 
@@ -198,7 +198,7 @@ export class Bodies implements PageDisk {
   }
 
   marked(): void {
-    this.reclaimer.hasForkMarks = true;
+    this.reclaimer.hasForkIntents = true;
   }
 
   /**
@@ -259,7 +259,7 @@ export class Bodies implements PageDisk {
     const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
     if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
     // The body may have a fork mark that names its former key, or may have lost the mark while it had no key.
-    if ((isMoved || wasDropped) && paged.pages.next > FEW_ROWS) paged.file.mark(batch);
+    if ((isMoved || wasDropped) && paged.pages.next > FEW_ROWS) paged.file.putForkIntent(batch);
     // Write a large extension of a string straight into pages. Going through the journal would write it
     // twice.
     const isBulk = isText(version.type) && elements.bytes - (paged.saved?.bytes ?? 0) >= JOURNAL.sliceBytes;
@@ -282,12 +282,12 @@ export class Bodies implements PageDisk {
     if (freed.length === 0) return logged;
     // A retry after a failed write uses the same mark key. So it overwrites a mark that reached the disk
     // despite the failure.
-    const mark = freedKey(file.prefix, pages.journal);
-    this.reclaimer.willWrite(mark);
-    sink.put(mark, markValue(freed));
+    const freeList = freedKey(file.prefix, pages.journal);
+    this.reclaimer.willWrite(freeList);
+    sink.put(freeList, freeListValue(freed));
     return () => {
       logged();
-      this.reclaimer.add(mark, file.id);
+      this.reclaimer.add(freeList, file.id);
     };
   }
 
@@ -308,9 +308,9 @@ export class Bodies implements PageDisk {
   abandon(paged: PagedBody): void {
     // Cancel an earlier deletion that is still waiting, because it would delete the rows before the new grace
     // period ends.
-    const earlier = this.marks.get(paged);
+    const earlier = this.freeLists.get(paged);
     if (earlier?.state === 'waiting') earlier.state = 'taken back';
-    this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
+    this.freeLists.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
   }
 
   /**
@@ -404,13 +404,13 @@ export class Bodies implements PageDisk {
     const home = elements.home as PagedBody | undefined;
     const current = home && bodyWith(owner.body, home.file.id)?.paged;
     if (current !== undefined) return current.successor(home!);
-    const mark = home && this.marks.get(home);
+    const freeList = home && this.freeLists.get(home);
     if (
       home?.isCurrent &&
-      mark?.state !== 'begun' &&
+      freeList?.state !== 'begun' &&
       (isSameKey(home.file.key, owner) || this.isFree(home, owner))
     ) {
-      if (mark !== undefined) mark.state = 'taken back';
+      if (freeList !== undefined) freeList.state = 'taken back';
       this.dropped.delete(home);
       home.file.key = { slot: owner.slot, db: owner.db, hash: owner.hash, key: owner.key };
       return home;
@@ -453,7 +453,7 @@ export class Bodies implements PageDisk {
     owner.body = next;
     const dropped = bodiesOf(before).filter(({ id }) => bodyWith(next, id) === undefined);
     if (dropped.length === 0) return written;
-    const markOf = ({ id, paged, origin = owner }: Body): Buffer =>
+    const freeListKey = ({ id, paged, origin = owner }: Body): Buffer =>
       droppedKey(paged?.file.prefix ?? bodyKey(origin, id));
     for (const body of dropped) {
       const { paged } = body;
@@ -461,8 +461,8 @@ export class Bodies implements PageDisk {
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
       // For a small body, list its rows in the mark. That saves a range scan when they are deleted.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
-      this.reclaimer.willWrite(markOf(body));
-      batch.put(markOf(body), markValue(list));
+      this.reclaimer.willWrite(freeListKey(body));
+      batch.put(freeListKey(body), freeListValue(list));
     }
     const over = (error: Error | null): void => {
       written.over(error);
@@ -484,7 +484,7 @@ export class Bodies implements PageDisk {
         this.damage.delete(id);
         if (paged === undefined || paged.reserved <= paged.pages.next) this.reserved.delete(id);
         paged?.unload();
-        if (paged === undefined) this.reclaimer.add(markOf(body), id);
+        if (paged === undefined) this.reclaimer.add(freeListKey(body), id);
         else this.abandon(paged);
       }
     };

@@ -7,7 +7,7 @@ import type { StoreListener } from './store-listener.js';
 export type SyncMode = 'always' | 'everysec' | 'no';
 
 /** Adds rows to each commit that describe the state after it. */
-export interface CommitJournal {
+export interface CommitHooks {
   /** All puts so far belong to this commit or an earlier one, and all later puts do not. */
   commitBegins(): void;
   /** The commit deletes the entry's row in place of writing its tombstone. */
@@ -16,7 +16,7 @@ export interface CommitJournal {
 }
 
 export interface GroupCommitOptions {
-  readonly journal?: CommitJournal | undefined;
+  readonly summaryLog?: CommitHooks | undefined;
   readonly syncMode: () => SyncMode;
   /**
    * The bytes of records after which one event-loop turn stops adding to a batch. The rest of the commit

@@ -396,7 +396,7 @@ export class GroupCommit {
     this.gatheringSynced = false;
     this.hurried = false;
     this.gatheringBatch = null;
-    this.options.journal?.commitBegins();
+    this.options.summaryLog?.commitBegins();
     this.host.derived.commitBegins();
     this.host.listener.commitBegins(commit.seq);
     return commit;
@@ -437,7 +437,7 @@ export class GroupCommit {
     commit.bytes = Math.max(0, commit.bytes - sizeOf(entry));
     if (entry.body !== null) commit.onEnd.push(this.bodies.write(commit.batch, entry, null).over);
     this.remove(commit, entry);
-    this.options.journal?.vanishes(entry);
+    this.options.summaryLog?.vanishes(entry);
     commit.vanishing.push(entry);
     return 0;
   }
@@ -506,7 +506,7 @@ export class GroupCommit {
       else batch.put(row.key, row.value);
       if (row.isGiven) dropBuffer(row.value!);
     }
-    this.options.journal?.addTo(batch);
+    this.options.summaryLog?.addTo(batch);
     const sync = synced || this.options.syncMode() === 'always';
     const { firstExpiry } = this;
     if (this.gatheringBatch === null) this.firstExpiry = Number.POSITIVE_INFINITY;

@@ -13,7 +13,7 @@ export {
 } from './checked-row.js';
 export type { Outline } from './commit/outline.js';
 export type { UnloggedRecord } from './commit/raw-rows.js';
-export type { CommitJournal, SyncMode } from './commit-host.js';
+export type { CommitHooks, SyncMode } from './commit-host.js';
 export {
   behindAll,
   type Derivation,

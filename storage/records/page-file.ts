@@ -98,7 +98,7 @@ export class PageFile {
    * Writes the body's fork mark, which names the key that owns it. The mark says that the body may have rows
    * beyond those that its record uses. See `indexes/fork-rows.ts`.
    */
-  mark(sink: RowSink): void {
+  putForkIntent(sink: RowSink): void {
     const { slot, db, hash, key } = this.key;
     sink.put(forkKey(this.prefix), checked(dataKey(slot, db, hash, key)));
     this.disk.marked?.();

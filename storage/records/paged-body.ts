@@ -82,7 +82,7 @@ interface Checkpoint {
  * A second body in the same page file, in which a new version is built while the record still uses the
  * original. It starts from the pages of the last checkpoint, and writes its own pages to later rows. So the
  * cost of updating a copy depends only on the changes. Nothing is freed until a record refers to the fork.
- * After a crash, its rows are found through its mark (`PageFile.mark`).
+ * After a crash, its rows are found through its mark (`PageFile.putForkIntent`).
  */
 export interface Fork {
   readonly body: PagedBody;
@@ -416,7 +416,7 @@ export class PagedBody implements Home {
     const isAtOnce = !this.isCheckpointing && (isShort(pageBytes) || next <= FEW_ROWS);
     if (isAtOnce || this.isClosing) return this.checkpoint(sink, elements, isScored);
     if (this.underWay === undefined) {
-      this.file.mark(sink);
+      this.file.putForkIntent(sink);
       // Leave room before the new pages for two journal rows per slice: one needed, and one spare.
       this.underWay = this.plan(elements, isScored, next + 1 + 2 * Math.ceil(pageBytes / JOURNAL.sliceBytes));
       if (isScored) this.ranks!.adopt(elements, this.underWay.scores!);

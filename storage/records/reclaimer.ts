@@ -13,7 +13,7 @@ export const GRACE = {
 /** The most rows that the reclaimer deletes before it waits for their commit. */
 const ROWS_AT_ONCE = 1024;
 /** The most deletion marks that one multi-get reads. */
-const MARKS_AT_ONCE = 64;
+const LISTS_AT_ONCE = 64;
 /**
  * The scan for deletion marks left by an earlier run starts after this many ticks, or earlier when this run
  * first writes a mark.
@@ -23,7 +23,7 @@ const SCAN_TICK = 1200;
  * A failed scan is not resumed once this run has written more deletion marks than this. The marks of earlier
  * runs then wait for the next start.
  */
-const MOST_OWN_MARKS = 100_000;
+const MOST_OWN_LISTS = 100_000;
 const HELD_TICKS = 20;
 const ALL = -1;
 const ROW_BYTES = 6;
@@ -39,7 +39,7 @@ export interface ReclaimHost {
  * A deletion mark: a row that says which rows of a body are to be deleted. It is written in the batch that
  * frees them, and deleted with the last of them.
  */
-export interface Mark {
+export interface FreeList {
   readonly key: Buffer;
   readonly body: number;
   /** The tick at which the mark's grace period began. It is -Infinity if the mark has no grace period. */
@@ -56,7 +56,7 @@ interface Hold {
 }
 
 /** Encodes the value of a deletion mark for these rows. Without `rows`, the mark covers the whole body. */
-export function markValue(rows?: readonly number[]): Buffer {
+export function freeListValue(rows?: readonly number[]): Buffer {
   if (rows === undefined) return EMPTY;
   const bytes = Buffer.allocUnsafe(rows.length * ROW_BYTES);
   for (const [i, row] of rows.entries()) bytes.writeUIntBE(row, i * ROW_BYTES, ROW_BYTES);
@@ -72,25 +72,25 @@ export function markValue(rows?: readonly number[]): Buffer {
  */
 export class Reclaimer {
   /**
-   * True if the disk should be searched for fork marks (`PageFile.mark`). `indexes/fork-rows.ts` clears it
-   * when a search starts.
+   * True if the disk should be searched for fork marks (`PageFile.freeList`). `indexes/fork-rows.ts` clears
+   * it when a search starts.
    */
-  hasForkMarks = false;
+  hasForkIntents = false;
   /** The number of deletion marks that were queued, and of those that are done with. */
-  readonly marks = { queued: 0, ended: 0 };
+  readonly freeLists = { queued: 0, ended: 0 };
   private ticks = 0;
   /** The tick at which the scan for the deletion marks of earlier runs starts, or resumes after a failure. */
   private scanTick = SCAN_TICK;
   /** The part of the deletion marks that the scan has not reached. Undefined until the scan starts. */
   private unscanned: Range | undefined = undefined;
   /** The keys of the deletion marks that this run writes. Undefined once the scan is over. */
-  private ownMarks: Set<string> | undefined = new Set();
+  private ownLists: Set<string> | undefined = new Set();
   private isBusy = false;
   /** The deletion marks that are in their grace period, in the order in which they were queued. */
-  private readonly queue = new Set<Mark>();
+  private readonly queue = new Set<FreeList>();
   /** The deletion marks whose grace period is over, but whose rows a `hold` still protects. */
-  private readonly held: Mark[] = [];
-  private readonly due: Mark[] = [];
+  private readonly held: FreeList[] = [];
+  private readonly due: FreeList[] = [];
   private readonly holds = new Map<number, Set<Hold>>();
 
   constructor(
@@ -107,11 +107,16 @@ export class Reclaimer {
    * Queues a deletion mark that is in the log. Pass `isRead` false if no code reads the rows. The mark then
    * ignores holds and has no grace period of its own, but still waits for the marks queued before it.
    */
-  add(key: Buffer, body: number, isRead = true): Mark {
-    const mark: Mark = { key, body, since: isRead ? this.ticks : Number.NEGATIVE_INFINITY, state: 'waiting' };
-    this.queue.add(mark);
-    this.marks.queued++;
-    return mark;
+  add(key: Buffer, body: number, isRead = true): FreeList {
+    const freeList: FreeList = {
+      key,
+      body,
+      since: isRead ? this.ticks : Number.NEGATIVE_INFINITY,
+      state: 'waiting',
+    };
+    this.queue.add(freeList);
+    this.freeLists.queued++;
+    return freeList;
   }
 
   /**
@@ -132,11 +137,11 @@ export class Reclaimer {
     // While any `hold` exists, recheck the blocked deletion marks only every `HELD_TICKS` ticks, because a
     // long hold can block many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
-      for (const mark of this.held.splice(0)) this.classify(mark);
-    for (const mark of this.queue) {
-      if (mark.since + GRACE.ticks > this.ticks) break;
-      this.queue.delete(mark);
-      this.classify(mark);
+      for (const freeList of this.held.splice(0)) this.classify(freeList);
+    for (const freeList of this.queue) {
+      if (freeList.since + GRACE.ticks > this.ticks) break;
+      this.queue.delete(freeList);
+      this.classify(freeList);
     }
     if (!this.isBusy) this.next();
   }
@@ -145,36 +150,36 @@ export class Reclaimer {
    * Must be called before this run writes a deletion mark. The scan must not queue that mark, because it may
    * belong to a body that is still being filled.
    */
-  willWrite(mark: Buffer): void {
-    this.ownMarks?.add(mark.latin1Slice());
+  willWrite(freeList: Buffer): void {
+    this.ownLists?.add(freeList.latin1Slice());
     if (this.unscanned === undefined) this.scan();
   }
 
   /** Queues the deletion marks left by earlier runs. If a read fails, it resumes after a grace period. */
   scan(): void {
-    const { ownMarks } = this;
-    if (ownMarks === undefined) return;
+    const { ownLists } = this;
+    if (ownLists === undefined) return;
     this.scanTick = Number.POSITIVE_INFINITY;
     this.unscanned ??= droppedRange();
     const range = this.unscanned;
     const found = (key: Buffer): void => {
       this.unscanned = { ...range, from: Buffer.concat([key, Buffer.alloc(1)]) };
-      if (!ownMarks.has(key.latin1Slice())) this.add(Buffer.from(key), parseDroppedKey(key).body);
+      if (!ownLists.has(key.latin1Slice())) this.add(Buffer.from(key), parseDroppedKey(key).body);
     };
     const end = (error: Error | null): void => {
-      if (error === null || ownMarks.size > MOST_OWN_MARKS) this.ownMarks = undefined;
+      if (error === null || ownLists.size > MOST_OWN_LISTS) this.ownLists = undefined;
       else this.scanTick = this.ticks + GRACE.ticks;
     };
     this.walk(range, found, (goOn) => goOn(null), end);
   }
 
-  private classify(mark: Mark): void {
-    if (mark.state !== 'taken back') (this.isHeld(mark) ? this.held : this.due).push(mark);
+  private classify(freeList: FreeList): void {
+    if (freeList.state !== 'taken back') (this.isHeld(freeList) ? this.held : this.due).push(freeList);
   }
 
   private next(): void {
-    this.marks.ended = this.marks.queued - this.size;
-    const due = this.due.splice(-MARKS_AT_ONCE);
+    this.freeLists.ended = this.freeLists.queued - this.size;
+    const due = this.due.splice(-LISTS_AT_ONCE);
     this.isBusy = due.length > 0;
     if (!this.isBusy) return;
     // Wait for pending commits first, because one may carry a record that uses the body again.
@@ -185,15 +190,15 @@ export class Reclaimer {
     });
   }
 
-  private isHeld({ body, since }: Mark): boolean {
+  private isHeld({ body, since }: FreeList): boolean {
     return [body, ALL].some((one) => {
       const oldest = this.holds.get(one)?.values().next().value;
       return oldest !== undefined && oldest.since <= since + GRACE.ticks;
     });
   }
 
-  private retry(marks: readonly Mark[]): void {
-    for (const mark of marks) this.queue.add(Object.assign(mark, { since: this.ticks }));
+  private retry(freeLists: readonly FreeList[]): void {
+    for (const freeList of freeLists) this.queue.add(Object.assign(freeList, { since: this.ticks }));
     this.isBusy = false;
   }
 
@@ -202,36 +207,36 @@ export class Reclaimer {
    * its list.
    */
   private clear(
-    marks: readonly Mark[],
+    freeLists: readonly FreeList[],
     values: readonly (Buffer | undefined)[],
     at: number,
     from: number,
   ): void {
-    const goOn = (mark: number, offset: number) => (error: Error | null) =>
-      error === null ? this.clear(marks, values, mark, offset) : this.retry(marks.slice(at));
+    const goOn = (freeList: number, offset: number) => (error: Error | null) =>
+      error === null ? this.clear(freeLists, values, freeList, offset) : this.retry(freeLists.slice(at));
     let room = ROWS_AT_ONCE;
-    for (let i = at, done = from; i < marks.length; i++, done = 0) {
-      const [mark, value] = [marks[i], values[i]];
-      if (mark.state === 'taken back' || value === undefined) continue;
-      mark.state = 'begun';
-      const { prefix } = parseDroppedKey(mark.key);
+    for (let i = at, done = from; i < freeLists.length; i++, done = 0) {
+      const [freeList, value] = [freeLists[i], values[i]];
+      if (freeList.state === 'taken back' || value === undefined) continue;
+      freeList.state = 'begun';
+      const { prefix } = parseDroppedKey(freeList.key);
       // An empty value means "all rows" only in the mark of a whole body. A checkpoint's mark has a longer
       // key.
-      if (value.length === 0 && mark.key.length === prefix.length + 1)
-        return this.clearAll(mark, prefix, goOn(i + 1, 0));
+      if (value.length === 0 && freeList.key.length === prefix.length + 1)
+        return this.clearAll(freeList, prefix, goOn(i + 1, 0));
       const list = verifiedContent(value) ?? EMPTY;
       for (; done < list.length; done += ROW_BYTES) {
         if (room-- === 0) return this.host.whenSettled(goOn(i, done));
         this.host.putRow(pageKey(prefix, list.readUIntBE(done, ROW_BYTES)), null);
       }
-      this.host.putRow(mark.key, null);
+      this.host.putRow(freeList.key, null);
     }
-    this.host.whenSettled((error) => (error === null ? this.next() : this.retry(marks)));
+    this.host.whenSettled((error) => (error === null ? this.next() : this.retry(freeLists)));
   }
 
-  private clearAll(mark: Mark, prefix: Buffer, done: Done): void {
+  private clearAll(freeList: FreeList, prefix: Buffer, done: Done): void {
     const end = (error: Error | null): void => {
-      if (error === null) this.host.putRow(mark.key, null);
+      if (error === null) this.host.putRow(freeList.key, null);
       done(error);
     };
     const remove = (key: Buffer): void => void this.host.putRow(key, null);

@@ -12,7 +12,7 @@ import {
 import { type BodyRead, fileOf, readWholeBody } from './body-reads.js';
 import { bodyKey, type DataKey, droppedKey, elementRange } from './key-layout.js';
 import type { PageFile } from './page-file.js';
-import { markValue } from './reclaimer.js';
+import { freeListValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 import { type RowReader, walkOf } from './row-view.js';
 
@@ -63,7 +63,7 @@ export class SnapshotBodies {
     if (isOwn) return this.open(fileOf(bodies, key, decoded), record, head, pages, done);
     const file = bodies.newFile(key, body);
     this.copies.push(file);
-    this.store.putRow(droppedKey(file.prefix), markValue());
+    this.store.putRow(droppedKey(file.prefix), freeListValue());
     this.copy(walkOf(rows, elementRange(bodyKey(origin, body))), file, (error) =>
       error === null ? this.open(file, record, head, pages, done) : done(error, undefined),
     );

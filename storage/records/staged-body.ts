@@ -12,7 +12,7 @@ import {
 } from '../values/index.js';
 import { type DataKey, droppedKey } from './key-layout.js';
 import type { Fork, PagedBody } from './paged-body.js';
-import { markValue } from './reclaimer.js';
+import { freeListValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 
 /**
@@ -124,7 +124,7 @@ export class StagedBody {
     const { store, paged, fork } = this;
     if (fork?.state === 'lost') return done(new Error('the collection has changed'));
     const sink = { put: (key: Buffer, value: Buffer): void => store.putFirst(key, value) };
-    if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
+    if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), freeListValue());
     let logged: (() => void) | undefined;
     try {
       this.elements = this.elements.withDifferences(differences);
@@ -137,7 +137,7 @@ export class StagedBody {
         if (write.bytes > 0 || write.freed.length > 0)
           logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
         if (fork !== undefined) {
-          if (logged !== undefined) paged.file.mark(sink);
+          if (logged !== undefined) paged.file.putForkIntent(sink);
           for (const row of write.freed) fork.freed.push(row);
           store.bodies.reserve(paged.file, write.pages.next);
         }

@@ -303,7 +303,7 @@ export {
   INCARNATION_AT,
   isSerial,
   mix,
-  SERIAL_MARK,
+  SERIAL_FLAG,
   WRITER_BYTES,
   WriterTable,
   writerId,

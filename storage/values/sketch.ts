@@ -107,7 +107,7 @@ export class Sketch {
   registers(): Uint8Array {
     const all = new Uint8Array(REGISTERS);
     if (this.isDense) {
-      for (let i = 0; i < REGISTERS; i++) all[i] = (this.groupOf(i) >> (6 * (i & 3))) & 63;
+      for (let i = 0; i < REGISTERS; i++) all[i] = (this.wordOf(i) >> (6 * (i & 3))) & 63;
       return all;
     }
     let at = 0;
@@ -134,9 +134,9 @@ export class Sketch {
       if (outcome !== 'too large') return outcome === 'raised';
       this.makeDense();
     }
-    const [group, shift] = [this.groupOf(register), 6 * (register & 3)];
-    if (((group >> shift) & 63) >= value) return false;
-    this.setGroup(register, (group & ~(63 << shift)) | (value << shift));
+    const [word, shift] = [this.wordOf(register), 6 * (register & 3)];
+    if (((word >> shift) & 63) >= value) return false;
+    this.setWord(register, (word & ~(63 << shift)) | (value << shift));
     return true;
   }
 
@@ -161,22 +161,22 @@ export class Sketch {
 
   private pack(values: Uint8Array): void {
     for (let i = 0; i < REGISTERS; i += 4)
-      this.setGroup(i, values[i] | (values[i + 1] << 6) | (values[i + 2] << 12) | (values[i + 3] << 18));
+      this.setWord(i, values[i] | (values[i + 1] << 6) | (values[i + 2] << 12) | (values[i + 3] << 18));
   }
 
   /** In the dense encoding, four registers share a group of three bytes. */
-  private groupOf(register: number): number {
+  private wordOf(register: number): number {
     const { bytes } = this;
     const at = SKETCH_HEADER_BYTES + 3 * (register >> 2);
     return bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16);
   }
 
-  private setGroup(register: number, group: number): void {
+  private setWord(register: number, word: number): void {
     const { bytes } = this;
     const at = SKETCH_HEADER_BYTES + 3 * (register >> 2);
-    bytes[at] = group;
-    bytes[at + 1] = group >> 8;
-    bytes[at + 2] = group >> 16;
+    bytes[at] = word;
+    bytes[at + 1] = word >> 8;
+    bytes[at + 2] = word >> 16;
   }
 }
 

@@ -74,13 +74,13 @@ export class WriterTable {
  * Flag in the first byte of a writer's incarnation. It marks a writer whose versions come from linearizable
  * (Paxos) writes.
  */
-export const SERIAL_MARK = 0x80;
+export const SERIAL_FLAG = 0x80;
 
 /** The byte offset of the incarnation in a writer id. */
 export const INCARNATION_AT = 16;
 
 export function isSerial(writers: WriterTable, writer: number): boolean {
-  return (writers.id(writer).charCodeAt(INCARNATION_AT) & SERIAL_MARK) !== 0;
+  return (writers.id(writer).charCodeAt(INCARNATION_AT) & SERIAL_FLAG) !== 0;
 }
 
 /** `indexAt` compares bytes with at most this many writers, and then uses a Map lookup. */

@@ -1,5 +1,5 @@
 import type { NodePart } from '../../node-part.js';
-import { NOBODY, ONLY_GROUP, QUORUM, servesLevel } from '../../ring/index.js';
+import { NOBODY, ONLY_SHARD, QUORUM, servesLevel } from '../../ring/index.js';
 import { lacksWriters, MAX_WAIT_MS, type PeerId } from '../../rpc/index.js';
 import { otherReplicas } from '../leader/round-time.js';
 import { Asked, LEADER_READ_QUERY, type ReadJobs, type ReadsWorld, Told } from './read-jobs.js';
@@ -160,8 +160,8 @@ export class LeaderReads implements NodePart {
   private takeResult(asking: Asking, result: string): void {
     if (!asking.read.isMiss?.(result)) return asking.read.done(null, result);
     const { topology } = this.world.node;
-    const own = topology.isReplica[ONLY_GROUP] === 1 ? [topology.self] : [];
-    asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_GROUP)], isInDoubt: false };
+    const own = topology.isReplica[ONLY_SHARD] === 1 ? [topology.self] : [];
+    asking.miss ??= { result, unasked: [...own, ...otherReplicas(topology, ONLY_SHARD)], isInDoubt: false };
     this.askNextReplica(asking, asking.miss);
   }
 
@@ -171,7 +171,7 @@ export class LeaderReads implements NodePart {
    */
   private keepWaiting(asking: Asking, member: PeerId): void {
     const { slow, unable, firstLive } = this.world.node.topology;
-    const slot = asking.read.share?.slots.first ?? ONLY_GROUP;
+    const slot = asking.read.share?.slots.first ?? ONLY_SHARD;
     const isAvoided = slow[member] === 1 && firstLive[slot] !== member && asking.miss === undefined;
     if (isAvoided) asking.slowMember ??= member;
     const isStuck = isAvoided && (member === asking.slowMember || unable.includes(member));
@@ -198,7 +198,7 @@ export class LeaderReads implements NodePart {
   private hasMajority({ share }: LeaderRead): boolean {
     const { topology } = this.world.node;
     if (share !== undefined) return share.slots.haveMajority(topology);
-    return servesLevel(topology, QUORUM) && !lacksWriters(topology, ONLY_GROUP);
+    return servesLevel(topology, QUORUM) && !lacksWriters(topology, ONLY_SHARD);
   }
 
   private failureOf(asking: Asking, elapsedMs: number): string | null {

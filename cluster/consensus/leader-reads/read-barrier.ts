@@ -1,4 +1,4 @@
-import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
+import { NOBODY, ONLY_SHARD } from '../../ring/index.js';
 import type { PeerId, Peers } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
@@ -22,10 +22,10 @@ const NO_FACT = { refresh: (done: Checked): void => done(true) };
 export class ReadBarrier {
   constructor(
     private readonly node: Peers,
-    private readonly registers: Pick<Registers, 'follows' | 'groupLeader' | 'whenCurrent'>,
+    private readonly registers: Pick<Registers, 'follows' | 'shardLeader' | 'whenCurrent'>,
     private readonly proposer: string,
     private readonly fact: { refresh(done: Checked): void },
-    private readonly slot: number = ONLY_GROUP,
+    private readonly slot: number = ONLY_SHARD,
   ) {}
 
   /** Returns the barrier of the shard that has this slot. */
@@ -33,8 +33,8 @@ export class ReadBarrier {
     return new ReadBarrier(this.node, this.registers, this.proposer, this.fact, slot);
   }
 
-  private get group(): number {
-    return this.node.topology.groupOf(this.slot);
+  private get shard(): number {
+    return this.node.topology.shardOf(this.slot);
   }
 
   /**
@@ -43,7 +43,7 @@ export class ReadBarrier {
    */
   get leader(): PeerId {
     const { firstLive, self } = this.node.topology;
-    return this.hasLongScript ? self : firstLive[this.group];
+    return this.hasLongScript ? self : firstLive[this.shard];
   }
 
   /** The `leader` of all these slots, or `NOBODY` if they have several. */
@@ -63,17 +63,17 @@ export class ReadBarrier {
     const { node, registers, proposer } = this;
     const { topology } = node;
     if (!topology.alone && !topology.hasSteps) return done(slots.areHeld(topology));
-    const groups = new Set(slots.samples(topology).map((slot) => topology.groupOf(slot)));
+    const shards = new Set(slots.samples(topology).map((slot) => topology.shardOf(slot)));
     const results: boolean[] = [];
-    for (const group of groups)
-      new ReadBarrier(node, registers, proposer, NO_FACT, group).check((isTrue) => {
-        if (results.push(isTrue) < groups.size) return;
+    for (const shard of shards)
+      new ReadBarrier(node, registers, proposer, NO_FACT, shard).check((isTrue) => {
+        if (results.push(isTrue) < shards.size) return;
         done(results.every(Boolean) && node.topology.shards === topology.shards);
       });
   }
 
   get hasLongScript(): boolean {
-    return this.node.topology.hasSteps && this.registers.groupLeader(this.group).hasLongScript;
+    return this.node.topology.hasSteps && this.registers.shardLeader(this.shard).hasLongScript;
   }
 
   /** If the check fails on the `leader`, that node sets out to win a majority and to catch up. */
@@ -82,7 +82,7 @@ export class ReadBarrier {
     if (alone) return this.registers.whenCurrent(done);
     const tenure = this.steadyTenure();
     if (tenure === 0) {
-      if (hasSteps && this.leader === self) this.registers.groupLeader(this.group).becomeSteady(true);
+      if (hasSteps && this.leader === self) this.registers.shardLeader(this.shard).becomeSteady(true);
       return done(false);
     }
     const results: boolean[] = [];
@@ -107,38 +107,38 @@ export class ReadBarrier {
 
   private get term(): number {
     const { alone, hasSteps } = this.node.topology;
-    const isPromised = hasSteps && !alone && this.registers.follows(this.group, this.proposer);
-    return isPromised ? this.registers.groupLeader(this.group).term : 0;
+    const isPromised = hasSteps && !alone && this.registers.follows(this.shard, this.proposer);
+    return isPromised ? this.registers.shardLeader(this.shard).term : 0;
   }
 
   answer(question: string): string {
     const proposer = question.slice(question.indexOf(' ') + 1);
     // Releases up to 0.31.0 name no group, and read only the epoch.
-    const [epoch, group = ONLY_GROUP] = question.slice(0, question.indexOf(' ')).split(':').map(Number);
-    return epoch === this.node.topology.epoch && this.registers.follows(group, proposer) ? YES : '';
+    const [epoch, shard = ONLY_SHARD] = question.slice(0, question.indexOf(' ')).split(':').map(Number);
+    return epoch === this.node.topology.epoch && this.registers.follows(shard, proposer) ? YES : '';
   }
 
   private steadyTenure(): number {
-    return this.node.topology.hasSteps ? this.registers.groupLeader(this.group).steadyTenure : 0;
+    return this.node.topology.hasSteps ? this.registers.shardLeader(this.shard).steadyTenure : 0;
   }
 
   private confirmLead(tenure: number | undefined, done: Checked): void {
     const { topology } = this.node;
-    const asked = otherReplicas(topology, this.group);
+    const asked = otherReplicas(topology, this.shard);
     const voters = new Set([topology.self]);
     let left = asked.length + 1;
     const count = (): void => {
       if (left === 0) return;
-      const isConfirmed = isMajority(topology, this.group, voters);
+      const isConfirmed = isMajority(topology, this.shard, voters);
       left = isConfirmed ? 0 : left - 1;
       if (left > 0) return;
       // A leader without writes learns in no other way that it was deposed.
       if (!isConfirmed && this.steadyTenure() === tenure)
-        this.registers.groupLeader(this.group).doubtTenure();
+        this.registers.shardLeader(this.shard).doubtTenure();
       done(isConfirmed);
     };
     for (const peer of asked)
-      this.node.query(peer, FOLLOWS_QUERY, `${topology.epoch}:${this.group} ${this.proposer}`, (answer) => {
+      this.node.query(peer, FOLLOWS_QUERY, `${topology.epoch}:${this.shard} ${this.proposer}`, (answer) => {
         if (answer === YES) voters.add(peer);
         count();
       });

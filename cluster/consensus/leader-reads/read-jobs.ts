@@ -1,6 +1,6 @@
 import { lengthOfParts, type TextParts } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
-import { NOBODY, ONLY_GROUP } from '../../ring/index.js';
+import { NOBODY, ONLY_SHARD } from '../../ring/index.js';
 import type { PeerId, Peers } from '../../rpc/index.js';
 import type { ReadBarrier } from './read-barrier.js';
 import { cutPiece, PIECE_BYTES, TAKES_PIECES } from './result-pieces.js';
@@ -192,7 +192,7 @@ export class ReadJobs {
     if (job.isAbandoned) return freed?.();
     // A node that has stopped being a replica may have dropped rows during the read.
     const { topology } = this.world.node;
-    const isWhole = job.slots?.areHeld(topology) ?? topology.isReplica[ONLY_GROUP] === 1;
+    const isWhole = job.slots?.areHeld(topology) ?? topology.isReplica[ONLY_SHARD] === 1;
     const mayCut = job.slots === undefined && job.name.endsWith(TAKES_PIECES);
     if (isWhole && mayCut && lengthOfParts(result) > PIECE_BYTES) {
       job.rest = [result].flat();

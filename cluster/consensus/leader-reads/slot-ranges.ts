@@ -63,7 +63,7 @@ export class SlotRanges {
 
   private forEachRun(topology: Topology, visit: (first: number, end: number) => void): void {
     const { bounds } = this;
-    const width = topology.alone ? SLOTS : Math.min(topology.groupWidth, topology.rangeWidth);
+    const width = topology.alone ? SLOTS : Math.min(topology.shardWidth, topology.rangeWidth);
     for (let i = 0; i < bounds.length; i += 2)
       for (let first = bounds[i]; first < bounds[i + 1]; ) {
         const end = Math.min(bounds[i + 1], first - (first % width) + width);

@@ -76,7 +76,7 @@ beforeEach(() => {
     hlc: new HybridClock(0, () => MAX_DRIFT),
     names: new SerialNames(bench.serial, () => bench.otherSerial),
     now: () => NOW,
-    topology: () => ({ unsharded: false, groupOf: (slot: number) => slot }),
+    topology: () => ({ unsharded: false, shardOf: (slot: number) => slot }),
     progress: { cutoff: () => Number.POSITIVE_INFINITY },
     elapsedMs: () => elapsed,
     replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
@@ -115,7 +115,7 @@ const found = ({ operation }: Task) => (operation.request as Step).found.at(-1);
 
 function run(tasks: readonly Task[], unstable: readonly string[] = []): void {
   batch = new SlotBatch(world, tasks, {
-    group: SLOT,
+    register: SLOT,
     replyLogs: new Map(),
     replyLogEntries: new Map(),
     isBlocked: () => false,

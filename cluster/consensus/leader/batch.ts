@@ -18,7 +18,7 @@ import {
   type Operation,
   Overlay,
 } from '../../replication/index.js';
-import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import { ClusterLevel, ONLY_SHARD } from '../../ring/index.js';
 import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
 import {
   contextDominates,
@@ -47,7 +47,7 @@ export interface BatchWorld extends LeaderWorld {
 /** The leader's state that a batch uses. */
 export interface BatchState {
   /** The number of the leader's group of slots. */
-  readonly group: number;
+  readonly register: number;
   /**
    * The reply logs in memory, by id. The leader of a shard keeps them between batches, including
    * replies that are not saved in their keys. In a slot's own register, each batch starts with none.
@@ -78,7 +78,7 @@ export const PROPOSAL_BYTES = 1 << 20;
 /** The estimated overhead of one key in a proposal (dots, context and lengths), in bytes. */
 const PROPOSAL_KEY_BYTES = 100;
 /**
- * How long a `GroupBatch` normally runs before further operations wait for the next round, in ms. A node
+ * How long a `ShardBatch` normally runs before further operations wait for the next round, in ms. A node
  * that keeps its peers waiting longer counts as slow.
  */
 export const BATCH_MS = 20;
@@ -373,7 +373,7 @@ export abstract class Batch {
 
   protected refusal({ operation, entries }: Task): Failure | null {
     const reason = this.refusalReason(operation, entries);
-    if (reason === null) return this.unreachable(operation, entries[0]?.slot ?? ONLY_GROUP);
+    if (reason === null) return this.unreachable(operation, entries[0]?.slot ?? ONLY_SHARD);
     return Failure.of(`NOQUORUM ${reason}`, operation.isWrite ? Effect.NotApplied : Effect.NothingRead);
   }
 
@@ -415,7 +415,7 @@ export abstract class Batch {
 
   private isOwn({ slot }: RecordEntry): boolean {
     const topology = this.world.topology();
-    return topology.groupOf(slot) === topology.groupOf(this.state.group);
+    return topology.shardOf(slot) === topology.shardOf(this.state.register);
   }
 
   private view(entry: RecordEntry): KeyRecord | null {

@@ -20,12 +20,12 @@ export class CatchUp {
   private notBeforeMs = 0;
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: LeaderWorld,
   ) {}
 
   isDone(tenure: number): boolean {
-    return this.counts(tenure) && this.compared.size + 1 >= this.world.topology().majorityOf(this.group);
+    return this.counts(tenure) && this.compared.size + 1 >= this.world.topology().majorityOf(this.register);
   }
 
   /**
@@ -46,7 +46,7 @@ export class CatchUp {
     const peer = peers[Math.floor(world.random.next() * peers.length)];
     this.isComparing = true;
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
-    world.repairWith(peer, this.group, (failure) => {
+    world.repairWith(peer, this.register, (failure) => {
       this.isComparing = false;
       if (failure !== null) return;
       // Searches wait for the catch-up, which a ring change may repeat in each phase and with several peers.

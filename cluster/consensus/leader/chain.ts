@@ -29,12 +29,12 @@ export class Chain {
   readonly entries: RecordEntry[];
   private readonly generation: number;
 
-  constructor(store: RecordStore, group: number) {
-    this.root = pinInternal(store, group, 'root');
+  constructor(store: RecordStore, register: number) {
+    this.root = pinInternal(store, register, 'root');
     this.generation = Number(visible(this.root.record ?? null, 0, store.writers)?.payload ?? 0);
-    this.entries = [this.root, pinInternal(store, group, `head ${this.generation}`)];
+    this.entries = [this.root, pinInternal(store, register, `head ${this.generation}`)];
     if ((this.entries[1].record?.context.length ?? 0) >= MAX_CONTEXT)
-      this.entries.push(pinInternal(store, group, `head ${this.generation + 1}`));
+      this.entries.push(pinInternal(store, register, `head ${this.generation + 1}`));
   }
 
   /**

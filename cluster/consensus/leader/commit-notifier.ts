@@ -53,7 +53,7 @@ export class CommitNotifier {
   private missedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: LeaderWorld,
   ) {}
 
@@ -74,18 +74,18 @@ export class CommitNotifier {
    * must replicate the records.
    */
   chosen({ id, proposal, bytes, yes, failed, time }: LeaderRound): boolean {
-    const { world, group } = this;
-    const told = otherReplicas(world.topology(), group);
+    const { world, register } = this;
+    const told = otherReplicas(world.topology(), register);
     const isNextNear = world.topology().hasSteps && time.startedMs - this.chosenMs < PATIENT_MS / 2;
     this.chosenMs = world.elapsedMs();
     // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
     // the proposal would start a round to learn its outcome.
     for (const replica of told) world.sendSettled(replica, proposal, isNextNear);
-    if (told.length + 1 < world.topology().sizeOf(group) || failed.size > 0) {
+    if (told.length + 1 < world.topology().sizeOf(register) || failed.size > 0) {
       world.missedBy(
         world
           .topology()
-          .replicas(group)
+          .replicas(register)
           .filter((replica) => !yes.has(replica)),
       );
       world.over(id);

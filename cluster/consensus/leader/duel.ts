@@ -27,17 +27,17 @@ export class Duel {
   private untilMs = 0;
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: Pick<LeaderWorld, 'elapsedMs' | 'topology' | 'progress' | 'acceptor'>,
   ) {}
 
   get yields(): boolean {
-    const { world, group } = this;
+    const { world, register } = this;
     if (this.defeats === 0) return false;
-    if (world.progress.quietMs >= PAUSE_MS || !world.acceptor.held.of(group).some(({ open }) => open))
+    if (world.progress.quietMs >= PAUSE_MS || !world.acceptor.held.of(register).some(({ open }) => open))
       this.end();
     const { firstLive, self } = world.topology();
-    if (firstLive[group] === self && this.defeats < COORDINATOR_DEFEATS) return false;
+    if (firstLive[register] === self && this.defeats < COORDINATOR_DEFEATS) return false;
     return world.elapsedMs() < this.untilMs;
   }
 
@@ -55,10 +55,15 @@ export class Duel {
 }
 
 /** Call when a run of the task is suspended. If it is not the script's first, rivals wait for it. */
-export function noteLongRun({ scriptClaims }: LeaderWorld, group: number, ballot: Ballot, task: Task): void {
-  task.suspendedIn = group;
-  scriptClaims.runBegan(group, ballot.round);
-  task.operation.suspension!.onEnd.push(() => scriptClaims.runEnded(group));
+export function noteLongRun(
+  { scriptClaims }: LeaderWorld,
+  register: number,
+  ballot: Ballot,
+  task: Task,
+): void {
+  task.suspendedIn = register;
+  scriptClaims.runBegan(register, ballot.round);
+  task.operation.suspension!.onEnd.push(() => scriptClaims.runEnded(register));
 }
 
 /**
@@ -66,9 +71,9 @@ export function noteLongRun({ scriptClaims }: LeaderWorld, group: number, ballot
  * is not the coordinator. Each round of the coordinator would spoil the script here, and each new start would
  * depose the coordinator, so no long script would end on either node. Returns true in that case.
  */
-export function yieldLongScript(world: LeaderWorld, group: number, queue: RetryQueue): boolean {
+export function yieldLongScript(world: LeaderWorld, register: number, queue: RetryQueue): boolean {
   const { firstLive, self } = world.topology();
-  if (firstLive[group] === self || world.acceptor.follows(group, world.proposer)) return false;
+  if (firstLive[register] === self || world.acceptor.follows(register, world.proposer)) return false;
   giveBack(world, queue, (task) => isStep(task) || isMovableScript(task));
   return true;
 }

@@ -1,8 +1,8 @@
 import type { AskAnswer } from '../register-wire.js';
 import { isRead, type Task } from '../task.js';
-import { GroupBatch } from './group-batch.js';
 import { PreparePhase } from './prepare-phase.js';
 import type { Ask } from './rounds.js';
+import { ShardBatch } from './shard-batch.js';
 
 // Reads of a shard wait for no disk, as with Raft's ReadIndex (Ongaro 2014, section 6.4). They
 // run on the chosen records, also while a round is under way, and are answered once a majority has shown that
@@ -12,7 +12,7 @@ import type { Ask } from './rounds.js';
  * Runs the reads whose keys have no undecided proposal, and that need not wait for an earlier step of their
  * connection. All other tasks keep their places in the queue.
  */
-export class ReadBatch extends GroupBatch {
+export class ReadBatch extends ShardBatch {
   protected override runTask(task: Task): void {
     if (!this.mayRunEarly(task)) return void this.again.push(task);
     super.runTask(task);

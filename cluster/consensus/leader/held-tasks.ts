@@ -29,7 +29,7 @@ export class HeldTasks {
   private isWoken = false;
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: LeaderWorld,
     private readonly queue: RetryQueue,
     private readonly host: HeldTasksHost,
@@ -72,7 +72,7 @@ export class HeldTasks {
     const { host, world } = this;
     this.suspended = new SuspendedTask(task, world, { ...host, missed: () => host.missed(task) });
     suspension.source = this.suspended;
-    noteLongRun(world, this.group, host.ballot(), task);
+    noteLongRun(world, this.register, host.ballot(), task);
     suspension.onEnd.push(() => {
       this.suspended = null;
       this.wake();

@@ -1,5 +1,5 @@
 import { INTERNAL_DB, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
-import { ONLY_GROUP, tagOf } from '../../ring/index.js';
+import { ONLY_SHARD, tagOf } from '../../ring/index.js';
 import type { Proposal } from '../proposal.js';
 import type { Task } from '../task.js';
 
@@ -9,8 +9,8 @@ const FIRST_TAG = '{06S}';
 /**
  * Pins and returns the cache entry of an internal key of a register, which lies in its first slot.
  */
-export function pinInternal(store: RecordStore, group: number, name: string): RecordEntry {
-  return store.pin(INTERNAL_DB, group, (group === ONLY_GROUP ? FIRST_TAG : tagOf(group)) + name);
+export function pinInternal(store: RecordStore, register: number, name: string): RecordEntry {
+  return store.pin(INTERNAL_DB, register, (register === ONLY_SHARD ? FIRST_TAG : tagOf(register)) + name);
 }
 
 /** The cache entries of reply logs, by log id, and of long replies, by key. */
@@ -45,7 +45,7 @@ export function isOfReplyLog({ db, key }: RecordEntry): boolean {
 }
 
 /** Pins the reply logs that the tasks use in this group, and the long replies that they need. */
-export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], group: number): ReplyLogEntries {
+export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], register: number): ReplyLogEntries {
   const entries: ReplyLogEntries = new Map();
   for (const { operation, needsAnswer } of tasks) {
     const id = operation.request.step?.id;
@@ -54,8 +54,8 @@ export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], group: 
     if (replyLog === undefined) {
       const key = `journal ${id.replyLog}`;
       replyLog = id.isOfSlot
-        ? store.pin(INTERNAL_DB, group, tagOf(group) + key)
-        : pinInternal(store, group, key);
+        ? store.pin(INTERNAL_DB, register, tagOf(register) + key)
+        : pinInternal(store, register, key);
       entries.set(id.replyLog, replyLog);
     }
     if (!needsAnswer) continue;

@@ -23,7 +23,7 @@ export class KnownKeys {
   private since = 0;
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: LeaderWorld,
   ) {}
 
@@ -35,7 +35,7 @@ export class KnownKeys {
 
   /** Whether every replica has reported its pending proposals, so that no absent replica can hide a write. */
   get isWhole(): boolean {
-    return this.told.size >= this.world.topology().sizeOf(this.group);
+    return this.told.size >= this.world.topology().sizeOf(this.register);
   }
 
   /**
@@ -43,20 +43,20 @@ export class KnownKeys {
    * damaged records left no majority.
    */
   take(ask: Ask, tenure: number): readonly RecordEntry[] {
-    const { world, group } = this;
+    const { world, register } = this;
     const topology = world.topology();
     for (const peer of ask.answers.keys()) this.told.add(peer);
     const { isWhole } = this;
     const untold: RecordEntry[] = [];
-    const isHeard = isWhole || ask.patient || !isAwaited(topology, group, ask);
+    const isHeard = isWhole || ask.patient || !isAwaited(topology, register, ask);
     for (let i = 0; i < ask.entries.length; i++) {
       const entry = ask.entries[i];
-      const isHeld = mergeAnswers(ask, i, world) >= topology.majorityOf(group);
+      const isHeld = mergeAnswers(ask, i, world) >= topology.majorityOf(register);
       // A failed group commit has dropped this record from the cache. It will be requested again.
       if (entry.record === undefined) continue;
       const tellers = countIntact(ask, i);
       // The damaged record may be this majority's only copy of a chosen write.
-      if (tellers < topology.majorityOf(group)) {
+      if (tellers < topology.majorityOf(register)) {
         untold.push(entry);
         continue;
       }

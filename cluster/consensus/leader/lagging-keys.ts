@@ -32,7 +32,7 @@ export class LaggingKeys {
   private readonly checked = new WeakMap<RecordEntry, number>();
 
   constructor(
-    private readonly group: number,
+    private readonly register: number,
     private readonly world: LeaderWorld,
     /** Called whenever a copy ends. */
     private readonly ended: () => void,
@@ -52,7 +52,7 @@ export class LaggingKeys {
    */
   readonly delays = (entry: RecordEntry): boolean => {
     if (this.copying.has(entry)) return true;
-    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.tenureVersion(this.group))
+    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.tenureVersion(this.register))
       return false;
     if (this.isMajorityThin) this.share(entry);
     return this.copying.has(entry);
@@ -67,7 +67,7 @@ export class LaggingKeys {
 
   private get isMajorityThin(): boolean {
     const topology = this.world.topology();
-    return topology.missesReplica(this.group) || topology.anyFilling || topology.unable.length > 1;
+    return topology.missesReplica(this.register) || topology.anyFilling || topology.unable.length > 1;
   }
 
   /**
@@ -76,11 +76,11 @@ export class LaggingKeys {
    */
   private share(entry: RecordEntry): void {
     const topology = this.world.topology();
-    const peers = otherReplicas(topology, this.group);
-    let needed = topology.majorityOf(this.group) - 1;
+    const peers = otherReplicas(topology, this.register);
+    let needed = topology.majorityOf(this.register) - 1;
     let unanswered = peers.length;
     if (needed === 0 || unanswered < needed) return;
-    this.checked.set(entry, this.world.tenureVersion(this.group));
+    this.checked.set(entry, this.world.tenureVersion(this.register));
     this.begin(entry);
     const answered = (hasIt: boolean): void => {
       if (needed === 0) return;

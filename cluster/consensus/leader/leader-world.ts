@@ -22,7 +22,7 @@ export interface LeaderContext
    * A counter that rises whenever other nodes may have coordinated plain (non-Paxos) writes, for example
    * while this process was paused (see `Absences`).
    */
-  tenureVersion(group: number): number;
+  tenureVersion(register: number): number;
   /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
@@ -38,7 +38,7 @@ export interface LeaderContext
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
   /** Synchronizes this node's rows of a group with the peer's. `failure` is null on success. */
-  repairWith(peer: number, group: number, done: (failure: string | null) => void): void;
+  repairWith(peer: number, register: number, done: (failure: string | null) => void): void;
 }
 
 /** The state and the side effects that all leaders on a node share. `registers.ts` implements it. */

@@ -42,7 +42,7 @@ type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 
 /**
  * Leads the register of one group of slots, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
- * A group is a shard (`GroupLeader`), or in a cluster without shards a single slot (`SlotLeader`).
+ * A group is a shard (`ShardLeader`), or in a cluster without shards a single slot (`SlotLeader`).
  *
  * The leader's *tenure* is a ballot that a majority has promised, including this node. Under the tenure, the
  * merge of a majority's records is a key's current state. Operations run here in sequence, and their writes
@@ -93,25 +93,25 @@ export abstract class Leader {
   /** The replicas that have promised since this node became leader, and have not gone down since. */
   protected readonly promised = new Set<number>();
   /** True if the last batch ended before all waiting steps had run. */
-  protected hasBacklog = false;
+  protected hasMoreWork = false;
 
   constructor(
     /** The number of the group's first slot. It stands for the group wherever a slot is asked for. */
-    readonly group: number,
+    readonly register: number,
     protected readonly world: LeaderHost,
   ) {
-    this.knownKeys = new KnownKeys(group, world);
-    this.duel = new Duel(group, world);
-    this.heldTasks = new HeldTasks(group, world, this.queue, {
+    this.knownKeys = new KnownKeys(register, world);
+    this.duel = new Duel(register, world);
+    this.heldTasks = new HeldTasks(register, world, this.queue, {
       ballot: () => this.ballot,
       knows: this.knows,
       missed: (task) => this.missed(task),
       plan: () => world.plan(this),
     });
-    this.catchUp = new CatchUp(group, world);
+    this.catchUp = new CatchUp(register, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
-    this.commitNotifier = new CommitNotifier(group, world);
-    this.preparePhase = new PreparePhase(group, world, {
+    this.commitNotifier = new CommitNotifier(register, world);
+    this.preparePhase = new PreparePhase(register, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
@@ -162,7 +162,7 @@ export abstract class Leader {
    */
   advance(): void {
     const hasYielded =
-      this.heldTasks.suspended !== null && yieldLongScript(this.world, this.group, this.queue);
+      this.heldTasks.suspended !== null && yieldLongScript(this.world, this.register, this.queue);
     // A sender that cannot reach the coordinator sends the script here again. It needs a new ballot then.
     if (hasYielded && !this.busy) this.endTenure();
     this.park();
@@ -170,21 +170,22 @@ export abstract class Leader {
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
     const topology = this.world.topology();
     // This node is no longer a replica, so it must not count its own vote.
-    if (topology.isReplica[this.group] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
+    if (topology.isReplica[this.register] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
     if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
-    const needed = topology.majorityOf(this.group);
-    const live = topology.liveReplicas(this.group);
+    const needed = topology.majorityOf(this.register);
+    const live = topology.liveReplicas(this.register);
     if (live < needed) return this.handOn(tooFewReachable(live, needed));
     // The rival's script is long work that this leader's tasks wait for, so they must not time out.
-    if (this.world.scriptClaims.mustWait(this.group)) return this.world.progress.made();
+    if (this.world.scriptClaims.mustWait(this.register)) return this.world.progress.made();
     // If this node may not vote and the other replicas suffice, let one of them lead, because a new disk may
     // take hours to fill. Only right after a start is it worth waiting.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < VOTERS_WAIT_MS;
-    if (live > needed && !isNew && !this.world.acceptor.mayVote(this.group)) return this.handOn(NOT_VOTING);
-    if (this.world.tenureVersion(this.group) !== this.membershipVersion) {
+    if (live > needed && !isNew && !this.world.acceptor.mayVote(this.register))
+      return this.handOn(NOT_VOTING);
+    if (this.world.tenureVersion(this.register) !== this.membershipVersion) {
       // A replica came or went, so other nodes may have coordinated plain writes, which no ballot shows. The
       // promises still hold. A new tenure number makes the leader read every key from a majority again.
-      this.membershipVersion = this.world.tenureVersion(this.group);
+      this.membershipVersion = this.world.tenureVersion(this.register);
       if (this.tenure !== 0) this.tenure = this.world.takeTenure();
     }
     if (this.tenure === 0) return this.askFor(this.firstQuestion());
@@ -195,7 +196,7 @@ export abstract class Leader {
     if (this.isUnsettled() || this.world.isPaused(this)) return;
     const unknown = this.heldTasks.suspended?.deliver(this.tenure);
     if (unknown?.length) return this.askFor(unknown);
-    if (this.hasBacklog) this.queue.takeTurns();
+    if (this.hasMoreWork) this.queue.takeTurns();
     this.runNext();
   }
 
@@ -215,11 +216,11 @@ export abstract class Leader {
    */
   protected askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
-    const { world, group } = this;
+    const { world, register } = this;
     if (this.tenure === 0) {
       // With a failing disk this node cannot vote. Preparing would only keep deposing other leaders.
       if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-      const round = Math.max(this.ballot.round, world.acceptor.promised(group).round) + this.backoff.lead;
+      const round = Math.max(this.ballot.round, world.acceptor.promised(register).round) + this.backoff.lead;
       // No other process has this ballot: `proposer` names the node and its synced count of starts.
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
@@ -249,13 +250,13 @@ export abstract class Leader {
    */
   private askEnds(ask: Ask): void {
     const { world } = this;
-    assert(isMajority(world.topology(), this.group, ask.answers), 'a tenure is promised by a majority');
+    assert(isMajority(world.topology(), this.register, ask.answers), 'a tenure is promised by a majority');
     this.leave('preparing');
     if (this.tenure === 0) {
       this.tenure = world.takeTenure();
       this.knownKeys.begin();
       this.backoff.won(world.elapsedMs());
-      this.membershipVersion = world.tenureVersion(this.group);
+      this.membershipVersion = world.tenureVersion(this.register);
       this.senders.reset();
     } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
@@ -379,9 +380,9 @@ export abstract class Leader {
    */
   private isUnsettled(): boolean {
     const { held } = this.world.acceptor;
-    if (!held.of(this.group).some(isOpen)) return false;
-    held.recheck(this.group, this.queue.length > 0);
-    const left = held.of(this.group).filter(isOpen);
+    if (!held.of(this.register).some(isOpen)) return false;
+    held.recheck(this.register, this.queue.length > 0);
+    const left = held.of(this.register).filter(isOpen);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();
     // A chosen proposal stays open while its records are being reloaded. It ends without the leader's help.
@@ -398,7 +399,7 @@ export abstract class Leader {
     assert(compareBallots(this.ballot, this.lastProposed) > 0, 'a ballot carries only one proposal');
     assert(tasks.length === 0 || !this.inherited.any, 'inherited proposals are resolved before new ones');
     this.lastProposed = this.ballot;
-    const proposal = { slot: this.group, ballot: this.ballot, keys };
+    const proposal = { slot: this.register, ballot: this.ballot, keys };
     const round = new LeaderRound(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
@@ -467,7 +468,7 @@ export abstract class Leader {
 
   private chosen(round: LeaderRound): void {
     const { world } = this;
-    assert(isMajority(world.topology(), this.group, round.yes), 'a proposal is chosen by a majority');
+    assert(isMajority(world.topology(), this.register, round.yes), 'a proposal is chosen by a majority');
     this.leave('proposing');
     // Each yes has also promised the next ballot, so the tenure goes on without a prepare phase.
     this.ballot = nextBallot(round.proposal.ballot);
@@ -494,7 +495,7 @@ export abstract class Leader {
     this.endTenure();
     this.keep([]);
     if (round !== null) {
-      world.missedBy(world.topology().replicas(this.group));
+      world.missedBy(world.topology().replicas(this.register));
       this.doubts.add(round);
       // Lead again even with an empty queue, to learn the outcome.
       this.wanted = true;

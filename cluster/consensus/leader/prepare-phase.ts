@@ -54,7 +54,7 @@ export interface PrepareEvents {
  * An outstanding prepare request: the data needed to decode its replies, and the callback that receives them.
  */
 export interface Question {
-  readonly group: number;
+  readonly register: number;
   /** The cache entries of the requested keys. */
   readonly entries: readonly RecordEntry[];
   /**
@@ -90,7 +90,7 @@ export class PreparePhase implements Question {
   private readonly bases: RecordEntry[] = [];
 
   constructor(
-    readonly group: number,
+    readonly register: number,
     private readonly world: LeaderWorld,
     private readonly events: PrepareEvents,
   ) {}
@@ -124,8 +124,8 @@ export class PreparePhase implements Question {
     patient: boolean,
     first: Ballot,
   ): void {
-    const { world, group } = this;
-    const ask = new Ask(world, group, this.events.takeId(), ballot, entries, tasks, patient);
+    const { world, register } = this;
+    const ask = new Ask(world, register, this.events.takeId(), ballot, entries, tasks, patient);
     // Pin the entries, so that the cache does not replace them during the request.
     for (const entry of entries) entry.pins++;
     this.ask = ask;
@@ -134,13 +134,13 @@ export class PreparePhase implements Question {
       this.fetching.clear();
       this.fetches.clear();
     }
-    world.acceptor.prepare(group, ballot, (vote) => {
-      const proposals = world.acceptor.held.of(group).map(({ proposal }) => proposal);
+    world.acceptor.prepare(register, ballot, (vote) => {
+      const proposals = world.acceptor.held.of(register).map(({ proposal }) => proposal);
       this.take(ask, world.topology().self, { ...vote, proposals, records: [] });
     });
     // This node's own acceptor may have refused at once.
     if (this.ask !== ask) return;
-    for (const peer of otherReplicas(world.topology(), group)) this.send(ask, peer);
+    for (const peer of otherReplicas(world.topology(), register)) this.send(ask, peer);
     this.mayEnd(ask);
   }
 
@@ -185,7 +185,7 @@ export class PreparePhase implements Question {
     // unambiguous after a resend.
     const keys = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
     const since = this.wasAskedWhole(peer) ? undefined : this.since;
-    if (!this.world.sendPrepare(peer, { request, slot: this.group, ballot, keys, since }))
+    if (!this.world.sendPrepare(peer, { request, slot: this.register, ballot, keys, since }))
       ask.failed.add(peer);
   }
 
@@ -276,17 +276,17 @@ export class PreparePhase implements Question {
   private mayEnd(ask: Ask): void {
     if (this.ask !== ask) return;
     const { topology, store, requestTimeout } = this.world;
-    const needed = topology().majorityOf(this.group);
+    const needed = topology().majorityOf(this.register);
     if (ask.time.hasMajority) {
       const { lasted } = ask.time;
-      const { group } = this;
+      const { register } = this;
       // Both waits may end at any time. Without the further replicas, `KnownKeys` has a record written again
       // before it is shown, and refuses a key that has no majority of intact records.
-      if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), group, ask)) return;
+      if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), register, ask)) return;
       const isUntold =
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
         ask.entries.some((_, i) => countIntact(ask, i) < needed);
-      if (isUntold && awaited(topology(), group, ask).length > 0) return;
+      if (isUntold && awaited(topology(), register, ask).length > 0) return;
       // An old promise may be that of a replica that has lost its disk since, and has recovered without it.
       if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;
       for (const entry of ask.entries) entry.pins++;

@@ -4,10 +4,10 @@ import type { Topology } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
 /** Returns the group's other replicas that are up. */
-export function otherReplicas(topology: Topology, group: number): number[] {
+export function otherReplicas(topology: Topology, register: number): number[] {
   const { alive, self } = topology;
   const others: number[] = [];
-  for (const replica of topology.replicas(group))
+  for (const replica of topology.replicas(register))
     if (replica !== self && alive[replica] === 1) others.push(replica);
   return others;
 }
@@ -15,12 +15,12 @@ export function otherReplicas(topology: Topology, group: number): number[] {
 /** Whether the voters include this node and a majority of the group's replicas. Fallbacks do not count. */
 export function isMajority(
   topology: Topology,
-  group: number,
+  register: number,
   voters: Pick<ReadonlySet<number>, 'has'>,
 ): boolean {
   let votes = 0;
-  for (const replica of topology.replicas(group)) if (voters.has(replica)) votes++;
-  return voters.has(topology.self) && 2 * votes > topology.sizeOf(group);
+  for (const replica of topology.replicas(register)) if (voters.has(replica)) votes++;
+  return voters.has(topology.self) && 2 * votes > topology.sizeOf(register);
 }
 
 /**
@@ -61,7 +61,7 @@ export class RoundTime {
 
   constructor(
     private readonly world: World,
-    private readonly group: number,
+    private readonly register: number,
     private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys' | 'size'>,
     private readonly failed: Set<number>,
   ) {
@@ -79,7 +79,7 @@ export class RoundTime {
     const topology = this.world.topology();
     // Paxos would take any majority. But the leader runs the next operations on its own records, and judges
     // lost rounds by its own acceptor, so that acceptor must miss nothing.
-    return this.voted.size >= topology.majorityOf(this.group) && this.voted.has(topology.self);
+    return this.voted.size >= topology.majorityOf(this.register) && this.voted.has(topology.self);
   }
 
   /**
@@ -87,12 +87,12 @@ export class RoundTime {
    * have failed or are down.
    */
   get isHopeless(): boolean {
-    const { failed, group } = this;
+    const { failed, register } = this;
     const topology = this.world.topology();
     if (failed.has(topology.self)) return true;
-    if (failed.size === 0 && !topology.missesReplica(group)) return false;
-    const possible = otherReplicas(topology, group).filter((peer) => !failed.has(peer)).length + 1;
-    return possible < topology.majorityOf(group);
+    if (failed.size === 0 && !topology.missesReplica(register)) return false;
+    const possible = otherReplicas(topology, register).filter((peer) => !failed.has(peer)).length + 1;
+    return possible < topology.majorityOf(register);
   }
 
   /** Whether the round has timed out and must be given up. */
@@ -108,7 +108,7 @@ export class RoundTime {
    */
   isOwnDiskLate(): boolean {
     const { voted, world } = this;
-    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.group))
+    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.register))
       return false;
     const behindMs = ++this.ticksBehind * TICK_MS;
     return behindMs >= OWN_VOTE_MS && behindMs >= 4 * (this.lasted - behindMs);
@@ -164,7 +164,7 @@ export class RoundTime {
     const isQuiet = Math.min(this.lasted, world.progress.quietMs) >= workMs;
     const mayLack = (peer: number): boolean =>
       isQuiet && !world.isHeldUp(peer) && !world.progress.isBusy(peer);
-    const peers = otherReplicas(world.topology(), this.group).filter(
+    const peers = otherReplicas(world.topology(), this.register).filter(
       (peer) => !voted.has(peer) && (failed.has(peer) || mayLack(peer)),
     );
     return peers.length > 0 && this.sending.isDue(now) ? peers : [];

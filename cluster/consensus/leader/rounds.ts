@@ -27,7 +27,7 @@ export class Ask {
 
   constructor(
     world: LeaderWorld,
-    group: number,
+    register: number,
     readonly id: number,
     readonly ballot: Ballot,
     readonly entries: readonly RecordEntry[],
@@ -40,7 +40,7 @@ export class Ask {
     readonly patient: boolean,
   ) {
     this.own = entries.map(({ record }) => record ?? null);
-    this.time = new RoundTime(world, group, this.answers, this.failed);
+    this.time = new RoundTime(world, register, this.answers, this.failed);
   }
 }
 
@@ -158,16 +158,16 @@ export class LeaderRound {
 }
 
 /** Returns the group's other live replicas that have neither promised nor failed in this prepare request. */
-export function awaited(topology: Topology, group: number, { answers, failed }: Ask): readonly number[] {
-  return otherReplicas(topology, group).filter((peer) => !answers.has(peer) && !failed.has(peer));
+export function awaited(topology: Topology, register: number, { answers, failed }: Ask): readonly number[] {
+  return otherReplicas(topology, register).filter((peer) => !answers.has(peer) && !failed.has(peer));
 }
 
 /**
  * Whether a replica that is not marked as slow has yet to answer. Only such a replica is worth waiting for
  * once a majority has answered.
  */
-export function isAwaited(topology: Topology, group: number, ask: Ask): boolean {
-  return awaited(topology, group, ask).some((peer) => topology.slow[peer] === 0);
+export function isAwaited(topology: Topology, register: number, ask: Ask): boolean {
+  return awaited(topology, register, ask).some((peer) => topology.slow[peer] === 0);
 }
 
 /**
@@ -177,9 +177,9 @@ export function isAwaited(topology: Topology, group: number, ask: Ask): boolean 
  */
 export function endIfUnknowable(round: LeaderRound, world: Pick<LeaderWorld, 'topology' | 'end'>): void {
   const topology = world.topology();
-  const group = round.proposal.slot;
-  const needed = topology.majorityOf(group);
-  if (!round.failed.has(topology.self) && topology.liveReplicas(group) >= needed) return;
+  const register = round.proposal.slot;
+  const needed = topology.majorityOf(register);
+  if (!round.failed.has(topology.self) && topology.liveReplicas(register) >= needed) return;
   const failure = Failure.of(
     `NOQUORUM ${round.yes.size} of ${needed} needed replicas confirmed the write: check for nodes that are down or have a disk problem`,
     Effect.ItInDoubt,

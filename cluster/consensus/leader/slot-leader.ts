@@ -110,7 +110,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
     const batch = new SlotStepBatch(world, tasks, {
-      group: this.group,
+      register: this.register,
       replyLogs: new Map(),
       replyLogEntries,
       knows,
@@ -118,7 +118,7 @@ export class SlotLeader extends Leader {
       lacks,
     });
     batch.run();
-    this.hasBacklog = batch.isFull || this.queue.waiting.length > 0;
+    this.hasMoreWork = batch.isFull || this.queue.waiting.length > 0;
     this.queue.putFirst(batch.again);
     if (batch.isTooLarge) this.refuseLast(batch);
     else if (batch.waiting.length > 0) this.proposeAll(batch, chain);
@@ -135,8 +135,8 @@ export class SlotLeader extends Leader {
   }
 
   private keepInternal(tasks: readonly Task[]): InternalKeys {
-    const chain = new Chain(this.world.store, this.group);
-    const replyLogEntries = pinReplyLogs(this.world.store, tasks, this.group);
+    const chain = new Chain(this.world.store, this.register);
+    const replyLogEntries = pinReplyLogs(this.world.store, tasks, this.register);
     const all = [...chain.entries, ...replyLogEntries.values()];
     this.keep(all);
     return { chain, replyLogEntries, all };
@@ -174,7 +174,7 @@ export class SlotLeader extends Leader {
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
     const batch = new SlotBatch(world, tasks, {
-      group: this.group,
+      register: this.register,
       replyLogs: new Map(),
       replyLogEntries,
       knows,

@@ -1,4 +1,4 @@
-import { GroupBatch } from './group-batch.js';
+import { ShardBatch } from './shard-batch.js';
 
 /**
  * Runs the steps of one slot of a sharded cluster in order. The keys that the steps read are proposed along
@@ -8,7 +8,7 @@ import { GroupBatch } from './group-batch.js';
  * The leader keeps no reply log in memory. So every step is saved in the log's key, and every batch needs a
  * round.
  */
-export class SlotStepBatch extends GroupBatch {
+export class SlotStepBatch extends ShardBatch {
   override run(): void {
     super.run();
     for (const task of this.waiting) {

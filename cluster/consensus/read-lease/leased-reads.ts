@@ -9,7 +9,7 @@ import {
   type Request,
   type StoredKey,
 } from '../../replication/index.js';
-import { ALL, DEFAULT, type Level, ONLY_GROUP } from '../../ring/index.js';
+import { ALL, DEFAULT, type Level, ONLY_SHARD } from '../../ring/index.js';
 import { stateOf } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import type { ReadLease } from './read-lease.js';
@@ -79,17 +79,17 @@ export class LeasedReads implements NodePart {
     const { keys, readLevel } = request;
     if (request.isPlainRead !== true) return undefined;
     if (!topology.allowsCrossSlot && (keys.count === 0 || !keys.inOneSlot)) return undefined;
-    return this.leaseAt(topology.groupOf(keys.slot), readLevel);
+    return this.leaseAt(topology.shardOf(keys.slot), readLevel);
   }
 
   /** Returns the group's lease if it can cover reads at this level. */
-  leaseAt(group: number, readLevel: Level): ReadLease | undefined {
+  leaseAt(shard: number, readLevel: Level): ReadLease | undefined {
     const topology = this.context.topology();
     if (!topology.hasSteps || !this.settings.readLease()) return undefined;
     const level = readLevel === DEFAULT ? this.settings.readQuorum() : readLevel;
-    if (level === ALL || topology.needed(group, level, level) !== topology.majorityOf(group))
+    if (level === ALL || topology.needed(shard, level, level) !== topology.majorityOf(shard))
       return undefined;
-    const lease = this.leases.of(group);
+    const lease = this.leases.of(shard);
     return lease.isPossible ? lease : undefined;
   }
 
@@ -113,7 +113,7 @@ export class LeasedReads implements NodePart {
   private count({ serial, keys }: Request): void {
     this.coordinator.counters.leasedReads++;
     if (!serial) return;
-    this.traffic.count(ONLY_GROUP);
+    this.traffic.count(ONLY_SHARD);
     this.coordinator.begun += keys.count;
   }
 

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../node-part.js';
 import { READ_LEASE_MS } from '../../paxos/index.js';
-import { ONLY_GROUP } from '../../ring/index.js';
+import { ONLY_SHARD } from '../../ring/index.js';
 import { Message, type PeerId } from '../../rpc/index.js';
 import { isMajority, otherReplicas } from '../leader/round-time.js';
 import type { Registers } from '../registers.js';
@@ -39,14 +39,14 @@ export class ReadLease {
   private isUsed = false;
 
   constructor(
-    private readonly group: number,
+    private readonly shard: number,
     private readonly context: Pick<NodeContext, 'clock' | 'topology' | 'transport'>,
-    private readonly registers: Pick<Registers, 'acceptor' | 'grantsOf' | 'groupLeader'>,
+    private readonly registers: Pick<Registers, 'acceptor' | 'grantsOf' | 'shardLeader'>,
     private readonly proposer: string,
     /** Calls `renew` on the leases of all shards, so that their requests share one frame. */
     private readonly renewAll: () => void,
   ) {
-    registers.grantsOf(group).onPromise = () => this.tick();
+    registers.grantsOf(shard).onPromise = () => this.tick();
   }
 
   /**
@@ -55,8 +55,8 @@ export class ReadLease {
    */
   get isPossible(): boolean {
     const topology = this.context.topology();
-    if (!topology.hasSteps || topology.sizeOf(this.group) % 2 === 0) return false;
-    if (topology.groupOf(this.group) !== this.group) return false;
+    if (!topology.hasSteps || topology.sizeOf(this.shard) % 2 === 0) return false;
+    if (topology.shardOf(this.shard) !== this.shard) return false;
     return topology.ring.phase === 'stable';
   }
 
@@ -70,7 +70,7 @@ export class ReadLease {
   ): boolean {
     if (!this.leads) return false;
     const { granted } = this;
-    const tenure = this.registers.groupLeader(this.group).steadyTenure;
+    const tenure = this.registers.shardLeader(this.shard).steadyTenure;
     this.isUsed = true;
     if (elapsedMs - this.renewedMs >= RENEW_MS) this.renewAll();
     return granted?.tenure === tenure && this.ageOf(granted, elapsedMs, nowMs) < USED_MS;
@@ -83,16 +83,16 @@ export class ReadLease {
 
   private get leads(): boolean {
     const { firstLive, self } = this.context.topology();
-    return firstLive[this.group] === self && this.isPossible;
+    return firstLive[this.shard] === self && this.isPossible;
   }
 
   renew(): void {
     if (!this.isUsed || !this.leads) return;
-    const tenure = this.registers.groupLeader(this.group).steadyTenure;
+    const tenure = this.registers.shardLeader(this.shard).steadyTenure;
     const elapsedMs = this.context.clock.elapsed();
     this.isUsed = false;
     this.renewedMs = elapsedMs;
-    if (tenure === 0) return this.registers.groupLeader(this.group).becomeSteady();
+    if (tenure === 0) return this.registers.shardLeader(this.shard).becomeSteady();
     const { clock, topology } = this.context;
     const voters = new Set([topology().self]);
     this.asked = this.asked.filter((one) => elapsedMs - one.elapsedMs < USED_MS);
@@ -105,7 +105,7 @@ export class ReadLease {
     const last = this.asked.at(-1);
     if (
       last === undefined ||
-      (this.leads && this.registers.groupLeader(this.group).steadyTenure === last.tenure)
+      (this.leads && this.registers.shardLeader(this.shard).steadyTenure === last.tenure)
     )
       return;
     this.asked = [];
@@ -114,26 +114,26 @@ export class ReadLease {
   }
 
   onMessage(type: number, peer: PeerId, epoch: number, number: number, proposer: string): void {
-    if (type === Message.LeaseReturn) this.registers.grantsOf(this.group).givenBack(proposer, number);
+    if (type === Message.LeaseReturn) this.registers.grantsOf(this.shard).givenBack(proposer, number);
     else if (epoch !== this.context.topology().epoch) return;
     else if (type === Message.LeaseAsk) this.vote(peer, proposer, number);
     else if (proposer === this.proposer) this.count(peer, number);
   }
 
   private vote(peer: PeerId, proposer: string, number: number): void {
-    if (!this.registers.acceptor.follows(this.group, proposer)) return;
-    this.registers.grantsOf(this.group).grant(proposer, number);
+    if (!this.registers.acceptor.follows(this.shard, proposer)) return;
+    this.registers.grantsOf(this.shard).grant(proposer, number);
     this.send(peer, Message.LeaseGrant, number, proposer);
   }
 
   private count(voter: PeerId, number: number): void {
     const asked = this.asked.find((one) => one.number === number);
     if (asked === undefined || number < (this.granted?.number ?? 0)) return;
-    if (isMajority(this.context.topology(), this.group, asked.voters.add(voter))) this.granted = asked;
+    if (isMajority(this.context.topology(), this.shard, asked.voters.add(voter))) this.granted = asked;
   }
 
   private tellVoters(type: number): void {
-    for (const peer of otherReplicas(this.context.topology(), this.group))
+    for (const peer of otherReplicas(this.context.topology(), this.shard))
       this.send(peer, type, this.lastNumber, this.proposer);
   }
 
@@ -145,7 +145,7 @@ export class ReadLease {
     out.u32(this.context.topology().epoch);
     out.f64(number);
     out.latin1(proposer);
-    if (this.group !== ONLY_GROUP) out.u16(this.group);
+    if (this.shard !== ONLY_SHARD) out.u16(this.shard);
     out.end();
   }
 }

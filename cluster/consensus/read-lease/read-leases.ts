@@ -1,5 +1,5 @@
 import type { NodeContext, NodePart } from '../../node-part.js';
-import { ONLY_GROUP, SLOTS } from '../../ring/index.js';
+import { ONLY_SHARD, SLOTS } from '../../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
 import type { Registers } from '../registers.js';
 import { ReadLease } from './read-lease.js';
@@ -16,11 +16,11 @@ export class ReadLeases implements NodePart {
     private readonly proposer: string,
   ) {}
 
-  of(group: number): ReadLease {
-    let lease = this.leases.get(group);
+  of(shard: number): ReadLease {
+    let lease = this.leases.get(shard);
     if (lease === undefined) {
-      lease = new ReadLease(group, this.context, this.registers, this.proposer, this.renewAll);
-      this.leases.set(group, lease);
+      lease = new ReadLease(shard, this.context, this.registers, this.proposer, this.renewAll);
+      this.leases.set(shard, lease);
     }
     return lease;
   }
@@ -35,9 +35,9 @@ export class ReadLeases implements NodePart {
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const [epoch, number, proposer] = [body.u32(), body.f64(), body.latin1()];
-    const group = body.left > 0 ? body.u16() : ONLY_GROUP;
-    if (!body.finished || group >= SLOTS) return false;
-    this.of(group).onMessage(type, peer, epoch, number, proposer);
+    const shard = body.left > 0 ? body.u16() : ONLY_SHARD;
+    if (!body.finished || shard >= SLOTS) return false;
+    this.of(shard).onMessage(type, peer, epoch, number, proposer);
     return true;
   }
 }

@@ -49,23 +49,23 @@ export class DamagedKeyRecovery {
 
   readonly ask: AskOthers = (entry, done) => {
     const { topology, elapsedMs, requestTimeout, sendPrepare } = this.world;
-    const group = topology().groupOf(entry.slot);
-    const peers = otherReplicas(topology(), group);
-    if (peers.length === 0 || peers.length !== topology().sizeOf(group) - 1) return done(undefined);
+    const register = topology().shardOf(entry.slot);
+    const peers = otherReplicas(topology(), register);
+    if (peers.length === 0 || peers.length !== topology().sizeOf(register) - 1) return done(undefined);
     const recovery: Recovery = { entry, needed: peers.length, answers: [], done, isFailed: false };
     const deadline = elapsedMs() + requestTimeout();
     for (const peer of peers) {
       const request = this.calls.add({
         peer,
         deadline,
-        group,
+        register,
         entries: [entry],
         // Leave changes encoded. They are rebuilt once all records have arrived.
         rebuild: () => undefined,
         answered: this.answered,
         recovery,
       });
-      if (!sendPrepare(peer, { request, slot: group, ballot: NO_BALLOT, keys: [entry] }))
+      if (!sendPrepare(peer, { request, slot: register, ballot: NO_BALLOT, keys: [entry] }))
         return this.fail(recovery);
     }
   };
@@ -126,7 +126,7 @@ export class DamagedKeyRecovery {
     done: (isKept: boolean) => void,
   ): void {
     const { acceptor, store, topology } = this.world;
-    const group = topology().groupOf(entry.slot);
+    const register = topology().shardOf(entry.slot);
     const isDamaged = ({ db, key }: { db: number; key: string }): boolean =>
       db === entry.db && key === entry.key;
     const rebuild: Rebuild = (key, change) =>
@@ -136,14 +136,16 @@ export class DamagedKeyRecovery {
     const others = pinKeys(store, keys);
     loadAll(store, others, () => {
       const made = changes.flatMap(
-        ({ ballot, bytes }) => decodeProposal(bytes, group, ballot, store.writers, rebuild) ?? [],
+        ({ ballot, bytes }) => decodeProposal(bytes, register, ballot, store.writers, rebuild) ?? [],
       );
       const told = new InheritedProposals();
       for (const proposal of [...answers.flatMap(({ proposals }) => proposals), ...made])
         if (!acceptor.held.knows(proposal)) told.add(proposal);
       const isWhole = made.length === changes.length;
       const seq =
-        isWhole && told.any ? ifReadable(() => acceptor.adopt(group, NO_BALLOT, told.inOrder())) : undefined;
+        isWhole && told.any
+          ? ifReadable(() => acceptor.adopt(register, NO_BALLOT, told.inOrder()))
+          : undefined;
       for (const other of others) store.unpin(other);
       if (seq === undefined) done(isWhole && !told.any);
       else store.whenOver(seq, (error) => done(error === null));

@@ -11,15 +11,15 @@ let cached: CachedReads;
 beforeEach(() => {
   [held, checks] = [[true, false], 0];
   const topology = {
-    groupOf: (slot: number) => slot,
+    shardOf: (slot: number) => slot,
     needed: () => 2,
     isReplica: [1, 1],
     firstLive: [SELF, SELF],
     ring: { phase: 'stable' },
   };
   const store = { pinForRead: () => ({ record: null }), unpin: () => {}, prefetch: () => {} };
-  const leaseAt = (group: number, level: Level) =>
-    level === SERIAL ? undefined : { isHeld: () => ++checks > 0 && held[group] };
+  const leaseAt = (shard: number, level: Level) =>
+    level === SERIAL ? undefined : { isHeld: () => ++checks > 0 && held[shard] };
   const context = { store, topology: () => topology };
   cached = new CachedReads(
     context as never,

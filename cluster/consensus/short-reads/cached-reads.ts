@@ -27,7 +27,7 @@ export class CachedReads {
   /** The node that must confirm the record that `find` has just returned. `SELF` means that none must. */
   checker: PeerId = NOBODY;
   /** The group for which `checker` holds, and whether one replica is enough there. */
-  private group = -1;
+  private shard = -1;
   private isLocal = false;
   private level: Level = DEFAULT;
   private now = 0;
@@ -47,7 +47,7 @@ export class CachedReads {
    * checked once for them all.
    */
   begin(level: Level, now: number, elapsedMs: number): void {
-    if (!this.areTogether || level !== this.level) this.group = -1;
+    if (!this.areTogether || level !== this.level) this.shard = -1;
     this.level = level;
     this.now = now;
     this.elapsedMs = elapsedMs;
@@ -59,7 +59,7 @@ export class CachedReads {
    */
   together(keys: readonly string[], run: () => void): void {
     this.prefetch(keys);
-    this.group = -1;
+    this.shard = -1;
     this.areTogether = true;
     try {
       run();
@@ -75,9 +75,9 @@ export class CachedReads {
 
   /** Returns the key's entry with its record, or undefined if the read must take the usual way. */
   find(db: number, slot: number, key: string): RecordEntry | undefined {
-    const group = this.context.topology().groupOf(slot);
-    if (group !== this.group) this.checker = this.checkerOf(group);
-    this.group = group;
+    const shard = this.context.topology().shardOf(slot);
+    if (shard !== this.shard) this.checker = this.checkerOf(shard);
+    this.shard = shard;
     if (this.checker === NOBODY) return undefined;
     const { store } = this.context;
     const entry = store.pinForRead(db, slot, key);
@@ -103,12 +103,12 @@ export class CachedReads {
   }
 
   /** Whether a follower may show a record of this group, if this node has the same one at hand. */
-  vouchesFor(group: number): boolean {
+  vouchesFor(shard: number): boolean {
     const topology = this.context.topology();
-    const lease = topology.isReplica[group] === 1 ? this.leased.leaseAt(group, QUORUM) : undefined;
+    const lease = topology.isReplica[shard] === 1 ? this.leased.leaseAt(shard, QUORUM) : undefined;
     if (lease === undefined) return false;
     // Two of three replicas are a majority, so one of them knows of every chosen write. That needs no clock.
-    return topology.majorityOf(group) === 2 ? this.areAllWhole : lease.isHeld();
+    return topology.majorityOf(shard) === 2 ? this.areAllWhole : lease.isHeld();
   }
 
   private get areAllWhole(): boolean {
@@ -132,19 +132,19 @@ export class CachedReads {
     coordinator.begun += keys;
     if (kind === 'localReads') return;
     if (isLone) traffic.countRead();
-    else traffic.count(this.context.topology().groupOf(slot));
+    else traffic.count(this.context.topology().shardOf(slot));
   }
 
-  private checkerOf(group: number): PeerId {
+  private checkerOf(shard: number): PeerId {
     const topology = this.context.topology();
-    if (topology.isReplica[group] === 0 || topology.ring.phase !== 'stable') return NOBODY;
-    const isOneEnough = topology.needed(group, this.level, this.readQuorum()) === 1;
-    this.isLocal = isOneEnough && !(topology.hasSteps && topology.majorityOf(group) === 1);
+    if (topology.isReplica[shard] === 0 || topology.ring.phase !== 'stable') return NOBODY;
+    const isOneEnough = topology.needed(shard, this.level, this.readQuorum()) === 1;
+    this.isLocal = isOneEnough && !(topology.hasSteps && topology.majorityOf(shard) === 1);
     if (this.isLocal)
-      return topology.answersAlone(group) && this.coordinator.holds.current === null ? SELF : NOBODY;
-    const lease = this.leased.leaseAt(group, this.level);
+      return topology.answersAlone(shard) && this.coordinator.holds.current === null ? SELF : NOBODY;
+    const lease = this.leased.leaseAt(shard, this.level);
     if (lease === undefined) return NOBODY;
-    const leader = topology.firstLive[group];
+    const leader = topology.firstLive[shard];
     if (leader === SELF) return lease.isHeld(this.elapsedMs, this.now) ? SELF : NOBODY;
     return topology.clusterLevel >= ClusterLevel.ReadChecks && this.areAllWhole ? leader : NOBODY;
   }

@@ -152,13 +152,13 @@ export class ReadChecks implements NodePart {
       asked.push({ db: body.u8(), key: body.latin1(), a: body.u32(), b: body.u32(), isLive: body.u8() });
     if (!body.finished) return false;
     store.prefetch(asked.map(({ key }) => key));
-    let [group, vouches] = [-1, false];
+    let [shard, vouches] = [-1, false];
     for (let index = 0; index < asked.length; index++) {
       const { db, key, a, b, isLive } = asked[index];
       const slot = slotOf(key);
-      if (topology.groupOf(slot) !== group)
-        vouches = isSameRing && this.cached.vouchesFor(topology.groupOf(slot));
-      group = topology.groupOf(slot);
+      if (topology.shardOf(slot) !== shard)
+        vouches = isSameRing && this.cached.vouchesFor(topology.shardOf(slot));
+      shard = topology.shardOf(slot);
       const entry = vouches ? store.pinForRead(db, slot, key) : undefined;
       if (entry === undefined || !this.cached.isAtHand(entry, now) || !this.isSame(entry, a, b, isLive))
         refused.push(index);

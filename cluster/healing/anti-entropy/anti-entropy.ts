@@ -198,11 +198,11 @@ export class AntiEntropy {
   /**
    * Repairs one group, or all shared slots, with one peer. Returns false if too many repairs are queued.
    */
-  repairWith(peer: PeerId, done: (failure: string | null) => void, group: number | null = null): boolean {
+  repairWith(peer: PeerId, done: (failure: string | null) => void, register: number | null = null): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;
-    const { unsharded, groupWidth } = this.context.topology();
-    if (group === null || unsharded) this.order(peer, null, done);
-    else this.order(peer, group, done, groupWidth);
+    const { unsharded, shardWidth } = this.context.topology();
+    if (register === null || unsharded) this.order(peer, null, done);
+    else this.order(peer, register, done, shardWidth);
     this.begin();
     return true;
   }

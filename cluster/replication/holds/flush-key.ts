@@ -1,12 +1,12 @@
 import { INTERNAL_DB } from '../../../storage/records/index.js';
-import { ONLY_GROUP, tagOf } from '../../ring/index.js';
+import { ONLY_SHARD, tagOf } from '../../ring/index.js';
 import type { StoredKey } from '../request-keys.js';
 
 /**
  * The internal key that stands for all keys in a request that flushes. The request is routed, locked and
  * confirmed by this key, as any other write is by its own.
  */
-export const FLUSH_KEY: StoredKey = { db: INTERNAL_DB, slot: ONLY_GROUP, key: `${tagOf(ONLY_GROUP)}flush` };
+export const FLUSH_KEY: StoredKey = { db: INTERNAL_DB, slot: ONLY_SHARD, key: `${tagOf(ONLY_SHARD)}flush` };
 
 export function isFlushKey({ db, key }: Pick<StoredKey, 'db' | 'key'>): boolean {
   return db === INTERNAL_DB && key === FLUSH_KEY.key;

@@ -1,4 +1,4 @@
-import { regrouped, resized } from '../../../cluster/ring/index.js';
+import { resized, withShardingChange } from '../../../cluster/ring/index.js';
 import { advanced, changed, type RingState, rolledBack } from '../../../cluster/ring/ring-state.js';
 import type { Member } from '../../../cluster/ring/topology.js';
 import type { Checker } from './checker.js';
@@ -56,9 +56,14 @@ export class RingWatch {
 
   private checkStep(from: RingState | undefined, to: RingState | undefined): void {
     if (from === undefined || to === undefined) return;
-    const allowed = [advanced(from), rolledBack(from), regrouped(from), changed(from, to.other ?? [])];
+    const allowed = [
+      advanced(from),
+      rolledBack(from),
+      withShardingChange(from),
+      changed(from, to.other ?? []),
+    ];
     if (to.shardsToBe !== undefined && from.phase === 'stable')
-      allowed.push({ ...regrouped(from)!, shardsToBe: to.shardsToBe });
+      allowed.push({ ...withShardingChange(from)!, shardsToBe: to.shardsToBe });
     if (to.replicas !== undefined)
       allowed.push(resized(from, (from.replicas ?? to.replicas)[0], to.replicas[1]));
     if (!allowed.some((one) => one !== null && ringText(one) === ringText(to)))

@@ -6,7 +6,7 @@ import { UnfinishedDrops } from '../../../cluster/healing/expiry/unfinished-drop
 import { Sweeper } from '../../../cluster/healing/sweeper.js';
 import { TombstoneVote } from '../../../cluster/healing/tombstone-vote.js';
 import { WatchedKeys } from '../../../cluster/healing/watched-keys.js';
-import { FolderMarks } from '../../../cluster/membership/folder-marks.js';
+import { FolderGenerations } from '../../../cluster/membership/folder-generations.js';
 import type { NodeContext } from '../../../cluster/node-part.js';
 import type { Topology } from '../../../cluster/ring/topology.js';
 import type { Done } from '../../../storage/engine/engine.js';
@@ -79,7 +79,7 @@ export const expiryMutants: readonly Mutant[] = [
     'bulk: folders not marked',
     'a copy from before the drop passes for new',
     scenes.oldFolderReturns,
-    returning(FolderMarks.prototype, 'learn', false),
+    returning(FolderGenerations.prototype, 'learn', false),
   ),
   inScene(
     'bulk: dots not remembered',

@@ -84,13 +84,13 @@ export function proposedMeanwhile(seed: number): readonly string[] {
   const scene = filled(seed, 'unsharded', KEYS, NO_HEALING);
   const { world } = scene;
   const [first, second, third] = world.replicasOf(KEY);
-  const { folderMarks } = second.instance!.assembly.records;
-  const { mark } = folderMarks;
+  const { folderGenerations } = second.instance!.assembly.records;
+  const { generation } = folderGenerations;
   scene.sendEach(first, KEYS, 'DEL $');
   world.network.lag(third.address, first.address, 200);
   scene.expect(
     'that a follower votes',
-    scene.creepUntil(() => folderMarks.mark > mark, CALM_MS),
+    scene.creepUntil(() => folderGenerations.generation > generation, CALM_MS),
     true,
   );
   scene.expect('the write', scene.send(first, `SET ${KEY} new NX`), 'OK');

@@ -1,4 +1,4 @@
-import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ONLY_SHARD } from '../../../cluster/ring/index.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later } from './fault.js';
@@ -25,7 +25,7 @@ function fault(name: string, strike: (coordinator: SimNode, world: SimWorld) => 
       inRound(world, () => {
         if (world.calm || !isHealthy(world)) return;
         const { members, firstLive } = world.nodes[0].instance!.node.topology;
-        const node = world.nodes.find(({ address }) => address === members[firstLive[ONLY_GROUP]].busAddress);
+        const node = world.nodes.find(({ address }) => address === members[firstLive[ONLY_SHARD]].busAddress);
         if (node === undefined) return;
         world.tell(`${name}: ${node.address}`);
         strike(node, world);

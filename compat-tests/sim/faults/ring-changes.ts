@@ -66,7 +66,7 @@ export const modeChange: Fault = {
     node.serve(
       ({ assembly, node: { topology } }, _, served) => {
         served({ failure: null, dots: [], sights: [] });
-        assembly.control.regroup(!topology.unsharded, (failure) => {
+        assembly.control.changeMode(!topology.unsharded, (failure) => {
           if (failure !== null) world.rings.refused(node.address, failure);
         });
       },

@@ -1,4 +1,4 @@
-import { LAPS } from '../../../storage/indexes/summary-journal.js';
+import { LAPS } from '../../../storage/indexes/summary-log.js';
 import { ClientLink } from '../commands/client-link.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { AUTO_GRACE } from '../world/sim-instance.js';
@@ -35,14 +35,14 @@ export function crashedSummaries(seed: number, nodes = 1): readonly string[] {
     });
     const random = new SimRandom(seed);
     world.form();
-    let journals = 0;
+    let summaryLogs = 0;
     for (let i = 0; i < CRASHES; i++) {
       const node = random.pick(world.nodes);
       write(world, node, random);
       node.crash(random.chance(0.3));
-      if (startsWithJournal(world, node)) journals++;
+      if (startsWithSummaryLog(world, node)) summaryLogs++;
     }
-    if (journals < CRASHES / 2) world.checker.violation(`only ${journals} starts found a journal`);
+    if (summaryLogs < CRASHES / 2) world.checker.violation(`only ${summaryLogs} starts found a journal`);
     return world.checker.violations;
   } finally {
     Object.assign(LAPS, usual);
@@ -62,7 +62,7 @@ function write(world: SimWorld, node: SimNode, random: SimRandom): void {
   }
 }
 
-function startsWithJournal(world: SimWorld, node: SimNode): boolean {
+function startsWithSummaryLog(world: SimWorld, node: SimNode): boolean {
   node.start();
   while (node.instance === undefined) world.runFor(0.01);
   const { recounter, counts, summaries } = node.instance.assembly.records;

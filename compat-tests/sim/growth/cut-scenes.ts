@@ -1,5 +1,5 @@
 // Cuts between the four nodes of a cluster that has grown.
-import { regrouped, type Sharding, slotOf, tagOf } from '../../../cluster/ring/index.js';
+import { type Sharding, slotOf, tagOf, withShardingChange } from '../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimWorld } from '../world/sim-world.js';
 
@@ -15,8 +15,9 @@ export function grow(world: SimWorld, count: number, supportedLevel?: number): v
 /** Gives each slot a register, as a cluster of the versions 0.23 to 0.25 did when it sharded itself. */
 export function shardBySlot(world: SimWorld): void {
   world.runFor(NOTICED_MS);
-  world.nodes[0].instance!.assembly.control['changeGroups'](
-    (ring) => (ring.unsharded && !ring.regrouping ? { ...regrouped(ring)!, serialWrites: true } : null),
+  world.nodes[0].instance!.assembly.control['changeSharding'](
+    (ring) =>
+      ring.unsharded && !ring.regrouping ? { ...withShardingChange(ring)!, serialWrites: true } : null,
     () => {},
   );
   world.runUntil(() => world.settled && !world.rings.latest!.unsharded);

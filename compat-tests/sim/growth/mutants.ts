@@ -7,7 +7,7 @@ import { RangeRepair } from '../../../cluster/healing/anti-entropy/range-repair.
 import { type SentRecord, Wire } from '../../../cluster/healing/anti-entropy/wire.js';
 import { RingControl } from '../../../cluster/rebalance/ring-control.js';
 import { Topology } from '../../../cluster/ring/index.js';
-import { SummaryJournal } from '../../../storage/indexes/summary-journal.js';
+import { SummaryLog } from '../../../storage/indexes/summary-log.js';
 import { SummaryRowWriter } from '../../../storage/indexes/summary-rows.js';
 import { RawRows } from '../../../storage/records/commit/raw-rows.js';
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
@@ -55,14 +55,14 @@ function keepSendersNumbers(): Undo {
 }
 
 export const growthMutants: readonly Mutant[] = [
-  without('no flush', 'a flushed database keeps its leaves', SummaryJournal.prototype, 'cleared'),
+  without('no flush', 'a flushed database keeps its leaves', SummaryLog.prototype, 'cleared'),
   without(
     'unwritten tombstone',
     'a tombstone counts though its row was deleted',
-    SummaryJournal.prototype,
+    SummaryLog.prototype,
     'vanishes',
   ),
-  without('no copies', 'a lap has only the leaves that changed', SummaryJournal.prototype, 'copySlot'),
+  without('no copies', 'a lap has only the leaves that changed', SummaryLog.prototype, 'copySlot'),
   without('no totals', 'bytes and expiries are not logged', SummaryRowWriter.prototype, 'totals'),
   inScene(
     'copy: newer record replaced',
@@ -157,7 +157,7 @@ export const growthMutants: readonly Mutant[] = [
         'cutIntoShards',
         () =>
           function (_, done) {
-            this.regroup(false, done);
+            this.changeMode(false, done);
           },
       ),
   ),

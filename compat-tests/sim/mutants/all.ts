@@ -19,7 +19,6 @@ import { commandMutants } from './command-mutants.js';
 import { contextMutants } from './context-mutants.js';
 import { evictionMutants } from './eviction-mutants.js';
 import { forgettingMutants } from './forgetting-mutants.js';
-import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
 import { laggingMutants } from './lagging-mutants.js';
@@ -38,6 +37,7 @@ import { serviceMutants } from './service-mutants.js';
 import { sicknessMutants } from './sickness-mutants.js';
 import { snapshotMutants } from './snapshot-mutants.js';
 import { streamMutants } from './stream-mutants.js';
+import { unshardedMutants } from './unsharded-mutants.js';
 import { userMutants } from './user-mutants.js';
 import { versionMutants } from './version-mutants.js';
 
@@ -72,7 +72,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     leadMutants,
     logMutants,
     commandMutants,
-    groupMutants,
+    unshardedMutants,
     leaseMutants,
     shortReadMutants,
     tableCopyMutants,

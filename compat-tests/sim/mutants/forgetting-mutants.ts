@@ -1,7 +1,7 @@
 import { OldFolder } from '../../../cluster/healing/old-folder.js';
 import { OldFolderWitness, Verdict } from '../../../cluster/healing/old-folder-witness.js';
 import { WatchedKeys } from '../../../cluster/healing/watched-keys.js';
-import { FolderMarks } from '../../../cluster/membership/folder-marks.js';
+import { FolderGenerations } from '../../../cluster/membership/folder-generations.js';
 import { ForgottenDots } from '../../../storage/records/forgotten-dots.js';
 import {
   allCopiesReturn,
@@ -38,7 +38,7 @@ export const forgettingMutants: readonly Mutant[] = [
     'marks not noted',
     'an old copy of a folder is not recognised',
     oldCopyReturns,
-    skip(FolderMarks.prototype, 'learn'),
+    skip(FolderGenerations.prototype, 'learn'),
   ),
   inScene('any record vouches', 'an old value is kept because its key was written anew', oldCopyReturns, () =>
     replace<object, [{ record: unknown }], number>(
@@ -54,8 +54,8 @@ export const forgettingMutants: readonly Mutant[] = [
     'it drops writes that are newer than all forgotten tombstones',
     onlyCopyStays,
     () =>
-      replace<FolderMarks, [object, unknown], void>(
-        FolderMarks.prototype,
+      replace<FolderGenerations, [object, unknown], void>(
+        FolderGenerations.prototype,
         'fallShort',
         (original) =>
           function (shortfall, done) {
@@ -88,19 +88,19 @@ export const forgettingMutants: readonly Mutant[] = [
     'replaced disk not marked',
     'it passes for new when it returns',
     replacedDiskReturns,
-    skip(FolderMarks.prototype, 'displace'),
+    skip(FolderGenerations.prototype, 'displace'),
   ),
   inScene(
     'time alone not marked',
     'a copy from before a node had peers passes for new',
     singleNodeGrows,
-    skip(FolderMarks.prototype, 'endAlone'),
+    skip(FolderGenerations.prototype, 'endAlone'),
   ),
   inScene(
     'old proposals kept',
     'an old folder proposes a deleted value again',
     oldProposalReturns,
-    skip(FolderMarks, 'voidsProposals'),
+    skip(FolderGenerations, 'voidsProposals'),
   ),
   inScene(
     'dots forgotten at once',

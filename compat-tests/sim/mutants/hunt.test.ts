@@ -15,11 +15,11 @@ import { shortReadMutants } from '../short-reads/mutants.js';
 import { tableCopyMutants } from '../table-copy/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
-import { groupMutants } from './group-mutants.js';
 import { type Catch, hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
 import { serviceMutants } from './service-mutants.js';
+import { unshardedMutants } from './unsharded-mutants.js';
 import { userMutants } from './user-mutants.js';
 
 const FOUND = { seed: expect.any(Number), without: '' };
@@ -109,7 +109,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     ...[
       ...clockMutants,
       ...commandMutants,
-      ...groupMutants,
+      ...unshardedMutants,
       ...leaseMutants,
       ...shortReadMutants,
       ...tableCopyMutants,

@@ -1,4 +1,4 @@
-import { DiskBacklog } from '../../../cluster/replication/disk-backlog.js';
+import { DiskBackpressure } from '../../../cluster/replication/disk-backpressure.js';
 import { QuorumReads } from '../../../cluster/replication/reads/quorum-reads.js';
 import { Shipments } from '../../../cluster/replication/shipments.js';
 import { WritePause } from '../../../cluster/replication/write-pause.js';
@@ -51,7 +51,7 @@ export const loadMutants: readonly Mutant[] = [
     replace(Admission.prototype, 'admits', () => () => true),
   ),
   inScene('lagging disk refuses', 'a replica whose disk is behind refuses writes for good', disksBehind, () =>
-    replace(DiskBacklog.prototype, 'defer', () => () => false),
+    replace(DiskBackpressure.prototype, 'defer', () => () => false),
   ),
   inScene(
     'deferred shipment sent empty',

@@ -1,4 +1,3 @@
-import { Backlog } from '../../../storage/engine/backlog.js';
 import { CommitLog } from '../../../storage/engine/commit-log.js';
 import type { Done } from '../../../storage/engine/engine.js';
 import { LoggedEngine } from '../../../storage/engine/engine-logged.js';
@@ -6,6 +5,7 @@ import type { LogClock } from '../../../storage/engine/log-clock.js';
 import type { LogFile } from '../../../storage/engine/log-file.js';
 import type { ReadFrame } from '../../../storage/engine/log-frame.js';
 import { LogReader } from '../../../storage/engine/log-reader.js';
+import { WriteBehind } from '../../../storage/engine/write-behind.js';
 import { FAILING_SYNCS, type LogLoad, logRuns, NO_SYNCS } from '../scenarios/disk/log-runs.js';
 import { type Mutant, mutantsOf, replace, type Undo } from './mutant.js';
 
@@ -25,7 +25,7 @@ interface Reader {
 }
 
 const { prototype: log } = CommitLog;
-const { prototype: backlog } = Backlog;
+const { prototype: writeBehind } = WriteBehind;
 const commitLog = { longBytes: 5000, turnEveryMs: 100 };
 const OF_POWER = ['power loss', 'crash of all'];
 /** Of one seed of a mutant that is played on a log alone. */
@@ -71,8 +71,8 @@ export const logMutants: readonly Mutant[] = [
     { nodes: 1 },
   ),
   inCluster('log cut too early', 'the log is emptied before the database has synced', OF_POWER, () =>
-    replace<Backlog, [boolean, Done], void>(
-      backlog,
+    replace<WriteBehind, [boolean, Done], void>(
+      writeBehind,
       'handOver',
       (handOver) =>
         function (_, done) {
@@ -97,10 +97,10 @@ export const logMutants: readonly Mutant[] = [
     'reads behind the log',
     'reads do not see what is on its way to the database',
     ['slow disk'],
-    () => replace(backlog, 'find', () => () => undefined),
+    () => replace(writeBehind, 'find', () => () => undefined),
   ),
   alone('walks behind the log', 'walks do not see what is on its way to the database', () =>
-    replace(backlog, 'rowsIn', () => () => []),
+    replace(writeBehind, 'rowsIn', () => () => []),
   ),
   alone('half a frame', 'the rows that are there of a torn frame are replayed', () =>
     replace<Reader, [], ReadFrame | undefined>(

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
 import { PeerHealth } from '../../../cluster/membership/peer-health.js';
 import { ClusterLevel } from '../../../cluster/ring/index.js';
-import { GroupEncoder } from '../../../server/execution/psync/change-group.js';
+import { ChangeSetEncoder } from '../../../server/execution/psync/change-set.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
 import { Recorder } from '../../../server/execution/psync/recorder.js';
 import { replace } from '../mutants/mutant.js';
@@ -156,7 +156,7 @@ it('a followed cluster of an older level does not shard itself for a fourth node
 it('a change that cannot be encoded costs a new copy, and nothing else', async () => {
   const scene = new Scene(1);
   await scene.run(500);
-  const spy = vi.spyOn(GroupEncoder.prototype, 'command').mockImplementationOnce(() => {
+  const spy = vi.spyOn(ChangeSetEncoder.prototype, 'command').mockImplementationOnce(() => {
     throw new RangeError('Invalid string length');
   });
   onTestFinished(() => spy.mockRestore());

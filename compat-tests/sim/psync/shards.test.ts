@@ -133,7 +133,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
     () =>
       around(ChangeStream.prototype, 'bequeath', (_, bequeath) => ({
         ...(bequeath() as object),
-        groups: [],
+        sets: [],
       })),
   ],
   [

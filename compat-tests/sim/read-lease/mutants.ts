@@ -1,5 +1,5 @@
 import { Acceptor } from '../../../cluster/consensus/acceptor/acceptor.js';
-import { GroupLeader } from '../../../cluster/consensus/leader/group-leader.js';
+import { ShardLeader } from '../../../cluster/consensus/leader/shard-leader.js';
 import { Grants } from '../../../cluster/consensus/read-lease/grants.js';
 import { LeasedReads } from '../../../cluster/consensus/read-lease/leased-reads.js';
 import { ReadLease } from '../../../cluster/consensus/read-lease/read-lease.js';
@@ -91,7 +91,7 @@ export const leaseMutants: readonly Mutant[] = [
     replace(Acceptor.prototype, 'follows', () => () => true),
   ),
   inScene('read lease: no catch-up', 'a new leader reads its own old rows', leaderThatMissedWrite, () =>
-    replaceGetter(GroupLeader.prototype, 'isCaughtUp', () => true),
+    replaceGetter(ShardLeader.prototype, 'isCaughtUp', () => true),
   ),
   inScene('read lease: proposal ignored', 'a key is read while it changes', expiryUnderProposal, () =>
     replace(LeasedReads.prototype, 'isFinal', () => () => true),

@@ -1,5 +1,5 @@
 import { proposerName, READ_LEASE_MS } from '../../../cluster/paxos/index.js';
-import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ONLY_SHARD } from '../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 
@@ -112,9 +112,9 @@ export function voterThatForgets(seed: number): readonly string[] {
   third.start();
   world.runUntil(() => third.instance?.node.ready === true);
   const { acceptor } = third.instance!.assembly.registers;
-  world.runUntil(() => acceptor.mayVote(ONLY_GROUP));
+  world.runUntil(() => acceptor.mayVote(ONLY_SHARD));
   let answer = '';
-  acceptor.prepare(ONLY_GROUP, { round: 1e6, proposer: proposerName(scene.second.nodeId, 1) }, ({ vote }) => {
+  acceptor.prepare(ONLY_SHARD, { round: 1e6, proposer: proposerName(scene.second.nodeId, 1) }, ({ vote }) => {
     answer = `${vote} ${world.queue.now - crashedAt < READ_LEASE_MS ? 'during' : 'after'} the grant`;
   });
   world.runFor(1000);

@@ -81,12 +81,12 @@ export function shardingRace(seed: number): readonly string[] {
   world.network.delay = () => world.random.between(0.5, 3);
   let created: (() => string) | undefined;
   const { control } = first.instance!.assembly;
-  const { regroup } = control;
-  control.regroup = (...all) => {
+  const { changeMode } = control;
+  control.changeMode = (...all) => {
     world.queue.after(world.random.between(0, 20), () => {
       created ??= scene.send(second, CREATE);
     });
-    regroup.apply(control, all);
+    changeMode.apply(control, all);
   };
   if (seed % 2 === 0) scene.send(first, 'KV.SHARD');
   else world.addNode({ seeds: [first.address] }).start();

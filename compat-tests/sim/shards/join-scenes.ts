@@ -16,7 +16,7 @@ export function shardsThatStay(seed: number): readonly string[] {
   const before = topologyOf(scene.first);
   const leaderOf = (slot: number) => scene.world.replicasOf(tagOf(slot))[0];
   const tenureOf = (slot: number): number =>
-    leaderOf(slot).instance!.assembly.registers.groupLeader(slot).steadyTenure;
+    leaderOf(slot).instance!.assembly.registers.shardLeader(slot).steadyTenure;
   const slots = before.samples.map(({ slot }) => slot);
   for (const slot of slots) scene.read(leaderOf(slot), tagOf(slot), 1000);
   const tenures = new Map(slots.map((slot) => [slot, tenureOf(slot)]));
@@ -47,7 +47,7 @@ export function stepsForReplacedLeaders(seed: number): readonly string[] {
     Leader.prototype,
     'propose',
     (leader, propose, keys, tasks) => {
-      if (!leader['world'].topology().coordinates(leader.group)) usurped += tasks.length;
+      if (!leader['world'].topology().coordinates(leader.register)) usurped += tasks.length;
       return propose(keys, tasks);
     },
   );

@@ -1,11 +1,11 @@
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
-import { GroupLeader } from '../../../cluster/consensus/leader/group-leader.js';
 import { Leader } from '../../../cluster/consensus/leader/leader.js';
+import { ShardLeader } from '../../../cluster/consensus/leader/shard-leader.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { AntiEntropy } from '../../../cluster/healing/anti-entropy/anti-entropy.js';
 import { SlowMembers } from '../../../cluster/membership/slow-members.js';
 import type { Operation } from '../../../cluster/replication/index.js';
-import { ONLY_GROUP, Topology } from '../../../cluster/ring/index.js';
+import { ONLY_SHARD, Topology } from '../../../cluster/ring/index.js';
 import { ForwardedRequest } from '../../../cluster/rpc/index.js';
 import { Lanes } from '../../../cluster/rpc/lanes.js';
 import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
@@ -45,7 +45,7 @@ export const shardMutants: readonly Mutant[] = [
     () =>
       around<{ isStep: boolean; request: { isKeyless: boolean } }, [Topology]>(
         ForwardedRequest.prototype,
-        'followGroups',
+        'followShards',
         (self, follow, topology) => {
           self.isStep = !self.request.isKeyless;
           follow(topology);
@@ -58,7 +58,7 @@ export const shardMutants: readonly Mutant[] = [
   inScene('shards: chance drawn anew', 'each try of a script gets other random numbers', drawnFirstKeys, () =>
     around<{ request: { needs?: { draws?: { forget(): void } } } }, [Topology]>(
       ForwardedRequest.prototype,
-      'followGroups',
+      'followShards',
       (self, follow, topology) => {
         self.request.needs?.draws?.forget();
         follow(topology);
@@ -66,15 +66,15 @@ export const shardMutants: readonly Mutant[] = [
     ),
   ),
   inScene('shards: one lane', 'a read waits only for steps of the first shard', stepsInTwoShards, () =>
-    around(Lanes.prototype, 'hasSteps', (_, hasSteps) => hasSteps(ONLY_GROUP)),
+    around(Lanes.prototype, 'hasSteps', (_, hasSteps) => hasSteps(ONLY_SHARD)),
   ),
   inScene('shards: grants ignored', 'only the first shard waits for its grants', leaseOfLaterShard, () =>
     replace<Registers, [number], object>(
       Registers.prototype,
       'grantsOf',
       (original) =>
-        function (group) {
-          return Object.assign(original.call(this, group), group !== ONLY_GROUP && { endFor: () => 0 });
+        function (shard) {
+          return Object.assign(original.call(this, shard), shard !== ONLY_SHARD && { endFor: () => 0 });
         },
     ),
   ),
@@ -95,7 +95,7 @@ export const shardMutants: readonly Mutant[] = [
     replace(Topology.prototype, 'keepVersions', () => () => {}),
   ),
   inScene('shards: usurper', 'a replaced leader deposes its successor', stepsForReplacedLeaders, () =>
-    replace(GroupLeader.prototype, 'replicasChanged', () => Leader.prototype.replicasChanged),
+    replace(ShardLeader.prototype, 'replicasChanged', () => Leader.prototype.replicasChanged),
   ),
   inScene('shards: two leaders', 'both ends of a broken link go on leading', lastingBrokenLink, () =>
     replace(SlowMembers.prototype, 'checkFitness', () => () => {}),

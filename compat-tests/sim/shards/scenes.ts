@@ -145,8 +145,8 @@ export function returningLeader(seed: number): readonly string[] {
 export function outsiderDies(seed: number): readonly string[] {
   const scene = new Shards(seed, 4);
   const [leader] = scene.world.replicasOf(LAST);
-  const group = topologyOf(leader).groupOf(slotOf(LAST));
-  const tenure = (): number => leader.instance!.assembly.registers.groupLeader(group).steadyTenure;
+  const shard = topologyOf(leader).shardOf(slotOf(LAST));
+  const tenure = (): number => leader.instance!.assembly.registers.shardLeader(shard).steadyTenure;
   scene.read(leader, LAST, 1000);
   const before = tenure();
   scene.outsiderOf(LAST).crash();
@@ -181,7 +181,7 @@ export function keyOfAnotherShard(seed: number): readonly string[] {
   const [leader, sender] = scene.world.replicasOf(LAST);
   const undo = around<{ payload(): unknown; request: { encode(withKey: boolean): unknown } }, [Topology]>(
     ForwardedRequest.prototype,
-    'followGroups',
+    'followShards',
     (self, follow, topology) => {
       self.payload = () => self.request.encode(false);
       follow(topology);
@@ -213,7 +213,7 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
     Leader.prototype,
     'propose',
     (self, propose, ...args) => {
-      if (args[0].some(({ key }) => key === LAST)) register = self.group;
+      if (args[0].some(({ key }) => key === LAST)) register = self.register;
       propose(...args);
     },
   );
@@ -223,7 +223,7 @@ export function keylessAnswerLost(seed: number, lines = [KEYLESS_INCR], due = '2
   } finally {
     stopWatching();
   }
-  scene.expect("the script's shard", String(register), String(topologyOf(leader).groupOf(slotOf(LAST))));
+  scene.expect("the script's shard", String(register), String(topologyOf(leader).shardOf(slotOf(LAST))));
   scene.expect('the counter before the death', scene.ask(second, `GET ${LAST}`), '2');
   leader.crash();
   scene.expect('the script', replies(), due);

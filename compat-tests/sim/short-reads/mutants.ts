@@ -82,10 +82,10 @@ export const shortReadMutants: readonly Mutant[] = [
       around(
         CachedReads.prototype,
         'begin',
-        (self: { group: number; checker: number }, original, ...all: unknown[]) => {
-          const { group, checker } = self;
+        (self: { shard: number; checker: number }, original, ...all: unknown[]) => {
+          const { shard, checker } = self;
           original(...all);
-          if (checker === 0) self.group = group;
+          if (checker === 0) self.shard = shard;
         },
       ),
   ),

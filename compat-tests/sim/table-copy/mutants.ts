@@ -1,5 +1,5 @@
 import { Registers } from '../../../cluster/consensus/index.js';
-import { FolderMarks } from '../../../cluster/membership/index.js';
+import { FolderGenerations } from '../../../cluster/membership/index.js';
 import { CopiedRows } from '../../../cluster/node/index.js';
 import { TableParts } from '../../../cluster/node/table-parts.js';
 import { Replica } from '../../../cluster/replication/index.js';
@@ -35,7 +35,7 @@ export const tableCopyMutants: readonly Mutant[] = [
     'a copying node agrees to forget tombstones',
     deleteDuringCopy,
     () =>
-      around<FolderMarks, [Done]>(FolderMarks.prototype, 'advance', (marks, advance, done) => {
+      around<FolderGenerations, [Done]>(FolderGenerations.prototype, 'advance', (marks, advance, done) => {
         marks.isProvisional = false;
         advance(done);
       }),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { GroupBatch } from '../../../cluster/consensus/leader/group-batch.js';
 import { RoundDelay } from '../../../cluster/consensus/leader/round-delay.js';
+import { ShardBatch } from '../../../cluster/consensus/leader/shard-batch.js';
 import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { ClientLink } from '../commands/client-link.js';
@@ -68,7 +68,7 @@ it.each([
   const sent: number[] = [];
   const undos = [
     replace(RoundDelay.prototype, 'delays', () => () => false),
-    around<GroupBatch, []>(GroupBatch.prototype, 'run', (batch, run) => {
+    around<ShardBatch, []>(ShardBatch.prototype, 'run', (batch, run) => {
       sent.push(stats.netOut - bytesBefore);
       run();
       // Simulated steps take no time.

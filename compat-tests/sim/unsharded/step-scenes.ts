@@ -186,7 +186,7 @@ export const shardedBesideProposal: Scene = (seed) => {
     Buffer.concat([...messagesOf(frame)].filter((message) => message[LENGTH_BYTES] !== Message.Settled));
   scene.ask(first, `MSET ${keys.join(' 1 ')} 1`);
   world.network.meddle = (frame) => frame;
-  first.instance!.assembly.control.regroup(false, () => {});
+  first.instance!.assembly.control.changeMode(false, () => {});
   const isSharded = ({ instance }: SimNode): boolean => !instance!.node.topology.unsharded;
   if (!world.runUntil(() => world.nodes.every(isSharded), NOTICED_MS)) return ['the cluster was not sharded'];
   world.runFor(ROUND_MS);

@@ -1,4 +1,3 @@
-import { LOGGED_ROW, parseLogged } from '../../../storage/engine/backlog.js';
 import { CommitLog, type CommitLogOptions } from '../../../storage/engine/commit-log.js';
 import type {
   Done,
@@ -11,6 +10,7 @@ import { LoggedEngine } from '../../../storage/engine/engine-logged.js';
 import { type MemoryDisk, MemoryEngine } from '../../../storage/engine/engine-memory.js';
 import type { LogClock } from '../../../storage/engine/log-clock.js';
 import { copyRows } from '../../../storage/engine/log-frame.js';
+import { LOGGED_ROW, parseLogged } from '../../../storage/engine/write-behind.js';
 import type { ProcessClock } from './sim-clock.js';
 import { type FileDisk, SimLogFile } from './sim-log-file.js';
 import type { SimRandom } from './sim-random.js';

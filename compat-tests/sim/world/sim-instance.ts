@@ -299,7 +299,7 @@ export class SimInstance {
     if (knowsShards && autoSharding.objection === null) return;
     const isSplitOnly = crossSlotUses.all.length > 0 && crossSlotUses.all.every(isSplit);
     if (isSplitOnly && knowsShards) control.cutIntoShards(shardsFor(ring.current), () => {});
-    else control.regroup(false, () => {});
+    else control.changeMode(false, () => {});
   }
 
   private seesRing(): void {
@@ -378,7 +378,8 @@ export class SimInstance {
   ask(request: Request, done: (outcome: Outcome) => void): void {
     const { node } = this;
     if (!node.ready) return done(failed('CLUSTERDOWN'));
-    if (request.visit === undefined && this.assembly.regrouping.delays(() => this.ask(request, done))) return;
+    if (request.visit === undefined && this.assembly.shardingChange.delays(() => this.ask(request, done)))
+      return;
     if (request.kind === 'flush') return this.flush(done);
     if (request.kind === 'size') return this.size(done);
     if (request.kind === 'scan') return this.scan(request.cursor ?? 0, SCAN_STEPS, [], done);

@@ -1,4 +1,4 @@
-import { mastersOf, NOBODY, ONLY_GROUP, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { mastersOf, NOBODY, ONLY_SHARD, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
 import type { ClusterNode, Layout } from '../../services/call/index.js';
 
@@ -81,7 +81,7 @@ function rangesOf(topology: Topology, layout: Layout): SlotRange[] {
   const masters = mastersOf(topology, layout !== 'ordinary ports');
   // Clients keep only the addresses of the map. Those of a node that is cut off must still find the others.
   const listsAll =
-    layout === 'replicas' && topology.liveReplicas(ONLY_GROUP) < topology.majorityOf(ONLY_GROUP);
+    layout === 'replicas' && topology.liveReplicas(ONLY_SHARD) < topology.majorityOf(ONLY_SHARD);
   const lists: (readonly number[])[] = [];
   // Many slots have the same replicas, so cache the node lists by replica list and master.
   const byReplicas = new Map<Uint16Array, number[][]>();

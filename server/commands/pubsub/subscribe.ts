@@ -61,7 +61,7 @@ function listenRow({ kind, prefix, since, keys, one, listen }: Family): ServerCo
       group: 'pubsub',
     },
     ...{ summary, complexity, syntax: `${name.toUpperCase()} ${one} [${one} ...]` },
-    waitGroup: 'subscriptions',
+    sharedWait: 'subscriptions',
     run(call) {
       const { argv, client, server } = call;
       const isInExec = client.lastCommand === 'exec';
@@ -85,7 +85,7 @@ function stopRow({ kind, prefix, since, keys, one, stop }: Family): ServerComman
   return {
     ...{ name, arity: -1, flags: ['pubsub', 'noscript', 'loading', 'stale'], keys, since, group: 'pubsub' },
     ...{ summary, complexity, syntax: `${name.toUpperCase()} [${one} [${one} ...]]` },
-    waitGroup: 'subscriptions',
+    sharedWait: 'subscriptions',
     run(call) {
       const { argv, client, server } = call;
       const all = client.subscriptions?.of(kind) ?? new Set<string>();

@@ -1,8 +1,8 @@
 import {
   clusterNode,
   container,
+  HIDDEN_DB,
   helpRow,
-  MARKS_DB,
   type ServerCall,
   type ServerCommandSpec,
 } from '../../services/call/index.js';
@@ -12,7 +12,7 @@ import { NO_KEYS } from '../../services/table/index.js';
  * The time to live of a mark, the key that holds an importer's progress. Marks thus need no deleting. Like
  * all expired keys, they are removed only after the import has ended.
  */
-const MARK_LIFE_MS = 86_400_000;
+const BOOKMARK_LIFE_MS = 86_400_000;
 /** A source address must be short, printable ASCII, because it is shown in INFO and sent as JSON. */
 const ADDRESS = /^[!-~]{1,300}$/;
 
@@ -99,25 +99,25 @@ const join: ServerCommandSpec = {
  * transaction that sets the mark is applied together with it or not at all, so it can be resent after any
  * fault.
  */
-const mark: ServerCommandSpec = {
+const bookmark: ServerCommandSpec = {
   ...ROW,
   name: 'kv.follow|mark',
   arity: -3,
   flags: ['write', 'admin', 'noscript'],
   keys: { first: 2, last: 2, step: 1 },
-  keysOf: (argv) => [{ db: MARKS_DB, key: argv[2] }],
+  keysOf: (argv) => [{ db: HIDDEN_DB, key: argv[2] }],
   serial: true,
   summary: "Read or move an importer's mark, in a transaction",
   syntax: 'KV.FOLLOW MARK name [expected value]',
   run(call) {
     const { argv, reply } = call;
     if (argv.length !== 3 && argv.length !== 5) return reply.error('ERR syntax error');
-    if (call.physical[MARKS_DB] === undefined)
+    if (call.physical[HIDDEN_DB] === undefined)
       return reply.error('ERR marks are for transactions after KV.FOLLOW JOIN');
-    const found = call.read(argv[2], MARKS_DB)?.payload ?? '';
+    const found = call.read(argv[2], HIDDEN_DB)?.payload ?? '';
     if (argv.length === 3) return reply.bulk(found);
     if (found !== argv[3]) return reply.error('STALE the mark has moved');
-    call.write(argv[2], argv[4], call.now + MARK_LIFE_MS, MARKS_DB);
+    call.write(argv[2], argv[4], call.now + BOOKMARK_LIFE_MS, HIDDEN_DB);
     reply.ok();
   },
 };
@@ -170,7 +170,7 @@ const drain: ServerCommandSpec = {
   },
 };
 
-const SUBCOMMANDS = [status, begin, join, mark, end, describe, drain];
+const SUBCOMMANDS = [status, begin, join, bookmark, end, describe, drain];
 
 /** The server's side of `ringkv import --follow`. */
 export const followCommand: ServerCommandSpec = {

@@ -114,7 +114,7 @@ const shard: ServerCommandSpec = {
     const warning = warningOf(server.crossSlot.uses.all);
     change(call, (control, _, done) => {
       const begun: typeof done = (failure, note) => done(failure, note ?? warning);
-      if (!hasShards) return control.regroup(false, begun);
+      if (!hasShards) return control.changeMode(false, begun);
       const { current, table } = control.ring()!;
       control.cutIntoShards(table?.length ?? shardsFor(current), begun);
     });
@@ -128,7 +128,7 @@ const unshard: ServerCommandSpec = {
   summary:
     'Make a cluster with no more members than replicas unsharded, so that every command, script and transaction takes any keys',
   syntax: 'KV.UNSHARD',
-  run: (call) => change(call, (control, _, done) => control.regroup(true, done)),
+  run: (call) => change(call, (control, _, done) => control.changeMode(true, done)),
 };
 
 const replicas: ServerCommandSpec = {

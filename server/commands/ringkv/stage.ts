@@ -1,4 +1,4 @@
-import { MARKS_DB, type ServerCommandSpec } from '../../services/call/index.js';
+import { HIDDEN_DB, type ServerCommandSpec } from '../../services/call/index.js';
 import { textIn } from '../../services/table/index.js';
 
 /**
@@ -16,17 +16,17 @@ export const stageCommand: ServerCommandSpec = {
   arity: 4,
   flags: ['write', 'admin', 'noscript', 'no_multi'],
   keys: { first: 1, last: 1, step: 1 },
-  keysOf: (argv) => [{ db: MARKS_DB, key: argv[1] }],
+  keysOf: (argv) => [{ db: HIDDEN_DB, key: argv[1] }],
   since: '0.17.0',
   group: 'ringkv',
   summary: 'Used between nodes to write a long value in pieces',
   syntax: 'KV.STAGE name offset bytes',
   run(call) {
     const { argv, reply } = call;
-    if (call.physical[MARKS_DB] === undefined)
+    if (call.physical[HIDDEN_DB] === undefined)
       return reply.error('ERR KV.STAGE is only for the nodes of a cluster');
     const [, name, offset, bytes] = argv;
-    if (textIn(call.read(name, MARKS_DB)).length < Number(offset)) return reply.error(STAGED_VALUE_LOST);
+    if (textIn(call.read(name, HIDDEN_DB)).length < Number(offset)) return reply.error(STAGED_VALUE_LOST);
     call.stagePiece(name, [Number(offset), bytes], call.now + LIFE_MS);
     reply.ok();
   },

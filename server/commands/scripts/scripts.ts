@@ -91,7 +91,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   }),
   scriptRow('exists', {
     arity: -3,
-    waitGroup: 'script lookups',
+    sharedWait: 'script lookups',
     summary: 'Tells for each SHA-1 whether its script is loaded',
     complexity: 'O(N) for N named scripts',
     syntax: 'SCRIPT EXISTS sha1 [sha1 ...]',
@@ -133,7 +133,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   }),
   scriptRow('load', {
     arity: 3,
-    waitGroup: 'script loads',
+    sharedWait: 'script loads',
     flags: ['noscript', 'stale'],
     summary: 'Keeps a script for EVALSHA, and answers with its SHA-1',
     note: 'The script is loaded on all reachable nodes',

@@ -9,7 +9,7 @@ import {
   unlessRefused,
   withApproximation,
 } from '../../services/search/query/index.js';
-import { askLeaderForMark } from './index-read.js';
+import { askLeaderForReading } from './index-read.js';
 import { checkRights, replyInOrder, SEARCH_ROW, statusReply, UNKNOWN_INDEX } from './search-row.js';
 
 const EXISTS = 'Index already exists';
@@ -26,19 +26,20 @@ export const CHANGE_ROW = {
 interface Change extends Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'syntax' | 'note'> {
   readonly flags?: ServerCommandSpec['flags'];
   /** Whether the edit needs a `mark`: the reading of the leader's clock. */
-  needsMark?(call: ServerCall): boolean;
-  edit(catalog: Catalog, call: ServerCall, mark?: number): Catalog;
+  needsReading?(call: ServerCall): boolean;
+  edit(catalog: Catalog, call: ServerCall, reading?: number): Catalog;
 }
 
-function changing({ edit, needsMark, ...row }: Change, excused?: string): ServerCommandSpec {
+function changing({ edit, needsReading, ...row }: Change, excused?: string): ServerCommandSpec {
   const run = (call: ServerCall): void =>
     replyInOrder(call, (done) => {
       const end = (failure: string | null): void =>
         done(statusReply(excused && failure?.startsWith(excused) ? null : failure));
-      const change = (mark?: number): void =>
-        call.server.search.change((catalog) => edit(catalog, call, mark), end);
-      if (!needsMark?.(call)) change();
-      else askLeaderForMark(call, (failure, mark) => (failure === null ? change(mark) : end(failure)));
+      const change = (reading?: number): void =>
+        call.server.search.change((catalog) => edit(catalog, call, reading), end);
+      if (!needsReading?.(call)) change();
+      else
+        askLeaderForReading(call, (failure, reading) => (failure === null ? change(reading) : end(failure)));
     });
   return { ...CHANGE_ROW, ...row, run };
 }
@@ -94,7 +95,7 @@ const create: Change = {
   summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
   note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
   syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
-  needsMark: ({ server, argv }) => skipsScan(argv) && creationObjection(server, argv) === null,
+  needsReading: ({ server, argv }) => skipsScan(argv) && creationObjection(server, argv) === null,
   edit(catalog, call, skipsUpTo) {
     const { argv, db, server } = call;
     if (db !== 0) throw new CommandError('Cannot create index on db != 0');

@@ -33,7 +33,7 @@ const DROPPED = statusReply(
 );
 
 /** The request for a reading of the leader's clock. No command has this name. */
-const MARK_REQUEST = 'clock mark';
+const READING_REQUEST = 'clock mark';
 
 /** One run of a command on the leader. It ends with one call of `done` or `fail`. */
 export interface IndexRead {
@@ -124,12 +124,12 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: Told)
 }
 
 /** Gets a clock reading above all acknowledged writes, and below the leader's later ones. */
-export function askLeaderForMark(
+export function askLeaderForReading(
   { server, isInner }: ServerCall,
-  done: (failure: string | null, mark: number) => void,
+  done: (failure: string | null, reading: number) => void,
 ): void {
   server.search.leader.start({
-    request: packStrings([MARK_REQUEST])!,
+    request: packStrings([READING_REQUEST])!,
     isRepeatable: true,
     isEnclosed: isInner,
     isWanted: () => true,
@@ -141,7 +141,7 @@ export function askLeaderForMark(
 /** Runs a request of `askLeader` on this node, which has caught up. */
 export function runIndexRead(server: ServerContext, job: ReadJob): void {
   const [name = '', resp, size, rights, ...argv] = unpackStrings(job.request) ?? [];
-  if (name === MARK_REQUEST) return job.done(String(server.search.newMark()));
+  if (name === READING_REQUEST) return job.done(String(server.search.newReading()));
   const row = server.table.named(name);
   if (row === undefined || !('answer' in row.spec))
     return job.done(statusReply(`ERR the leader runs a version of RingKV without ${name}`));

@@ -1,4 +1,4 @@
-import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ONLY_SHARD } from '../../../cluster/ring/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import {
@@ -88,7 +88,7 @@ const psync: ServerCommandSpec = {
     const { argv, client } = call;
     if (client.isReplica) return;
     // A tool that follows every master would apply each write several times.
-    const hasNoSlots = client.isOnClusterPort && call.server.topology()?.coordinates(ONLY_GROUP) === false;
+    const hasNoSlots = client.isOnClusterPort && call.server.topology()?.coordinates(ONLY_SHARD) === false;
     if (!isOneOfSeveral(call) && hasNoSlots) return call.reply.error(NO_OWN_STREAM);
     if (argv[3]?.toLowerCase() === 'failover')
       return call.reply.error("ERR PSYNC FAILOVER can't be sent to a master.");

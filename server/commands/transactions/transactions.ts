@@ -61,7 +61,7 @@ export const transactionCommands: readonly ServerCommandSpec[] = [
     arity: -2,
     flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
     keys: ALL_KEYS,
-    waitGroup: 'watches',
+    sharedWait: 'watches',
     isNeverQueued: true,
     alone: true,
     since: '2.2.0',

@@ -316,10 +316,10 @@ export class Connection {
   /** Checks every second whether the client that a long reply waits for has to be closed. */
   private watchStall(): NodeJS.Timeout {
     let [waitedSeconds, silentSeconds] = [0, 0];
-    let mark = this.readingMark;
+    let progress = this.readingProgress;
     const check = (): void => {
-      silentSeconds = mark === this.readingMark ? silentSeconds + 1 : 0;
-      mark = this.readingMark;
+      silentSeconds = progress === this.readingProgress ? silentSeconds + 1 : 0;
+      progress = this.readingProgress;
       const owed = this.unread + this.session.long.owedBytes;
       const { soft, seconds } = this.limits.normal;
       const isTooMuch = owed > this.hardLimit || (soft > 0 && owed > soft && silentSeconds > seconds);
@@ -334,7 +334,7 @@ export class Connection {
    * A number that changes whenever the kernel takes bytes. `unread` falls only when a whole write has ended,
    * and Node.js joins all waiting bytes into one write. Its own socket timeouts use this field too.
    */
-  private get readingMark(): number {
+  private get readingProgress(): number {
     const { _handle } = this.socket as { _handle?: { writeQueueSize?: number } | null };
     return this.unread + (_handle?.writeQueueSize ?? 0);
   }

@@ -12,7 +12,7 @@ import {
 import type { User } from '../../services/acl/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import type { AwaitedSlots, ClientState } from '../../services/client/index.js';
-import type { CommandRow, WaitGroup } from '../../services/table/index.js';
+import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
 import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
@@ -89,10 +89,10 @@ export class Session implements Pipeline, Applicant, Reader {
   private readonly slots = new PendingSlots();
   /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
-  /** The command that is running exclusively, or null. Only commands of its `group` may start. */
+  /** The command that is running exclusively, or null. Only commands of its `sharedWait` may start. */
   private alone: PipelineEntry | null = null;
   /** The group of the commands in progress, if they share their wait for other nodes. */
-  private group: WaitGroup | undefined;
+  private sharedWait: SharedWait | undefined;
   private readonly free: PipelineEntry[] = [];
   /** The number of calls at the start of `free` that have already dropped their arguments. */
   private tidied = 0;
@@ -459,8 +459,10 @@ export class Session implements Pipeline, Applicant, Reader {
     if (this.hasMembershipChanged() && row.hasKeys) return false;
     if (entry.refusal !== null) return this.alone === null && this.underWay === 1;
     // PING and the like may join any group.
-    if (this.group !== undefined && this.underWay > 1)
-      return (row.alone ? this.groupOf(command) === this.group : !row.hasKeys) && !this.isHeldUp(command);
+    if (this.sharedWait !== undefined && this.underWay > 1)
+      return (
+        (row.alone ? this.sharedWaitOf(command) === this.sharedWait : !row.hasKeys) && !this.isHeldUp(command)
+      );
     if (this.alone !== null || this.isHeldUp(command)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || isOutOfMemory(command)) return this.underWay === 1;
@@ -482,8 +484,8 @@ export class Session implements Pipeline, Applicant, Reader {
   }
 
   /** The group whose wait for other nodes the next call may share. */
-  private groupOf({ row }: CommandRun): WaitGroup | undefined {
-    return row.alone && this.weight.heldBytes <= MOST_SHARING_BYTES ? row.spec.waitGroup : undefined;
+  private sharedWaitOf({ row }: CommandRun): SharedWait | undefined {
+    return row.alone && this.weight.heldBytes <= MOST_SHARING_BYTES ? row.spec.sharedWait : undefined;
   }
 
   private isHeldUp(command: CommandRun): boolean {
@@ -498,7 +500,7 @@ export class Session implements Pipeline, Applicant, Reader {
     const { call } = entry;
     const { command } = call;
     this.hasLaunched = true;
-    if (this.underWay === 1) this.group = this.groupOf(command);
+    if (this.underWay === 1) this.sharedWait = this.sharedWaitOf(command);
     if (entry.refusal !== null) return reject(call, entry.refusal);
     if (isOutOfMemory(command)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = entry;

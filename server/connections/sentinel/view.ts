@@ -1,5 +1,5 @@
 import type { MemberView } from '../../../cluster/membership/index.js';
-import { leaderOf, membersToBe, NOBODY, ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
+import { leaderOf, membersToBe, NOBODY, ONLY_SHARD, type Topology } from '../../../cluster/ring/index.js';
 import { clusterNode } from '../../services/call/index.js';
 
 /**
@@ -57,7 +57,7 @@ export function primaryOf(
   const [self] = instances;
   if (topology.unsharded) {
     const leader = leaderOf(topology);
-    const named = leader === NOBODY ? topology.firstLive[ONLY_GROUP] : leader;
+    const named = leader === NOBODY ? topology.firstLive[ONLY_SHARD] : leader;
     return instances.find(({ member }) => member === named) ?? self;
   }
   const staying = new Set(membersToBe(topology.ring).map(({ name }) => topology.numberOf(name)));

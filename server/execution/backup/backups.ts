@@ -88,16 +88,16 @@ export class Backups implements BackupCalls {
       );
     // The length is not known in advance. A random marker precedes the file, and is repeated to signal its
     // end.
-    const mark = randomBytes(20).toString('hex');
+    const delimiter = randomBytes(20).toString('hex');
     let hasSent = false;
     try {
       const first = await run.backup.nextPiece();
       hasSent = true;
-      await transfer(Buffer.concat([Buffer.from(`$EOF:${mark}\r\n`), first]));
+      await transfer(Buffer.concat([Buffer.from(`$EOF:${delimiter}\r\n`), first]));
       while (!run.backup.isWhole) await transfer(await run.backup.nextPiece());
       // The client may disconnect as soon as it has the end marker, which must not count as a failure.
       this.readers.delete(client);
-      await transfer(Buffer.from(mark));
+      await transfer(Buffer.from(delimiter));
       this.finish(run);
     } catch (error) {
       this.finish(run, error as Error);

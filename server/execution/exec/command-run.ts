@@ -3,8 +3,8 @@ import { type Kind, NamedElements } from '../../../storage/values/index.js';
 import { ReplyWriter } from '../../protocol/resp/index.js';
 import {
   admitLinks,
+  HIDDEN_DB,
   type LateReply,
-  MARKS_DB,
   type ServerCall,
   withInternal,
 } from '../../services/call/index.js';
@@ -100,7 +100,7 @@ export class CommandRun extends KeyAccess implements ServerCall {
     if (row.oneKey) this.takeKey(argv[1]);
     else this.takeKeys(row.keysOf(argv, this.db));
     const valueAt = this.isStaged ? row.spec.valueAt : undefined;
-    if (valueAt !== undefined) this.takeKey(argv[valueAt], MARKS_DB);
+    if (valueAt !== undefined) this.takeKey(argv[valueAt], HIDDEN_DB);
   }
 
   /** Whether the command has one key, apart from those that links have led to. */

@@ -2,7 +2,7 @@
 // one command. Where no register orders all keys, its handler makes a cut instead (`cluster/flush`).
 
 import type { Operation } from '../../../cluster/replication/index.js';
-import { flushesInStep, type Level, ONLY_GROUP, QUORUM } from '../../../cluster/ring/index.js';
+import { flushesInStep, type Level, ONLY_SHARD, QUORUM } from '../../../cluster/ring/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerCall, slotsToFlush } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
@@ -40,7 +40,7 @@ export function earlyWalks({ server }: ExecHost, queued: Queue): number[] {
 /** A request that writes nothing but its flushes needs no node that is down, whatever the client's level. */
 export function levelOfFlush({ server }: ServerCall, queued: Queue, asked: Level): Level {
   const topology = server.topology()!;
-  const isWhole = topology.liveReplicas(ONLY_GROUP) === topology.sizeOf(ONLY_GROUP);
+  const isWhole = topology.liveReplicas(ONLY_SHARD) === topology.sizeOf(ONLY_SHARD);
   return isWhole || queued.some(({ row }) => row.hasKeys) ? asked : QUORUM;
 }
 

@@ -56,7 +56,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { wrongType } from '../../protocol/resp/index.js';
-import { admitLinks, allowed, expectKind, MARKS_DB, type ServerContext } from '../../services/call/index.js';
+import { admitLinks, allowed, expectKind, HIDDEN_DB, type ServerContext } from '../../services/call/index.js';
 import { type ConflictPolicy, isLive } from '../../services/policies/index.js';
 import {
   CollectionView,
@@ -334,9 +334,9 @@ export abstract class KeyAccess {
   }
 
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
-    const [value, length] = [this.read(name, MARKS_DB), piece[0] + piece[1].length];
+    const [value, length] = [this.read(name, HIDDEN_DB), piece[0] + piece[1].length];
     const patched: NewText = (dot) => inChunks(value, STRING, dot).patched([piece], length, dot);
-    this.writeKind(name, STRING, patched, expireAt, MARKS_DB);
+    this.writeKind(name, STRING, patched, expireAt, HIDDEN_DB);
   }
 
   move(key: string, value: Value): void {

@@ -29,7 +29,7 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
   else if (
     request.isWrite ||
-    lanes?.hasSteps(topology.groupOf(keys.slot)) ||
+    lanes?.hasSteps(topology.shardOf(keys.slot)) ||
     !coordinator.readLeased(request)
   )
     forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
@@ -47,7 +47,7 @@ export function routeAnySize(host: ExecHost, request: Routable, commands: Queue,
 }
 
 /** Whether these keys can be written in one atomic operation. */
-export function inOneGroup(topology: Topology, keys: readonly string[]): boolean {
+export function shareRegister(topology: Topology, keys: readonly string[]): boolean {
   return topology.allowsCrossSlot || new Set(keys.map((key) => slotOf(key))).size === 1;
 }
 
@@ -72,7 +72,7 @@ export class Forwarded extends ForwardedRequest {
     const { serial, keys, repeatable, wholeAnswer } = request;
     const { topology } = host.node;
     const isStep = serial && topology.hasSteps && staysInShard(topology, request);
-    super(isStep ? topology.groupOf(keys.slot) : keys.slot, repeatable, serial);
+    super(isStep ? topology.shardOf(keys.slot) : keys.slot, repeatable, serial);
     this.shards = topology.shards;
     this.isOfSlot =
       serial && !topology.hasSteps && !request.isKeyless && (isFollowed || repeatable !== 'reads');

@@ -3,7 +3,7 @@
 import { hasLargeValue, NotAtHand } from '../../../cluster/replication/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
 import { CommandError, Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
-import { MARKS_DB, runCommand, type ServerCall } from '../../services/call/index.js';
+import { HIDDEN_DB, runCommand, type ServerCall } from '../../services/call/index.js';
 import { textIn } from '../../services/table/index.js';
 import type { KeyAccess } from './key-access.js';
 import { STAGE_FIRST } from './staging.js';
@@ -55,12 +55,12 @@ function handleStaged(call: RunningCall): void {
   const { valueAt } = call.row.spec;
   if (valueAt === undefined) return runCommand(call);
   const name = call.argv[valueAt];
-  const value = call.read(name, MARKS_DB);
+  const value = call.read(name, HIDDEN_DB);
   if (!name.endsWith(` ${textIn(value).length}`)) return call.reply.error(STAGED_VALUE_LOST);
   call.stagedValue = value;
   if (call.server.keyEvents.isOn) call.server.keyEvents.run(call);
   else runCommand(call);
-  call.remove(name, MARKS_DB);
+  call.remove(name, HIDDEN_DB);
 }
 
 /**

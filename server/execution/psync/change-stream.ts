@@ -1,7 +1,7 @@
 import type { TimerHandle } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
-import { type ChangeGroup, GroupEncoder, joinGroups } from './change-group.js';
+import { type ChangeSet, ChangeSetEncoder, joinSets } from './change-set.js';
 import type { PsyncHost } from './host.js';
 import type { Inheritance } from './mirror/backlog-mirror.js';
 import { areOwnSteps } from './mirror/bridge.js';
@@ -20,7 +20,7 @@ const SHARD_GATHER_MS = 200;
 /** The stream ends after so long without a confirmation, even if this node should lead. */
 const UNCONFIRMED_MS = 60_000;
 /** A mark that meets a long command tries again after so long. */
-const MARK_AGAIN_MS = 200;
+const ASK_AGAIN_MS = 200;
 
 /**
  * The changes of a leader's data: all keys, or those of one shard.
@@ -32,18 +32,18 @@ export class ChangeStream extends Stream {
   readonly recorder: Recorder;
   facts: StreamFacts;
   /** The groups that are not in the backlog yet. The first ones are `encoded`, and `confirmed`. */
-  private readonly groups: ChangeGroup[] = [];
+  private readonly sets: ChangeSet[] = [];
   private encoded = 0;
   private confirmed = 0;
-  private groupBytes = 0;
-  private readonly encoder: GroupEncoder;
+  private setBytes = 0;
+  private readonly encoder: ChangeSetEncoder;
   private encoding: Generator<void> | undefined;
   private readonly work: LongWork;
   private isConfirming = false;
   private unconfirmedSince: number | undefined;
   private readonly failedCommits: number;
   private gathering: TimerHandle | undefined;
-  private lastGroupSecond = 0;
+  private lastSetSecond = 0;
   /** The epoch in which `seal` was called. */
   private sealingIn: number | undefined;
 
@@ -58,14 +58,14 @@ export class ChangeStream extends Stream {
     super(host, scope, onNews, inheritance);
     this.recorder = new Recorder(host, scope, this);
     const grew = (bytes: number): void => {
-      this.groupBytes += bytes;
+      this.setBytes += bytes;
     };
-    this.encoder = new GroupEncoder(host.server(), grew, scope.isShard);
+    this.encoder = new ChangeSetEncoder(host.server(), grew, scope.isShard);
     this.work = new LongWork(host.clock);
     this.failedCommits = host.cluster.store.counters.failedCommits;
     const { marks, definitions } = inheritance?.state ?? this.recordedFacts;
     this.facts = { marks, definitions };
-    for (const group of inheritance?.groups ?? []) this.take(group);
+    for (const set of inheritance?.sets ?? []) this.take(set);
   }
 
   get isSealed(): boolean {
@@ -74,15 +74,15 @@ export class ChangeStream extends Stream {
 
   /** The memory of the changes that are not in the backlog yet. */
   get pendingBytes(): number {
-    return this.groupBytes + this.recorder.bytes;
+    return this.setBytes + this.recorder.bytes;
   }
 
-  take(group: ChangeGroup): void {
-    if (this.ended !== undefined) return abandon(group);
-    this.mirrors.sign(group);
-    this.groups.push(group);
-    this.lastGroupSecond = Math.floor(group.beganMs / 1000);
-    this.groupBytes += group.bytes;
+  take(set: ChangeSet): void {
+    if (this.ended !== undefined) return abandon(set);
+    this.mirrors.sign(set);
+    this.sets.push(set);
+    this.lastSetSecond = Math.floor(set.beganMs / 1000);
+    this.setBytes += set.bytes;
     this.confirmSoon();
   }
 
@@ -99,14 +99,14 @@ export class ChangeStream extends Stream {
     if (scope.isShard) return this.stampNewSecond();
     if (!this.isPingDue) return;
     this.sentMs = host.clock.elapsed();
-    if (this.groups.length > 0 || !this.recorder.addEmpty()) this.ping();
+    if (this.sets.length > 0 || !this.recorder.addEmpty()) this.ping();
   }
 
   /** `marks` are the flush marks at that offset. */
-  mark(done: (offset: number | undefined, marks: readonly number[]) => void): void {
+  askOffset(done: (offset: number | undefined, marks: readonly number[]) => void): void {
     const { marks } = this.recorder;
     if (!this.recorder.addEmpty((offset) => done(offset, marks)))
-      this.host.clock.setTimer(MARK_AGAIN_MS, () => this.mark(done));
+      this.host.clock.setTimer(ASK_AGAIN_MS, () => this.askOffset(done));
   }
 
   copy(request: FeedRequest, done: Copied): void {
@@ -124,14 +124,14 @@ export class ChangeStream extends Stream {
   /** Ends the stream at a split. Returns nothing if the unsent groups do not tell all changes. */
   bequeath(): Inheritance | undefined {
     this.recorder.catchUp();
-    const groups = this.hasFailedCommit ? undefined : this.groups.map((group) => group.part(() => true));
+    const sets = this.hasFailedCommit ? undefined : this.sets.map((set) => set.part(() => true));
     this.end('its slots were split');
-    return groups && { state: this.state, backlog: this.backlog, groups };
+    return sets && { state: this.state, backlog: this.backlog, sets };
   }
 
   protected close(): void {
     this.recorder.stop();
-    this.groups.splice(0).forEach(abandon);
+    this.sets.splice(0).forEach(abandon);
   }
 
   /** A failed commit undoes records without telling the recorder. */
@@ -146,7 +146,7 @@ export class ChangeStream extends Stream {
 
   /** A joined stream holds the writes of a second back until each shard has begun it. */
   private stampNewSecond(): void {
-    if (Math.floor(this.host.clock.now() / 1000) !== this.lastGroupSecond) this.recorder.addEmpty();
+    if (Math.floor(this.host.clock.now() / 1000) !== this.lastSetSecond) this.recorder.addEmpty();
   }
 
   private endIfOverfull(): void {
@@ -156,7 +156,7 @@ export class ChangeStream extends Stream {
   }
 
   private confirmSoon(): void {
-    if (this.isConfirming || this.gathering !== undefined || this.confirmed === this.groups.length) return;
+    if (this.isConfirming || this.gathering !== undefined || this.confirmed === this.sets.length) return;
     const { clock, cluster } = this.host;
     // Clients wait for a split. And a second that ends among unsent writes is a gap if the lead moves.
     const isUrgent = cluster.node.topology.ring.regrouping || this.unconfirmedSince !== undefined;
@@ -168,8 +168,8 @@ export class ChangeStream extends Stream {
       if (this.scope.isShard) this.stampNewSecond();
       // The open group may have the last records of a catch-up, which the confirmation must cover.
       this.recorder.catchUp();
-      const count = this.groups.length - this.confirmed;
-      this.groups.at(-1)!.facts = this.recordedFacts;
+      const count = this.sets.length - this.confirmed;
+      this.sets.at(-1)!.facts = this.recordedFacts;
       const askedMs = this.host.clock.elapsed();
       if (this.encoding === undefined) this.work.soon(this.encodeSome);
       this.encoding ??= this.encodeAll();
@@ -191,7 +191,7 @@ export class ChangeStream extends Stream {
     if (term === undefined) this.unconfirmedSince ??= this.host.clock.elapsed();
     else {
       // Between two terms, repair may have brought another leader's writes key by key.
-      if (term !== this.term) this.join(this.groups.slice(this.confirmed, this.confirmed + count));
+      if (term !== this.term) this.join(this.sets.slice(this.confirmed, this.confirmed + count));
       this.term = term;
       this.confirmed += count;
       this.unconfirmedSince = undefined;
@@ -201,16 +201,16 @@ export class ChangeStream extends Stream {
     if (this.ended === undefined) this.confirmSoon();
   }
 
-  private join(groups: readonly ChangeGroup[]): void {
+  private join(sets: readonly ChangeSet[]): void {
     // Each ring change begins a new term, mostly without another leader in between.
-    if (!areOwnSteps(groups, this.host.cluster)) joinGroups(groups);
+    if (!areOwnSteps(sets, this.host.cluster)) joinSets(sets);
   }
 
   private *encodeAll(): Generator<void> {
-    for (; this.encoded < this.groups.length; this.encoded++) {
-      const group = this.groups[this.encoded];
-      this.groupBytes -= group.bytes;
-      yield* this.encoder.encode(group);
+    for (; this.encoded < this.sets.length; this.encoded++) {
+      const set = this.sets[this.encoded];
+      this.setBytes -= set.bytes;
+      yield* this.encoder.encode(set);
       yield;
     }
   }
@@ -234,41 +234,41 @@ export class ChangeStream extends Stream {
     if (this.isSealed) return;
     let count = Math.min(this.encoded, this.confirmed);
     // A successor can go on only where the flushes and definitions are known.
-    while (count > 0 && (this.groups[count - 1].isPartial || !this.groups[count - 1].facts)) count--;
+    while (count > 0 && (this.sets[count - 1].isPartial || !this.sets[count - 1].facts)) count--;
     if (count === 0) return;
-    const groups = this.groups.splice(0, count);
-    this.facts = groups.at(-1)!.facts!;
+    const sets = this.sets.splice(0, count);
+    this.facts = sets.at(-1)!.facts!;
     this.encoded -= count;
     this.confirmed -= count;
     const out = new CommandBuffer();
-    const offsets = new Map<ChangeGroup, number>();
+    const offsets = new Map<ChangeSet, number>();
     for (let from = 0, last = 0; last < count; last++) {
-      if (groups[last].isPartial) continue;
-      this.write(out, groups.slice(from, last + 1));
+      if (sets[last].isPartial) continue;
+      this.write(out, sets.slice(from, last + 1));
       from = last + 1;
-      if (groups[last].onOffset === undefined) continue;
-      offsets.set(groups[last], this.backlog.end + out.bytes);
-      this.stamp(out, groups[last].beganMs);
+      if (sets[last].onOffset === undefined) continue;
+      offsets.set(sets[last], this.backlog.end + out.bytes);
+      this.stamp(out, sets[last].beganMs);
     }
-    this.send(out, groups);
-    for (const group of groups) {
-      group.releasePages?.();
-      group.onOffset?.(offsets.get(group));
+    this.send(out, sets);
+    for (const set of sets) {
+      set.releasePages?.();
+      set.onOffset?.(offsets.get(set));
     }
   }
 
   /** Writes the groups as one transaction. */
-  private write(out: CommandBuffer, groups: readonly ChangeGroup[]): void {
-    const { beganMs, endsCatchUp } = groups.at(-1)!;
+  private write(out: CommandBuffer, sets: readonly ChangeSet[]): void {
+    const { beganMs, endsCatchUp } = sets.at(-1)!;
     const isNewSecond = Math.floor(beganMs / 1000) !== this.stampedSecond;
     const spansSeconds = isNewSecond && endsCatchUp;
     if (isNewSecond && !spansSeconds) this.stamp(out, beganMs);
-    const isSeveral = spansSeconds || groups.reduce((sum, { writes }) => sum + writes, 0) > 1;
+    const isSeveral = spansSeconds || sets.reduce((sum, { writes }) => sum + writes, 0) > 1;
     if (isSeveral) out.add(['MULTI']);
-    for (const group of groups) {
-      out.addAll(group.out);
-      this.groupBytes -= group.out.bytes;
-      for (const [feature, name] of group.needs ?? [])
+    for (const set of sets) {
+      out.addAll(set.out);
+      this.setBytes -= set.out.bytes;
+      for (const [feature, name] of set.needs ?? [])
         this.needs.set(feature, { offset: this.backlog.end + out.bytes, name });
     }
     // A continuous backup refuses to restore the seconds that end within a transaction.
@@ -283,7 +283,7 @@ export class ChangeStream extends Stream {
   }
 }
 
-function abandon({ releasePages, onOffset }: ChangeGroup): void {
+function abandon({ releasePages, onOffset }: ChangeSet): void {
   releasePages?.();
   onOffset?.(undefined);
 }

@@ -30,7 +30,7 @@ export class Feed {
   private head = '';
   private backup: SnapshotFile | undefined;
   private isFetching = false;
-  private endMark = '';
+  private delimiter = '';
   private waiting: FeedReply | undefined;
   private overSoftSince: number | undefined;
   /** Where a replica that lacked a feature resumes, once `replica-features` names it. */
@@ -82,7 +82,7 @@ export class Feed {
     else if (joiner === undefined) this.copy(stream);
     else if (id !== '' || !(stream instanceof ChangeStream)) this.fail(new Error(NOT_CONTINUED));
     else
-      stream.mark((end, marks) => {
+      stream.askOffset((end, marks) => {
         if (end === undefined) this.fail(new Error(stream.interruption));
         else if (this.failure === undefined)
           this.resume(end, end, `${stream.id} ${end} ${JSON.stringify(marksByNumber(this.host, marks))}`);
@@ -170,8 +170,8 @@ export class Feed {
       if (copy instanceof Error) return this.fail(copy);
       if (this.failure !== undefined) return copy.file.cancel(this.failure);
       [this.sent, this.backup] = [copy.offset, copy.file];
-      this.endMark = randomBytes(20).toString('hex');
-      this.head = `+FULLRESYNC ${stream.id} ${copy.offset}\r\n$EOF:${this.endMark}\r\n`;
+      this.delimiter = randomBytes(20).toString('hex');
+      this.head = `+FULLRESYNC ${stream.id} ${copy.offset}\r\n$EOF:${this.delimiter}\r\n`;
       this.answer();
     });
   }
@@ -182,7 +182,7 @@ export class Feed {
       const piece = await backup.nextPiece();
       if (backup.crashesOlderRedis && !this.request.features.includes('new-streams'))
         throw new MissingFeature('new-streams', '');
-      this.head += piece.latin1Slice() + (backup.isWhole ? this.endMark : '');
+      this.head += piece.latin1Slice() + (backup.isWhole ? this.delimiter : '');
       if (backup.isWhole) this.backup = undefined;
     } catch (error) {
       const { message } = error as Error;

@@ -295,11 +295,11 @@ export class Feeds {
     if (stream === undefined) return reply(this.mayLead ? {} : { failure: NO_LEADER });
     const tell = (offset: number | undefined): void =>
       reply(offset === undefined ? { failure: stream.interruption } : { id: stream.id, offset });
-    const mark = (): void => stream.mark(tell);
-    if (stream instanceof JoinedStream) return mark();
+    const askOffset = (): void => stream.askOffset(tell);
+    if (stream instanceof JoinedStream) return askOffset();
     if (sweptTo !== undefined)
-      return hasSwept(cluster.store, sweptTo, (isSwept) => (isSwept ? clock.defer(mark) : reply({})));
+      return hasSwept(cluster.store, sweptTo, (isSwept) => (isSwept ? clock.defer(askOffset) : reply({})));
     // The check fetches the newest indexes. The stream confirms the lead by itself.
-    cluster.leaderReads.jobs.barrier.of(this.scope.first).check(() => clock.defer(mark));
+    cluster.leaderReads.jobs.barrier.of(this.scope.first).check(() => clock.defer(askOffset));
   }
 }

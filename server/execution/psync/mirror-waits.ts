@@ -1,4 +1,4 @@
-import { regroupMs } from '../../../cluster/rebalance/index.js';
+import { shardingChangeMs } from '../../../cluster/rebalance/index.js';
 import { ClusterLevel, type Topology } from '../../../cluster/ring/index.js';
 import { ChangeStream } from './change-stream.js';
 import type { Feeds } from './feeds.js';
@@ -82,7 +82,7 @@ export class MirrorWaits {
     const now = clock.elapsed();
     if (this.phase.epoch !== epoch) this.phase = { epoch, sinceMs: now };
     if (ring.regrouping) {
-      const hasTime = now - this.phase.sinceMs < regroupMs(settings.values.requestTimeout) / 2;
+      const hasTime = now - this.phase.sinceMs < shardingChangeMs(settings.values.requestTimeout) / 2;
       return isAboutToSplit(topology) && hasTime && this.streams.all.some(isUnsealed);
     }
     this.streams.discover();

@@ -25,7 +25,7 @@ export class PlainOutlet {
   /** The stream's offset behind the bytes that the client has got. */
   offset = 0;
   private phase: 'head' | 'snapshot' | 'stream' = 'head';
-  private mark = '';
+  private delimiter = '';
   private tail = '';
   private file: Promise<FileHandle> | undefined;
   private fileBytes = 0;
@@ -66,29 +66,29 @@ export class PlainOutlet {
     const head = COPY_HEAD.exec(bytes);
     this.phase = head === null ? 'stream' : 'snapshot';
     if (head === null) return this.send(bytes);
-    const [all, reply, , offset, mark] = head;
-    [this.offset, this.mark] = [Number(offset), mark];
-    const knowsMarks = this.client.syncOptions?.capabilities.has('eof') === true;
-    if (!knowsMarks) this.file = namelessFile(this.host.folder);
-    const lines = all.slice(this.host.isSync ? reply.length : 0, knowsMarks ? all.length : reply.length);
+    const [all, reply, , offset, delimiter] = head;
+    [this.offset, this.delimiter] = [Number(offset), delimiter];
+    const knowsDelimiters = this.client.syncOptions?.capabilities.has('eof') === true;
+    if (!knowsDelimiters) this.file = namelessFile(this.host.folder);
+    const lines = all.slice(this.host.isSync ? reply.length : 0, knowsDelimiters ? all.length : reply.length);
     await Promise.all([this.send(lines), this.file]);
     await this.writeSnapshot(bytes.slice(all.length));
   }
 
   private async writeSnapshot(bytes: string): Promise<void> {
-    const { mark } = this;
+    const { delimiter } = this;
     // The leader sends nothing behind the mark before an acknowledgement.
-    this.tail = (this.tail + bytes.slice(-mark.length)).slice(-mark.length);
+    this.tail = (this.tail + bytes.slice(-delimiter.length)).slice(-delimiter.length);
     const file = await this.file;
     if (file !== undefined) {
       await leaveReserve(this.host.folder, bytes.length);
       await file.writeFile(bytes, 'latin1');
       this.fileBytes += bytes.length;
     }
-    if (this.tail === mark) this.phase = 'stream';
+    if (this.tail === delimiter) this.phase = 'stream';
     if (file === undefined) await this.send(bytes);
-    if (this.tail !== mark) return;
-    if (file !== undefined) await this.sendFile(file, this.fileBytes - mark.length);
+    if (this.tail !== delimiter) return;
+    if (file !== undefined) await this.sendFile(file, this.fileBytes - delimiter.length);
     if (this.client.syncOptions?.rdbOnly) this.client.kill();
     else if (file !== undefined) this.host.hasRead(this.offset);
   }

@@ -3,7 +3,7 @@ import type { Hold } from '../../../cluster/replication/index.js';
 import { largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, UNKNOWN } from '../../../storage/values/index.js';
 import { type Definitions, definitionsOf, type GivenMoment } from '../backup/index.js';
-import { ChangeGroup } from './change-group.js';
+import { ChangeSet } from './change-set.js';
 import { indexChanges, libraryChanges, swaps } from './definitions.js';
 import type { PsyncHost } from './host.js';
 import { marksByNumber, signatureOf } from './mirror/frames.js';
@@ -14,7 +14,7 @@ import { type Tap, Taps } from './taps.js';
 const CHANGE_BYTES = 300;
 
 interface RecorderOutput {
-  take(group: ChangeGroup): void;
+  take(set: ChangeSet): void;
   /** Called if the changes of the records cannot be told. */
   end(reason: string): void;
 }
@@ -22,7 +22,7 @@ interface RecorderOutput {
 /** A snapshot that will be taken when commit `seq` has ended. `mark` notes its place among the groups. */
 interface PlannedSnapshot {
   readonly seq: number;
-  mark(): void;
+  place(): void;
 }
 
 /**
@@ -31,7 +31,7 @@ interface PlannedSnapshot {
  * several turns, and keeps its group open.
  */
 export class Recorder implements Tap {
-  private open: ChangeGroup | undefined;
+  private open: ChangeSet | undefined;
   private longCommand: Hold | undefined;
   private readonly planned: PlannedSnapshot[] = [];
   /** True from a flush, which drops a replica's indexes, until they are sent again. */
@@ -67,16 +67,16 @@ export class Recorder implements Tap {
     if (ballot !== undefined && ballot !== this.ballot) this.beginRound(ballot);
     const db = this.databases.indexOf(stored);
     if (db < 0 || before === after) return;
-    const group = this.groupOfStep();
-    group.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
-    group.followsMiss ||= this.mayHaveMissed;
+    const set = this.setOfStep();
+    set.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
+    set.followsMiss ||= this.mayHaveMissed;
     // A mirror may drop a group of deletions before the stream has it, so the doubt lasts up to a value.
     if (this.mayHaveMissed && ballot !== undefined)
       this.mayHaveMissed = !(signatureOf(after, this.host.cluster.store.writers) > 0);
     const isLarge = largeSiblings(after) !== undefined;
-    group.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
+    set.bytes += CHANGE_BYTES + key.length + (isLarge || after === null ? 0 : payloadBytes(after));
     if (isLarge || (before !== UNKNOWN && largeSiblings(before) !== undefined))
-      group.releasePages ??= this.host.cluster.store.bodies.reclaimer.hold();
+      set.releasePages ??= this.host.cluster.store.bodies.reclaimer.hold();
   }
 
   flushed(stored: readonly number[], spared: readonly RecordEntry[] | undefined): void {
@@ -85,8 +85,8 @@ export class Recorder implements Tap {
     if (spared === undefined) return this.output.end('a flush may have spared keys that are not cached');
     const marks = marksByNumber(this.host, records.marks.all);
     if (numbers.length === this.databases.length)
-      this.groupOfStep().changes.push({ db: 0, argv: ['FLUSHALL'], marks });
-    else for (const db of numbers) this.groupOfStep().changes.push({ db, argv: ['FLUSHDB'], marks });
+      this.setOfStep().changes.push({ db: 0, argv: ['FLUSHALL'], marks });
+    else for (const db of numbers) this.setOfStep().changes.push({ db, argv: ['FLUSHDB'], marks });
     this.marks = [...records.marks.all];
     this.mayLackIndexes = true;
     // A flush spares the writes that were made while it was on its way.
@@ -95,7 +95,7 @@ export class Recorder implements Tap {
 
   swapped(): void {
     const databases = [...this.host.server().physicalDatabases()];
-    for (const argv of swaps(this.databases, databases)) this.groupOfStep().changes.push({ db: 0, argv });
+    for (const argv of swaps(this.databases, databases)) this.setOfStep().changes.push({ db: 0, argv });
     this.databases = databases;
   }
 
@@ -106,11 +106,11 @@ export class Recorder implements Tap {
   }
 
   /** Adds a group without changes behind all changes so far. Returns false during a long command. */
-  addEmpty(onOffset?: ChangeGroup['onOffset']): boolean {
+  addEmpty(onOffset?: ChangeSet['onOffset']): boolean {
     this.catchUp();
     if (this.open !== undefined) return false;
-    this.markSnapshots();
-    this.output.take(Object.assign(this.newGroup(), { onOffset }));
+    this.placeSnapshots();
+    this.output.take(Object.assign(this.newSet(), { onOffset }));
     return true;
   }
 
@@ -118,23 +118,23 @@ export class Recorder implements Tap {
    * Takes a snapshot of the disk at the end of the gathering commit, so no write has to pause. `onOffset`
    * gets the stream's offset behind the changes of that commit, before or after `done` is called.
    */
-  snapshot(onOffset: ChangeGroup['onOffset'], done: (moment: GivenMoment | Error) => void): void {
+  snapshot(onOffset: ChangeSet['onOffset'], done: (moment: GivenMoment | Error) => void): void {
     const { cluster, clock } = this.host;
     const { store, snapshots } = cluster;
     this.betweenLongCommands((goOn) => {
       let open: () => GivenMoment;
-      const mark = (): void => {
+      const place = (): void => {
         const [{ definitions, databases, marks }, now] = [this, clock.now()];
         open = () => ({ ...definitions, snapshot: snapshots.openOwn(now, marks, databases, this.slots) });
         this.close();
-        this.output.take(Object.assign(new ChangeGroup(now), { onOffset, isSnapshot: true }));
+        this.output.take(Object.assign(new ChangeSet(now), { onOffset, isSnapshot: true }));
         // Redis skips the indexes in our snapshots.
         for (const argv of indexChanges([], definitions.indexes)) this.addCommand(argv);
       };
-      this.planned.push({ seq: store.currentSeq, mark });
+      this.planned.push({ seq: store.currentSeq, place });
       store.commit();
       store.whenOver(store.currentSeq, (error) => {
-        this.markSnapshots();
+        this.placeSnapshots();
         done(error ?? open());
         goOn();
       });
@@ -171,23 +171,23 @@ export class Recorder implements Tap {
   }
 
   /** Must precede each change, which belongs behind the snapshots whose commits have begun. */
-  private markSnapshots(): void {
-    while (this.planned[0]?.seq < this.host.cluster.store.currentSeq) this.planned.shift()!.mark();
+  private placeSnapshots(): void {
+    while (this.planned[0]?.seq < this.host.cluster.store.currentSeq) this.planned.shift()!.place();
   }
 
-  private newGroup(): ChangeGroup {
-    return new ChangeGroup(this.host.clock.now());
+  private newSet(): ChangeSet {
+    return new ChangeSet(this.host.clock.now());
   }
 
   /** Returns the group for a change of the running step. */
-  private groupOfStep(): ChangeGroup {
-    if (this.planned.length > 0) this.markSnapshots();
+  private setOfStep(): ChangeSet {
+    if (this.planned.length > 0) this.placeSnapshots();
     if (this.longCommand !== undefined) this.closeIfWhole();
     return this.open ?? this.begin();
   }
 
-  private begin(): ChangeGroup {
-    this.open = this.newGroup();
+  private begin(): ChangeSet {
+    this.open = this.newSet();
     this.host.clock.defer(() => this.catchUp());
     return this.open;
   }
@@ -209,13 +209,13 @@ export class Recorder implements Tap {
   }
 
   private addCommands(commands: Iterable<readonly string[]>): void {
-    this.markSnapshots();
+    this.placeSnapshots();
     for (const argv of commands) this.addCommand(argv);
   }
 
   private addCommand(argv: readonly string[]): void {
-    const group = this.newGroup();
-    group.changes.push({ db: 0, argv });
-    this.output.take(group);
+    const set = this.newSet();
+    set.changes.push({ db: 0, argv });
+    this.output.take(set);
   }
 }

@@ -30,9 +30,9 @@ export function hasSlot({ first, end }: SlotRange, slot: number): boolean {
 }
 
 /** Returns the number of slots that share one order of writes, or 0 if the cluster has no streams. */
-export function streamWidth({ alone, unsharded, shards, groupWidth, clusterLevel }: Topology): number {
+export function streamWidth({ alone, unsharded, shards, shardWidth, clusterLevel }: Topology): number {
   if (alone || unsharded) return SLOTS;
-  return shards > 1 && clusterLevel >= ClusterLevel.ShardStreams ? groupWidth : 0;
+  return shards > 1 && clusterLevel >= ClusterLevel.ShardStreams ? shardWidth : 0;
 }
 
 export function shardsIn({ first, end }: SlotRange, width: number): Scope[] {
@@ -45,7 +45,7 @@ export function shardsIn({ first, end }: SlotRange, width: number): Scope[] {
 export function scopeNamed(name: string, topology: Topology): Scope | undefined {
   const width = streamWidth(topology);
   if (width === 0) return undefined;
-  const first = topology.groupOf(Number.parseInt(name, 10));
+  const first = topology.shardOf(Number.parseInt(name, 10));
   const shard = shardScope({ first, end: first + width });
   return (width === SLOTS ? [UNSHARDED] : [ALL_SHARDS, LED_SHARDS, shard]).find((one) => one.name === name);
 }

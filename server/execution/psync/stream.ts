@@ -1,7 +1,7 @@
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import { REPLICATION_ID_DIGITS, type StreamPlace } from '../../services/call/index.js';
 import type { Feature } from '../../settings/config/index.js';
-import type { ChangeGroup } from './change-group.js';
+import type { ChangeSet } from './change-set.js';
 import type { PsyncHost } from './host.js';
 import type { Inheritance } from './mirror/backlog-mirror.js';
 import { MirrorFeeds } from './mirror/mirror-feeds.js';
@@ -82,7 +82,7 @@ export abstract class Stream {
   abstract tick(): void;
 
   /** Gives the offset behind all changes so far, or undefined if the lead changes meanwhile. */
-  abstract mark(done: (offset: number | undefined) => void): void;
+  abstract askOffset(done: (offset: number | undefined) => void): void;
 
   abstract copy(request: FeedRequest, done: Copied): void;
 
@@ -136,11 +136,11 @@ export abstract class Stream {
     this.send(out);
   }
 
-  protected send(out: CommandBuffer, groups: readonly ChangeGroup[] = []): void {
+  protected send(out: CommandBuffer, sets: readonly ChangeSet[] = []): void {
     const bytes = out.bytes > 0 ? out.end() : [];
     if (bytes.length > 0) this.sentMs = this.host.clock.elapsed();
     this.backlog.add(bytes, this.sentMs);
-    this.mirrors.add(groups, bytes);
+    this.mirrors.add(sets, bytes);
     this.onNews();
   }
 }

@@ -10,7 +10,7 @@ export const TELL_IMPORT = 85;
  * The database number for an importer's marks, which record its position in the source. No client can select
  * it.
  */
-export const MARKS_DB: number = MAX_DATABASES;
+export const HIDDEN_DB: number = MAX_DATABASES;
 
 export interface ImportState {
   /**
@@ -29,9 +29,9 @@ export function isImportState(value: unknown): value is ImportState {
   return Number.isSafeInteger(run) && typeof source === 'string';
 }
 
-/** Extends a map of database numbers, so that `MARKS_DB` refers to the internal database. */
+/** Extends a map of database numbers, so that `HIDDEN_DB` refers to the internal database. */
 export function withInternal(physical: readonly number[]): readonly number[] {
-  return Object.assign([...physical], { [MARKS_DB]: INTERNAL_DB });
+  return Object.assign([...physical], { [HIDDEN_DB]: INTERNAL_DB });
 }
 
 /**

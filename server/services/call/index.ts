@@ -11,10 +11,10 @@ export { container, helpRow, otherArguments } from './container.js';
 export { CopiesWait } from './copies-wait.js';
 export {
   FollowedImport,
+  HIDDEN_DB,
   IMPORT_ROW,
   type ImportState,
   isImportState,
-  MARKS_DB,
   NO_IMPORT,
   TELL_IMPORT,
   withInternal,

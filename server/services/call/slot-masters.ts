@@ -1,5 +1,5 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
-import { mastersOf, NOBODY, ONLY_GROUP, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { mastersOf, NOBODY, ONLY_SHARD, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import type { Settings } from '../../settings/config/index.js';
 import type { ClientState } from '../client/index.js';
 import { type ClusterNode, clusterNode } from './cluster-node.js';
@@ -74,12 +74,12 @@ export class SlotMasters {
 
   /** The member of which all others are shown as replicas, or `NOBODY` if each is shown as a master. */
   get onlyMaster(): number {
-    return this.layout === 'replicas' ? this.masters[ONLY_GROUP] : NOBODY;
+    return this.layout === 'replicas' ? this.masters[ONLY_SHARD] : NOBODY;
   }
 
   /** Whether this node is shown as a replica of all slots. */
   get isReplica(): boolean {
-    return this.onlyMaster !== NOBODY && this.ownSlots[ONLY_GROUP] === 0;
+    return this.onlyMaster !== NOBODY && this.ownSlots[ONLY_SHARD] === 0;
   }
 
   /** Whether clients must wait, because this node would tell them wrong masters or ports. */

@@ -18,21 +18,21 @@ export class Redirected {
   /** How often the last command was redirected in a row. */
   private repeats = 0;
   private isMixed = false;
-  private marks: number[] = [];
+  private fingerprints: number[] = [];
 
   /** Whether an equal command was redirected, so that this one may be it, on its way back. */
   has(argv: readonly string[]): boolean {
-    return this.marks.includes(markOf(argv));
+    return this.fingerprints.includes(fingerprintOf(argv));
   }
 
   /** Returns how often this command was redirected since any other was. */
   repeatsOf(argv: readonly string[]): number {
-    return this.marks.at(-1) === markOf(argv) ? this.repeats : 0;
+    return this.fingerprints.at(-1) === fingerprintOf(argv) ? this.repeats : 0;
   }
 
   /** Whether nothing was redirected since `forgetCommands`. */
   get isEmpty(): boolean {
-    return this.marks.length === 0;
+    return this.fingerprints.length === 0;
   }
 
   /** Whether all redirected commands were equal. */
@@ -41,17 +41,17 @@ export class Redirected {
   }
 
   add(argv: readonly string[]): void {
-    const mark = markOf(argv);
-    this.repeats = this.marks.at(-1) === mark ? this.repeats + 1 : 1;
-    this.isMixed ||= this.repeats === 1 && this.marks.length > 0;
+    const fingerprint = fingerprintOf(argv);
+    this.repeats = this.fingerprints.at(-1) === fingerprint ? this.repeats + 1 : 1;
+    this.isMixed ||= this.repeats === 1 && this.fingerprints.length > 0;
     // A command that has come back and leaves again is the first of a new queue. Those that come back behind
     // it must follow it once more, so they must count as unknown.
-    if (this.marks.includes(mark)) this.marks = [];
-    this.marks[Math.min(this.marks.length, MOST_COMMANDS - 1)] = mark;
+    if (this.fingerprints.includes(fingerprint)) this.fingerprints = [];
+    this.fingerprints[Math.min(this.fingerprints.length, MOST_COMMANDS - 1)] = fingerprint;
   }
 
   forgetCommands(): void {
-    this.marks = [];
+    this.fingerprints = [];
     this.isMixed = false;
   }
 }
@@ -82,12 +82,12 @@ export class RedirectedSlots {
   }
 }
 
-function markOf(argv: readonly string[]): number {
-  let mark = 0;
+function fingerprintOf(argv: readonly string[]): number {
+  let fingerprint = 0;
   for (const word of argv) {
     const ends =
       word.length > 2 * HASHED_BYTES ? word.slice(0, HASHED_BYTES) + word.slice(-HASHED_BYTES) : word;
-    mark = (Math.imul(mark, 31) + fnv1a(ends) + word.length) | 0;
+    fingerprint = (Math.imul(fingerprint, 31) + fnv1a(ends) + word.length) | 0;
   }
-  return mark;
+  return fingerprint;
 }

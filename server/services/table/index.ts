@@ -49,11 +49,11 @@ export {
   type NewElement,
   NO_KEYS,
   ONE_KEY,
+  type SharedWait,
   type Shown,
   type Staged,
   type Texts,
   type Value,
-  type WaitGroup,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';
 export {

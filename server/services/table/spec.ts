@@ -247,7 +247,7 @@ export type Handler<C extends Call = Call> = (call: C) => void;
  * Commands that otherwise run alone may wait for other nodes together, if they are of one group. Either each
  * takes effect on this node when it starts, or their order makes no difference.
  */
-export type WaitGroup = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';
+export type SharedWait = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';
 
 export interface CommandSpec<C extends Call = Call> {
   /** The command's name in lower case. A subcommand is named `parent|sub`. */
@@ -374,7 +374,7 @@ export interface CommandSpec<C extends Call = Call> {
   readonly publishes?: true;
   /** Set for a read that Redis may send to its replicas. CLIENT PAUSE WRITE holds it. */
   readonly pausesAsWrite?: true;
-  readonly waitGroup?: WaitGroup;
+  readonly sharedWait?: SharedWait;
   readonly since: string;
   readonly group: CommandGroup | (string & {});
   /** Set by the table of data types, for their commands. */

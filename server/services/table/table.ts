@@ -128,7 +128,7 @@ export class CommandRow {
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
     this.joinsBy = spec.fanout ?? spec.gathers;
-    this.subscribes = spec.waitGroup === 'subscriptions';
+    this.subscribes = spec.sharedWait === 'subscriptions';
     this.name = spec.name;
     this.overwrites = spec.overwrites;
     this.magnifies = spec.magnifies;

@@ -2,7 +2,7 @@ import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import { type Argv, type Limits, memoryShortage, passes, weightOf } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
 import { batchesOf, isSmall, MOST_KEYS, sizeOf } from './batches.js';
-import { type ImportProgress, MarkMoved, type Position, slotMark } from './import-progress.js';
+import { BookmarkMoved, type ImportProgress, type Position, slotBookmark } from './import-progress.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import type { StreamWrite, Unit } from './stream-reader.js';
 
@@ -17,7 +17,7 @@ export interface ApplierWorld {
    */
   connection(number: number): Promise<ImportProgress>;
   /** Name of the mark (a progress key in the target) that stores this shard's position. */
-  readonly mark: string;
+  readonly bookmark: string;
   /** Index of this shard in the source, and the number of the source's shards. */
   readonly shard: number;
   readonly shards: number;
@@ -44,7 +44,7 @@ export interface ApplierWorld {
  */
 export class Applier {
   /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
-  private readonly slotMarks = new Map<number, string>();
+  private readonly slotBookmarks = new Map<number, string>();
   private id: string;
 
   constructor(
@@ -183,7 +183,12 @@ export class Applier {
 
   private async moveTo(change: Partial<Position>, writes: readonly StreamWrite[] = []): Promise<void> {
     const next = { ...this.position, ...change };
-    await this.progress.move(this.world.mark, JSON.stringify(this.position), JSON.stringify(next), writes);
+    await this.progress.move(
+      this.world.bookmark,
+      JSON.stringify(this.position),
+      JSON.stringify(next),
+      writes,
+    );
     this.position = next;
   }
 
@@ -206,9 +211,9 @@ export class Applier {
     slot: number,
     all: readonly StreamWrite[],
   ): Promise<void> {
-    const name = slotMark(slot, this.position.copy, this.world.shard);
+    const name = slotBookmark(slot, this.position.copy, this.world.shard);
     for (;;) {
-      const from = this.slotMarks.get(slot) ?? '';
+      const from = this.slotBookmarks.get(slot) ?? '';
       const [offset, id] = from.split(' ');
       const writes = all.filter(({ end }) => end > Number(offset));
       if (Number(offset) >= all[0].end && id !== this.id) throw new NewCopyNeeded(MAY_BE_LOST);
@@ -216,10 +221,10 @@ export class Applier {
       const to = `${writes.at(-1)!.end} ${this.id}`;
       try {
         await progress.move(name, from, to, writes);
-        return void this.slotMarks.set(slot, to);
+        return void this.slotBookmarks.set(slot, to);
       } catch (error) {
-        if (!(error instanceof MarkMoved)) throw error;
-        this.slotMarks.set(slot, error.found);
+        if (!(error instanceof BookmarkMoved)) throw error;
+        this.slotBookmarks.set(slot, error.found);
       }
     }
   }

@@ -17,12 +17,12 @@ import {
 import { type NodeAddress, Unreachable } from '../operator/index.js';
 import { Applier } from './applier.js';
 import {
-  COPY_MARK,
+  COPY_BOOKMARK,
   ImportProgress,
   joinImport,
-  NODES_MARK,
+  NODES_BOOKMARK,
   type Position,
-  positionMark,
+  positionBookmark,
 } from './import-progress.js';
 import { refuseOwnStream } from './loops.js';
 import { lacksStream, type ReplicaWorld, SourceReplica } from './replica.js';
@@ -138,8 +138,8 @@ export class FollowSession {
     const { run: copy, replicas, contexts } = this;
     const progress = await this.connection(0);
     this.phase = 'loading';
-    await progress.overwrite(COPY_MARK, String(copy));
-    await progress.overwrite(NODES_MARK, this.nodeIds.join(' '));
+    await progress.overwrite(COPY_BOOKMARK, String(copy));
+    await progress.overwrite(NODES_BOOKMARK, this.nodeIds.join(' '));
     const news = this.world.source.isStandalone ? await answerAsStandalone(progress.target) : undefined;
     if (news !== undefined) this.world.notice(news);
     if (isReplacing) await empty(progress.target);
@@ -157,7 +157,7 @@ export class FollowSession {
       db: contexts[i].db,
     }));
     for (const [i, shard] of this.shards.entries())
-      await progress.overwrite(positionMark(shard), JSON.stringify(positions[i]));
+      await progress.overwrite(positionBookmark(shard), JSON.stringify(positions[i]));
     return positions;
   }
 
@@ -182,7 +182,7 @@ export class FollowSession {
     const progress = await this.connection(0);
     const applier = new Applier(position, progress, {
       connection: (number) => this.connection(number),
-      mark: positionMark(replica.shard),
+      bookmark: positionBookmark(replica.shard),
       shard,
       shards: this.shards.length,
       splitsTransactions: Boolean(this.world.source.ring),

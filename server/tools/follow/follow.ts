@@ -13,16 +13,16 @@ import {
 import type { NodeAddress } from '../operator/index.js';
 import { FollowSession } from './follow-session.js';
 import {
-  COPY_MARK,
+  BookmarkMoved,
+  COPY_BOOKMARK,
   type ImportProgress,
   type ImportStatus,
   importStatus,
   joinImport,
-  MarkMoved,
-  NODES_MARK,
+  NODES_BOOKMARK,
   type Position,
-  PROMOTED_MARK,
-  withMarks,
+  PROMOTED_BOOKMARK,
+  withBookmarks,
 } from './import-progress.js';
 import { refuseFollower } from './loops.js';
 import { type Shard, Source } from './source.js';
@@ -127,7 +127,7 @@ export class Follow {
     if (error instanceof NewCopyNeeded) {
       this.mustCopy = true;
       say(`${error.message}; ${NEW_COPY}`);
-    } else if (passes(error) || error instanceof MarkMoved) say(`${error.message}; trying again`);
+    } else if (passes(error) || error instanceof BookmarkMoved) say(`${error.message}; trying again`);
     else throw error;
   }
 
@@ -182,7 +182,9 @@ export class Follow {
     shards: readonly Shard[],
   ): Promise<readonly Position[] | undefined> {
     if (this.run === 0 && status.source === null) return undefined;
-    const found = await this.withMarks(this.run || status.run, (marks) => marks.positions(shards));
+    const found = await this.withBookmarks(this.run || status.run, (bookmarks) =>
+      bookmarks.positions(shards),
+    );
     return this.mustCopy ? undefined : found;
   }
 
@@ -196,7 +198,8 @@ export class Follow {
     { nodeIds }: FollowSession,
   ): Promise<boolean> {
     if (this.options.replace && !this.hasFollowed) return true;
-    const copied = source === null ? '' : await this.withMarks(run, (marks) => marks.read(NODES_MARK));
+    const copied =
+      source === null ? '' : await this.withBookmarks(run, (bookmarks) => bookmarks.read(NODES_BOOKMARK));
     if (nodeIds.some((id) => copied.includes(id))) return true;
     if (copied !== '' && !(await isEmpty(target)))
       throw new Error(
@@ -228,7 +231,9 @@ export class Follow {
    * the import: a scan misses expired keys, and the target deletes those only while no import is under way.
    */
   private async emptyByWalk(target: Target): Promise<void> {
-    await this.withMarks(await this.begin(target), (marks) => marks.overwrite(COPY_MARK, String(this.run)));
+    await this.withBookmarks(await this.begin(target), (bookmarks) =>
+      bookmarks.overwrite(COPY_BOOKMARK, String(this.run)),
+    );
     await target.ask(0, 'KV.FOLLOW', 'END');
     this.run = 0;
     await empty(target);
@@ -242,13 +247,14 @@ export class Follow {
     await this.mustBeCurrent();
     const earlier = String(this.run);
     this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', titleOf(this.options.source)));
-    if ((await this.withMarks(this.run, (marks) => marks.read(PROMOTED_MARK))) !== earlier) return this.run;
+    if ((await this.withBookmarks(this.run, (bookmarks) => bookmarks.read(PROMOTED_BOOKMARK))) !== earlier)
+      return this.run;
     await target.ask(0, 'KV.FOLLOW', 'END');
     throw new Error('ENDED the target has been promoted');
   }
 
-  private withMarks<T>(run: number, work: (marks: ImportProgress) => Promise<T>): Promise<T> {
-    return withMarks(this.options.target, run, this.options.say, work);
+  private withBookmarks<T>(run: number, work: (bookmarks: ImportProgress) => Promise<T>): Promise<T> {
+    return withBookmarks(this.options.target, run, this.options.say, work);
   }
 
   /** Rejects if the import has ended, or another importer has taken it over. */

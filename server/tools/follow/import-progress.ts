@@ -10,11 +10,11 @@ const TRY_AGAIN_AFTER_MS = 100;
  * Name of the mark (a progress key in the target) that holds the number of the newest full copy. Positions
  * that belong to another copy are ignored.
  */
-export const COPY_MARK = 'follow copy';
+export const COPY_BOOKMARK = 'follow copy';
 /** Name of the mark that holds the node ids of the RingKV that was copied last. It is empty for a Redis. */
-export const NODES_MARK = 'follow nodes';
+export const NODES_BOOKMARK = 'follow nodes';
 /** Name of the mark that holds the run which `ringkv switch` has decided to end. */
-export const PROMOTED_MARK = 'follow promoted';
+export const PROMOTED_BOOKMARK = 'follow promoted';
 
 /** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */
 export interface Position extends StreamPlace {
@@ -38,16 +38,16 @@ export interface Position extends StreamPlace {
   readonly partial?: number | undefined;
 }
 
-export const positionMark = ({ name }: Pick<Shard, 'name'>): string => `follow position ${name}`;
+export const positionBookmark = ({ name }: Pick<Shard, 'name'>): string => `follow position ${name}`;
 
 /**
  * Name of the mark that records one slot's progress in a shard's stream. Its hash tag places it in that slot.
  */
-export const slotMark = (slot: number, copy: number, shard: number): string =>
+export const slotBookmark = (slot: number, copy: number, shard: number): string =>
   `${tagOf(slot)}follow ${copy} ${shard}`;
 
 /** Thrown when a mark (a progress key in the target) holds neither its expected old value nor the new one. */
-export class MarkMoved extends Error {
+export class BookmarkMoved extends Error {
   constructor(readonly found: string) {
     super('the import position stored in the target is not the expected one');
   }
@@ -73,11 +73,11 @@ export function joinImport(address: NodeAddress, run: number): Promise<Target> {
 }
 
 /** Runs `work` on the marks, over a connection of its own. */
-export async function withMarks<T>(
+export async function withBookmarks<T>(
   address: NodeAddress,
   run: number,
   notice: (text: string) => void,
-  work: (marks: ImportProgress) => Promise<T>,
+  work: (bookmarks: ImportProgress) => Promise<T>,
 ): Promise<T> {
   const joined = await joinImport(address, run);
   return work(new ImportProgress(joined, notice)).finally(() => joined.close());
@@ -109,7 +109,7 @@ export class ImportProgress {
     const outcome = await this.run([name, from, to], writes);
     if (!(outcome instanceof Error)) return;
     const found = await this.read(name);
-    if (found !== to) throw found === from ? outcome : new MarkMoved(found);
+    if (found !== to) throw found === from ? outcome : new BookmarkMoved(found);
   }
 
   async overwrite(name: string, to: string): Promise<void> {
@@ -121,10 +121,10 @@ export class ImportProgress {
    * copy.
    */
   async positions(shards: readonly Pick<Shard, 'name'>[]): Promise<readonly Position[] | undefined> {
-    const copy = Number(await this.read(COPY_MARK));
+    const copy = Number(await this.read(COPY_BOOKMARK));
     const positions: Position[] = [];
     for (const shard of shards) {
-      const position = JSON.parse((await this.read(positionMark(shard))) || 'null') as Position | null;
+      const position = JSON.parse((await this.read(positionBookmark(shard))) || 'null') as Position | null;
       if (position?.copy !== copy) return undefined;
       if (position.doubt !== undefined && position.partial === undefined) return undefined;
       positions.push(position);
@@ -132,9 +132,9 @@ export class ImportProgress {
     return positions;
   }
 
-  private async run(mark: Argv, writes: readonly Write[]): Promise<readonly Answer[] | Error> {
+  private async run(bookmark: Argv, writes: readonly Write[]): Promise<readonly Answer[] | Error> {
     const first = writes[0]?.db ?? 0;
-    const commands: Argv[] = [['MULTI'], ['KV.FOLLOW', 'MARK', ...mark]];
+    const commands: Argv[] = [['MULTI'], ['KV.FOLLOW', 'MARK', ...bookmark]];
     let selected = first;
     for (const { db, argv } of writes) {
       if (db !== selected) commands.push(['SELECT', String(db)]);

@@ -1,7 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { Target } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
-import { type ImportProgress, PROMOTED_MARK, withMarks } from './import-progress.js';
+import { type ImportProgress, PROMOTED_BOOKMARK, withBookmarks } from './import-progress.js';
 import { Source, WHOLE } from './source.js';
 import { nameOf, type SourceAddress } from './source-address.js';
 import { runningImport, type SwitchOptions } from './switch.js';
@@ -26,8 +26,8 @@ async function endImport({ source, target: address, timeoutMs, say }: SwitchOpti
   await mustBeDead(source);
   for (const deadline = performance.now() + timeoutMs; ; ) {
     const run = await runningImport(target);
-    const objection = await withMarks(address, run, say, (marks) => claim(marks, run)).catch(async (error) =>
-      (await runningImport(target)) === run ? Promise.reject(error) : STILL_MOVING,
+    const objection = await withBookmarks(address, run, say, (bookmarks) => claim(bookmarks, run)).catch(
+      async (error) => ((await runningImport(target)) === run ? Promise.reject(error) : STILL_MOVING),
     );
     if (objection === null) break;
     if (performance.now() > deadline) throw new Error(`the switch was refused because ${objection}`);
@@ -51,12 +51,12 @@ async function mustBeDead(address: SourceAddress): Promise<void> {
  * Forbids the importer another copy, and returns null, if the position is whole and stands still. Otherwise
  * it returns the objection. A copy needs a new run, which disconnects `marks` and then reads the mark.
  */
-async function claim(marks: ImportProgress, run: number): Promise<string | null> {
-  const [before] = (await marks.positions([{ name: WHOLE }])) ?? [];
+async function claim(bookmarks: ImportProgress, run: number): Promise<string | null> {
+  const [before] = (await bookmarks.positions([{ name: WHOLE }])) ?? [];
   await wait(STILL_MS);
-  const [after] = (await marks.positions([{ name: WHOLE }])) ?? [];
+  const [after] = (await bookmarks.positions([{ name: WHOLE }])) ?? [];
   if (after === undefined || after.partial !== undefined) return HALF_COPY;
   if (after.offset !== before?.offset) return STILL_MOVING;
-  await marks.overwrite(PROMOTED_MARK, String(run));
+  await bookmarks.overwrite(PROMOTED_BOOKMARK, String(run));
   return null;
 }

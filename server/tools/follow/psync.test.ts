@@ -5,7 +5,7 @@ import { Unreachable } from '../operator/index.js';
 import { PsyncLink } from './psync.js';
 import { sourceAddress } from './source-address.js';
 
-const MARK = 'm'.repeat(40);
+const DELIMITER = 'm'.repeat(40);
 const OPTIONS = '+OK\r\n-ERR Unrecognized REPLCONF option: version\r\n';
 
 /** A link to a server that sends these bytes, so many at a time, and closes the connection after PSYNC. */
@@ -35,11 +35,11 @@ async function copyOf(link: PsyncLink): Promise<string> {
   return text;
 }
 
-const COPY = `a copy\n${MARK.slice(1)} that nearly holds the mark.`;
+const COPY = `a copy\n${DELIMITER.slice(1)} that nearly holds the mark.`;
 
 it.each([
   ['with its length', `$${COPY.length}\r\n${COPY}`],
-  ['between marks', `$EOF:${MARK}\r\n${COPY}${MARK}`],
+  ['between marks', `$EOF:${DELIMITER}\r\n${COPY}${DELIMITER}`],
 ])('takes a copy %s, whole or byte by byte, and leaves the stream behind it', async (_, transfer) => {
   for (const atOnce of [undefined, 1]) {
     const link = await linkTo(`${OPTIONS}\n\n+FULLRESYNC abc 70\r\n\n\n${transfer}*`, atOnce);
@@ -48,7 +48,7 @@ it.each([
   }
 });
 
-it.each(['$100\r\nshort', `$EOF:${MARK}\r\nshort`])(
+it.each(['$100\r\nshort', `$EOF:${DELIMITER}\r\nshort`])(
   'does not accept a truncated copy as complete: %j',
   async (transfer) => {
     const link = await linkTo(`${OPTIONS}+FULLRESYNC abc 70\r\n${transfer}`);

@@ -10,7 +10,7 @@ import { asking } from './source-link.js';
  */
 const SILENCE_MS = 60_000;
 const LONGEST_LINE = 64 << 10;
-const EOF_MARK = /^\$EOF:(.{40})$/s;
+const EOF_DELIMITER = /^\$EOF:(.{40})$/s;
 /**
  * Matches error replies of a source that cannot serve a replica at the moment, so that a retry may succeed.
  */
@@ -80,8 +80,8 @@ export class PsyncLink {
    */
   async *copy(): AsyncGenerator<Buffer, void> {
     const head = await this.line();
-    const mark = EOF_MARK.exec(head)?.[1];
-    if (mark !== undefined) return yield* this.upTo(Buffer.from(mark, 'latin1'));
+    const delimiter = EOF_DELIMITER.exec(head)?.[1];
+    if (delimiter !== undefined) return yield* this.upTo(Buffer.from(delimiter, 'latin1'));
     if (!/^\$\d+$/.test(head))
       throw new Error(
         `${nameOf(this.address)} did not send the full copy of its data, but answered: ${head.slice(0, 200)}`,
@@ -126,14 +126,14 @@ export class PsyncLink {
     this.socket.destroy();
   }
 
-  private async *upTo(mark: Buffer): AsyncGenerator<Buffer, void> {
-    while (!this.unread.includes(mark)) {
+  private async *upTo(delimiter: Buffer): AsyncGenerator<Buffer, void> {
+    while (!this.unread.includes(delimiter)) {
       // Keep the last bytes, which may be the beginning of the end marker.
-      if (this.unread.length > mark.length) yield this.take(this.unread.length - mark.length);
+      if (this.unread.length > delimiter.length) yield this.take(this.unread.length - delimiter.length);
       await this.receive();
     }
-    yield this.take(this.unread.indexOf(mark));
-    this.take(mark.length);
+    yield this.take(this.unread.indexOf(delimiter));
+    this.take(delimiter.length);
   }
 
   private async ask(...argv: string[]): Promise<string> {

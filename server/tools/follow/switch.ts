@@ -2,7 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare, type Side } from './compare.js';
-import { ImportProgress, importStatus, joinImport, PROMOTED_MARK } from './import-progress.js';
+import { ImportProgress, importStatus, joinImport, PROMOTED_BOOKMARK } from './import-progress.js';
 import type { StreamPlace } from './psync.js';
 import { ringSide } from './sides.js';
 import { Source } from './source.js';
@@ -78,7 +78,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     places: () => progress.positions(shards).catch(explain),
     blame: (difference) => Evictions.ever(target).blame(difference),
     // A copy needs a new run, which disconnects `progress` and then reads the mark.
-    keepCopy: () => progress.overwrite(PROMOTED_MARK, String(run)).catch(explain),
+    keepCopy: () => progress.overwrite(PROMOTED_BOOKMARK, String(run)).catch(explain),
     promote: () => target.ask(0, 'KV.FOLLOW', 'END'),
   });
 }

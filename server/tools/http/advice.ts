@@ -92,10 +92,10 @@ const closed: Rule = ({ ring: { joinObjection } }) => {
 };
 
 /** Matches the ring changes that only regroup the slots, and move none. */
-const REGROUPING = /^(sharding|unsharding|changing to \d+ shards)$/;
+const SHARDING_CHANGE = /^(sharding|unsharding|changing to \d+ shards)$/;
 
 const moving: Rule = ({ ring }) => {
-  if (ring.phase === 'stable' || REGROUPING.test(ring.change)) return undefined;
+  if (ring.phase === 'stable' || SHARDING_CHANGE.test(ring.change)) return undefined;
   return {
     gravity: 'info',
     title: 'Slots are moving',

@@ -1,6 +1,6 @@
 import { h, type JSX } from 'preact';
 import type { RingChange } from './ring-change.js';
-import type { Mark } from './ring-drawing.js';
+import type { Pin } from './ring-drawing.js';
 import { visible } from './words.js';
 
 /** The example keys that the list starts with. */
@@ -66,7 +66,7 @@ export function followedKeys(
 }
 
 /** Returns a marker on the ring drawing for each listed key. Keys that gain a new replica are highlighted. */
-export function keyMarks({ follow }: RingChange): Mark[] {
+export function keyPins({ follow }: RingChange): Pin[] {
   return keys.map((key) => {
     const { before, after, at } = follow(key);
     const isMoved = after.some((name) => !before.includes(name));

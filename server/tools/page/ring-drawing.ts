@@ -28,7 +28,7 @@ export type RingPart = Pick<MemberView, 'address' | 'bus' | 'share' | 'state' | 
  * A marker on the ring drawing. `at` is its position from 0 to 1, and `stands` is `out` for a highlighted
  * one.
  */
-export interface Mark {
+export interface Pin {
   readonly at: number;
   readonly stands: 'out' | 'back';
 }
@@ -46,7 +46,7 @@ export function ringDrawing(
   vnodes: number,
   picked: number,
   middle: readonly [number: string, unit: string],
-  marks: readonly Mark[] = [],
+  marks: readonly Pin[] = [],
 ): JSX.Element {
   const faded = (index: number): string => (picked >= 0 && picked !== index ? ' faded' : '');
   let at = 0;

@@ -3,7 +3,7 @@ import type { RingMember } from '../../../cluster/ring/ring.js';
 import { planChange, type SlotShift } from '../../../cluster/ring/ring-plan.js';
 import { SLOTS, setSlotPrefixes } from '../../../cluster/ring/slot.js';
 import type { ClusterView } from './cluster-view.js';
-import { followedKeys, keyMarks } from './followed-keys.js';
+import { followedKeys, keyPins } from './followed-keys.js';
 import { type Layout, layoutOf, withMembers } from './layout.js';
 import { ringChange } from './ring-change.js';
 import { colourOf, ringDrawing } from './ring-drawing.js';
@@ -66,7 +66,7 @@ export function whatIf(view: ClusterView, draw: () => void): JSX.Element {
         vnodes,
         -1,
         [String(members.length), members.length === 1 ? 'node' : 'nodes'],
-        keyMarks(change),
+        keyPins(change),
       ),
       h('div', {}, [
         h('p', { class: 'moved', role: 'status' }, movedText(view, moved / copies), shardsText(real, layout)),

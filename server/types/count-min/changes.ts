@@ -4,7 +4,7 @@
 import { Refusal } from '../../protocol/resp/index.js';
 import { type KeyCommands, rangesToCompare, type Steps, Variadic } from '../../services/data-types/index.js';
 import { type Text, UNMETERED } from '../../services/table/index.js';
-import type { Increment } from './journal.js';
+import type { Increment } from './increment-log.js';
 import { HEADER_BYTES, Sketch } from './sketch.js';
 
 /** A sketch is sent whole if more counters were raised, which bounds the memory of the model. */
@@ -16,9 +16,9 @@ const COUNTER_WORK = 512;
 export function* editSketch(out: KeyCommands, before: Text, after: Text): Steps<boolean> {
   const [replica, sketch] = [new Sketch(before, UNMETERED), new Sketch(after, UNMETERED)];
   if (replica.width !== sketch.width || replica.depth !== sketch.depth) return false;
-  const { position } = replica.journal;
+  const { position } = replica.log;
   // A new expiry changes no byte.
-  const increments = position === sketch.journal.position ? [] : sketch.journal.since(position);
+  const increments = position === sketch.log.position ? [] : sketch.log.since(position);
   if (increments === undefined || increments.length * sketch.depth > MOST_COUNTERS) return false;
   if (!(yield* rehearse(out, replica, increments)) || !(yield* areEqual(out, replica, sketch))) return false;
   const command = new Variadic(out, 'CMS.INCRBY');

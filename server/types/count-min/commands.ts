@@ -1,7 +1,7 @@
 import { parseInt64, parseInteger, parseScore } from '../../protocol/formats/index.js';
 import { CommandError, Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
-import type { Increment } from './journal.js';
+import type { Increment } from './increment-log.js';
 import { mergePatches, type Source } from './merge.js';
 import { COUNT_MIN, type Dimensions, encodeHeader, lengthFor, SATURATED, Sketch } from './sketch.js';
 

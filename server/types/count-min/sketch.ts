@@ -2,18 +2,18 @@
 //
 //     u32 width | u32 depth | u64 total | u64 bytes ever journalled | u32 counters, row after row | journal
 //
-// journal.ts describes the journal.
+// increment-log.ts describes the journal.
 
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { murmur32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { type Meter, PatchedBytes, type Text } from '../../services/table/index.js';
-import { type Increment, Journal, journalBytesFor } from './journal.js';
+import { type Increment, IncrementLog, logBytesFor } from './increment-log.js';
 
 /** The type's number on disk: frozen. */
 export const COUNT_MIN = 12;
 const TOTAL_AT = 8;
-const JOURNALLED_AT = 16;
+const LOGGED_AT = 16;
 export const HEADER_BYTES = 24;
 export const COUNTER_BYTES = 4;
 /** A counter stays at this value. */
@@ -45,7 +45,7 @@ export function encodeHeader({ width, depth }: Dimensions, total: bigint): strin
 export function lengthFor({ width, depth }: Dimensions): number {
   if (depth > MAX_DEPTH) throw new Refusal(`ERR the depth of a count-min sketch can be at most ${MAX_DEPTH}`);
   const bytes = width * depth * COUNTER_BYTES;
-  if (bytes <= MAX_SKETCH_BYTES) return HEADER_BYTES + bytes + journalBytesFor(bytes);
+  if (bytes <= MAX_SKETCH_BYTES) return HEADER_BYTES + bytes + logBytesFor(bytes);
   throw new Refusal(
     `ERR this count-min sketch would have ${bytes} bytes, and the limit is ${MAX_SKETCH_BYTES}: allow a larger error`,
   );
@@ -58,7 +58,7 @@ export class Sketch implements Dimensions {
   readonly depth: number;
   /** The offset of the end of the counters. */
   readonly end: number;
-  readonly journal: Journal;
+  readonly log: IncrementLog;
 
   constructor(
     readonly payload: Text,
@@ -69,7 +69,7 @@ export class Sketch implements Dimensions {
     this.depth = this.bytes.u32(4);
     const counterBytes = this.width * this.depth * COUNTER_BYTES;
     this.end = HEADER_BYTES + counterBytes;
-    this.journal = new Journal(this.bytes, JOURNALLED_AT, this.end, journalBytesFor(counterBytes));
+    this.log = new IncrementLog(this.bytes, LOGGED_AT, this.end, logBytesFor(counterBytes));
   }
 
   /** The sum of all increments, modulo 2^64. */
@@ -95,7 +95,7 @@ export class Sketch implements Dimensions {
   add(increments: readonly Increment[]): number[] {
     this.expectWork(increments.map(([item]) => item));
     this.total = increments.reduce((total, [, amount]) => total + BigInt(amount), this.total);
-    this.journal.append(increments);
+    this.log.append(increments);
     return increments.map(([item, amount]) => this.raise(item, Number(amount)));
   }
 

@@ -1,6 +1,5 @@
 import { type FileHandle, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { putLogged } from '../backlog.js';
 import { makeFolderDurably, renameDurably } from '../durable-names.js';
 import type { Done, StorageEngine } from '../engine.js';
 import { RocksEngine, rocksOptionsFor } from '../engine-rocksdb.js';
@@ -10,6 +9,7 @@ import { SplittingEngine } from '../split/engine-split.js';
 import { syncFolder } from '../sync-folder.js';
 import { ROOM_TO_OPEN_BYTES, roomBytes } from '../tables/disk-room.js';
 import { isSoundTable } from '../tables/verify-table.js';
+import { putLogged } from '../write-behind.js';
 import type { DatabaseFile } from './database-file.js';
 
 /** This file has a line for each table that belongs to the copy. RocksDB ignores it. */

@@ -3,8 +3,8 @@
 // first hole before RocksDB opens them. It then holds all batches up to some point, and none after it.
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { LOGGED_ROW, parseLogged } from '../backlog.js';
 import { isOpenElsewhere } from '../database-lock.js';
+import { LOGGED_ROW, parseLogged } from '../write-behind.js';
 import { Fields, type Hole, intactRecords, type LogRecord, readLog } from './rocks-log.js';
 import { logSizes } from './torn-log.js';
 

@@ -10,13 +10,13 @@ const PREFIX = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.of(0xfd)]);
 const DIRECTORY = 0;
 const PARTS = 1;
 /** No other row begins with these bytes. Clients cannot choose how a row begins. */
-const MARK = Buffer.from('\xff\x00row in parts\x00\xff', 'latin1');
-const REFERENCE_BYTES = MARK.length + 14;
+const MAGIC = Buffer.from('\xff\x00row in parts\x00\xff', 'latin1');
+const REFERENCE_BYTES = MAGIC.length + 14;
 
 export const DIRECTORY_RANGE: Range = { from: keyOf(DIRECTORY, 0), to: keyOf(PARTS, 0) };
 
 export function isReference(value: Buffer | undefined): value is Buffer {
-  return value?.length === REFERENCE_BYTES && MARK.compare(value, 0, MARK.length) === 0;
+  return value?.length === REFERENCE_BYTES && MAGIC.compare(value, 0, MAGIC.length) === 0;
 }
 
 /** Describes where the parts of one long value are. */
@@ -29,7 +29,7 @@ export class SplitRow {
 
   /** Decodes a reference, or the start of a directory entry. */
   static of(bytes: Buffer): SplitRow {
-    const at = MARK.length;
+    const at = MAGIC.length;
     return new SplitRow(bytes.readUIntBE(at, 6), bytes.readUInt32BE(at + 6), bytes.readUInt32BE(at + 10));
   }
 
@@ -45,7 +45,7 @@ export class SplitRow {
   /** Returns the reference, or with an `owner` the directory entry of a row in use. */
   encode(owner = ''): Buffer {
     const out = Buffer.alloc(REFERENCE_BYTES + owner.length);
-    const at = out.writeUInt32BE(this.length, out.writeUIntBE(this.id, MARK.copy(out), 6));
+    const at = out.writeUInt32BE(this.length, out.writeUIntBE(this.id, MAGIC.copy(out), 6));
     out.latin1Write(owner, out.writeUInt32BE(this.partBytes, at));
     return out;
   }

@@ -8,7 +8,7 @@ import { SetView, type ViewedRecords } from './set-view.js';
 /** The memory of a kept record, beyond its key and values. */
 const RECORD_OVERHEAD = 250;
 /** Keys share this many marks. A shared mark costs only a needless read of the snapshot. */
-const MARKS = 1 << 16;
+const FLAGS = 1 << 16;
 
 /**
  * The records that writes have replaced since a read of a set began. The reader judges by these, and so
@@ -23,7 +23,7 @@ export class OldRecords {
   view: SetView | undefined;
   private readonly byKey = new Map<string, KeyRecord | null>();
   /** Marks the hashes of the keys that were replaced after the snapshot. */
-  private marks: Uint8Array | undefined;
+  private flags: Uint8Array | undefined;
   /** Until this commit ends, the disk lacks earlier puts. Meanwhile records are kept even without room. */
   private readonly firstSeq: number;
   private releasePages: (() => void) | undefined;
@@ -47,7 +47,7 @@ export class OldRecords {
 
   /** Whether the key's record must be read from `view`. */
   isInView(key: string): boolean {
-    return this.marks?.[fnv1a(key) % MARKS] === 1 && !this.byKey.has(key);
+    return this.flags?.[fnv1a(key) % FLAGS] === 1 && !this.byKey.has(key);
   }
 
   /** Reads the first replaced keys from `view`, and the very next keys, which may be replaced meanwhile. */
@@ -69,8 +69,8 @@ export class OldRecords {
       this.releasePages ??= store.bodies.reclaimer.hold();
     if (this.room < 0 && store.committedSeq >= this.firstSeq) {
       this.view ??= new SetView(store, this.set);
-      this.marks ??= new Uint8Array(MARKS);
-      this.marks[fnv1a(key) % MARKS] = 1;
+      this.flags ??= new Uint8Array(FLAGS);
+      this.flags[fnv1a(key) % FLAGS] = 1;
       return;
     }
     this.byKey.set(key, record);

@@ -117,17 +117,17 @@ export function disksBehind(seed: number): string[] {
   const set = `{${KEY}} set`;
   scene.send(coordinator, [['SADD', set, ...Array.from({ length: 1000 }, (_, i) => `member ${i}`)]]);
   scene.settle();
-  const backlogs = others.map(({ instance }) => instance!.node.replica.backlog);
-  for (const backlog of backlogs) backlog.loadingBytes += 2 ** 30;
+  const backpressures = others.map(({ instance }) => instance!.node.replica.backpressure);
+  for (const backpressure of backpressures) backpressure.loadingBytes += 2 ** 30;
   scene.send(coordinator, [['SADD', set, 'one more']]);
   for (const node of scene.replicas) {
     scene.send(node, [['INCR', KEY]]);
     scene.world.runFor(100);
   }
-  backlogs[0].loadingBytes -= 2 ** 30;
+  backpressures[0].loadingBytes -= 2 ** 30;
   scene.settle();
   coordinator.crash();
-  backlogs[1].loadingBytes -= 2 ** 30;
+  backpressures[1].loadingBytes -= 2 ** 30;
   scene.world.runFor(2000);
   const found = scene.send(others[0], [
     ['GET', KEY],

@@ -48,7 +48,7 @@ describe.each(Object.keys(WHO))('no command fails while long work occupies %s', 
 
   it.each(['joint', 'sealed'])('in phase %s of a change of the mode', (phase) => {
     const scene = new ThreeNodes(1);
-    scene.first.instance!.assembly.control.regroup(false, () => {});
+    scene.first.instance!.assembly.control.changeMode(false, () => {});
     runUntilPhase(scene, phase);
     countBeside(scene, WHO[who](scene));
   });
@@ -80,7 +80,7 @@ describe.each(Object.keys(WHO))('no command fails while long work occupies %s', 
   it('and an operator asks for a change of the ring', () => {
     const scene = new ThreeNodes(1);
     const failures: (string | null)[] = [];
-    scene.first.instance!.assembly.control.regroup(false, (failure) => failures.push(failure));
+    scene.first.instance!.assembly.control.changeMode(false, (failure) => failures.push(failure));
     for (const node of WHO[who](scene)) node.work(2 * BUSY_MS);
     scene.world.runUntil(() => failures.length > 0);
     expect(failures).toEqual([null]);

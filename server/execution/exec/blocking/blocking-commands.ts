@@ -9,7 +9,7 @@ import { type CommandCall, callOf, type ReplyDone, replyingTo } from '../command
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
 import { becomesStep, promoteIfJoint } from '../promotion.js';
-import { Forwarded, inOneGroup, route } from '../router.js';
+import { Forwarded, route, shareRegister } from '../router.js';
 import { track } from '../tracked-calls.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 
@@ -37,7 +37,7 @@ export class BlockingCommands implements BlockingCalls {
     const { keys, target, timeoutMs, isDue } = awaited;
     const { node } = this.executor;
     command.later();
-    if (node.ready && target !== undefined && !inOneGroup(node.topology, [target, keys[0]]))
+    if (node.ready && target !== undefined && !shareRegister(node.topology, [target, keys[0]]))
       return end(call, { error: Errors.crossSlot });
     // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
     const error = refuseByRights(server, client, row, argv) ?? this.executor.objection(call);
@@ -122,7 +122,7 @@ export class BlockingCommands implements BlockingCalls {
     // XREADGROUP is a write, so it cannot run atomically on streams whose slots do not share a register. With
     // such streams, or with only one, it skips the first read and takes from the first stream that has
     // entries.
-    const readsFirst = awaited.keys.length > 1 && (inOneGroup(node.topology, awaited.keys) || neverWaits);
+    const readsFirst = awaited.keys.length > 1 && (shareRegister(node.topology, awaited.keys) || neverWaits);
     if (command.row.isWrite && !readsFirst) return this.start(command, awaited);
     const read = this.readOf(call, (reply) => {
       if (isLost(read, reply)) end(call, 'lost');

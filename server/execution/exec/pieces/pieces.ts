@@ -126,15 +126,15 @@ export abstract class CommandPieces extends Pieces {
 }
 
 /**
- * Splits a command with `width` arguments per key into one command for each group of keys. Without `groupOf`,
- * each key gets its own command.
+ * Splits a command with `width` arguments per key into one command for each group of keys. Without
+ * `partNameOf`, each key gets its own command.
  */
-export function splitKeys(argv: readonly string[], width: number, groupOf?: (key: string) => number) {
+export function splitKeys(argv: readonly string[], width: number, partNameOf?: (key: string) => number) {
   const parts = new Map<number, string[]>();
   for (let i = 1; i + width <= argv.length; i += width) {
-    const group = groupOf?.(argv[i]) ?? i;
-    const part = parts.get(group) ?? [argv[0]];
-    if (part.length === 1) parts.set(group, part);
+    const name = partNameOf?.(argv[i]) ?? i;
+    const part = parts.get(name) ?? [argv[0]];
+    if (part.length === 1) parts.set(name, part);
     for (let j = 0; j < width; j++) part.push(argv[i + j]);
   }
   return [...parts.values()];

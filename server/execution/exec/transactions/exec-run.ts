@@ -5,7 +5,7 @@ import {
   NotAtHand,
   Operation,
 } from '../../../../cluster/replication/index.js';
-import { ClusterLevel, ONLY_GROUP, slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, ONLY_SHARD, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
@@ -269,7 +269,7 @@ export class ExecRun extends AtomicRun {
   private get mayBecomeStep(): boolean {
     const { topology } = this.executor.node;
     if (!topology.unsharded || topology.alone || this.incoming !== undefined) return false;
-    return topology.liveReplicas(ONLY_GROUP) >= topology.majorityOf(ONLY_GROUP);
+    return topology.liveReplicas(ONLY_SHARD) >= topology.majorityOf(ONLY_SHARD);
   }
 
   expectRoom(moreBytes: number): void {

@@ -14,7 +14,7 @@ import { callOf } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
 import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
-import { inOneGroup, routeAnySize } from '../router.js';
+import { routeAnySize, shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
@@ -202,7 +202,7 @@ export class Transaction implements ClientTransaction {
     const refs = row.keysOf(argv, this.client.db);
     if (!refs.some(({ db, key }) => this.watches?.has(nameOf(db, key)))) return false;
     const keys = refs.map(({ key }) => key);
-    return inOneGroup(this.executor.node.topology, keys);
+    return shareRegister(this.executor.node.topology, keys);
   }
 
   /** Runs the queued commands. `command` is the EXEC, whose reply may come later. */

@@ -20,7 +20,7 @@ interface Part {
   readonly leader: PeerId;
   readonly name: string;
   place?: StreamPlace;
-  endMark: string;
+  delimiter: string;
   /** The bytes that are still to be dropped from its start. */
   skipped: number;
 }
@@ -43,7 +43,7 @@ export class JoinedCopy implements SnapshotFile {
     this.keptMs = host.clock.elapsed();
     this.parts = scopes.map((scope, i) => ({
       ...{ scope, leader: leaderOf(host, scope), name: randomId(host.random) },
-      ...{ endMark: '', skipped: i === 0 ? 0 : HEADER_BYTES },
+      ...{ delimiter: '', skipped: i === 0 ? 0 : HEADER_BYTES },
     }));
     for (const one of this.parts) {
       // The users must come last, because a restore may lose its own rights by them.
@@ -72,8 +72,8 @@ export class JoinedCopy implements SnapshotFile {
     if (this.failure !== undefined) throw this.failure;
     const text = this.tail + bytes.slice(part.skipped);
     part.skipped = Math.max(0, part.skipped - bytes.length);
-    const body = text.slice(0, -FOOTER_BYTES - part.endMark.length);
-    const hasEnded = text.endsWith(part.endMark);
+    const body = text.slice(0, -FOOTER_BYTES - part.delimiter.length);
+    const hasEnded = text.endsWith(part.delimiter);
     this.tail = hasEnded ? '' : text.slice(body.length);
     if (hasEnded) this.ask(this.parts.shift()!, 'close');
     const piece = Buffer.from(this.isWhole ? body + END_OF_FILE : body, 'latin1');
@@ -99,8 +99,8 @@ export class JoinedCopy implements SnapshotFile {
       if (failure !== undefined) this.cancel(errorOf(failure, missing));
       else if (bytes === '') return this.ask(part, 'read', this.awaitHead(part));
       else {
-        const [, , id, offset, endMark] = COPY_HEAD.exec(bytes)!;
-        [part.place, part.endMark] = [{ id, offset: Number(offset) }, endMark];
+        const [, , id, offset, delimiter] = COPY_HEAD.exec(bytes)!;
+        [part.place, part.delimiter] = [{ id, offset: Number(offset) }, delimiter];
       }
       this.host.onUnits();
     };

@@ -14,9 +14,9 @@ import { type ReaderHost, ShardReader } from './shard-reader.js';
 const GATHER_MS = 20;
 const CONFIRM_MS = 500;
 /** `mark` gives up after so long. */
-const MARK_MS = 10_000;
+const QUESTION_MS = 10_000;
 
-interface Mark {
+interface OffsetQuestion {
   readonly readers: readonly ShardReader[];
   readonly places: Map<ShardReader, FeedState>;
   readonly madeMs: number;
@@ -25,8 +25,8 @@ interface Mark {
 
 /** Returns the shards whose streams this node joins for the scope. */
 export function shardsOf({ cluster }: PsyncHost, scope: Scope): Scope[] {
-  const { groupWidth, firstLive, self } = cluster.node.topology;
-  return shardsIn(scope, groupWidth).filter(({ first }) => scope === ALL_SHARDS || firstLive[first] === self);
+  const { shardWidth, firstLive, self } = cluster.node.topology;
+  return shardsIn(scope, shardWidth).filter(({ first }) => scope === ALL_SHARDS || firstLive[first] === self);
 }
 
 /**
@@ -41,7 +41,7 @@ export class JoinedStream extends Stream {
   /** Undefined until every reader has a place. */
   private merge: Merge | undefined;
   private readonly cuts: Cuts;
-  private readonly marks = new Set<Mark>();
+  private readonly questions = new Set<OffsetQuestion>();
   private isGathering = false;
   private ledMs: number;
   private confirmedMs = 0;
@@ -89,19 +89,19 @@ export class JoinedStream extends Stream {
       reader.readOn();
     }
     this.cuts.tick(this.readers);
-    this.answerMarks();
+    this.answerQuestions();
     if (this.mirrors.hasLate(now) && now - this.confirmedMs > CONFIRM_MS) this.passLateMirrors(now);
     if (this.isPingDue) this.ping();
   }
 
-  mark(done: Mark['done']): void {
+  askOffset(done: OffsetQuestion['done']): void {
     const { host, readers } = this;
     if (this.ended !== undefined) return done(undefined);
-    const mark: Mark = { readers, places: new Map(), madeMs: host.clock.elapsed(), done };
-    this.marks.add(mark);
+    const question: OffsetQuestion = { readers, places: new Map(), madeMs: host.clock.elapsed(), done };
+    this.questions.add(question);
     for (const one of readers)
       this.readerHost.ask(leaderOf(host, one.scope), one.scope, { ask: 'offset' }, (place) =>
-        mark.places.set(one, place),
+        question.places.set(one, place),
       );
   }
 
@@ -112,7 +112,7 @@ export class JoinedStream extends Stream {
   protected close(): void {
     for (const reader of this.readers) reader.close(this.ended === UNFOLLOWED || this.scope !== ALL_SHARDS);
     this.cuts.close(new Error(this.interruption));
-    this.answerMarks();
+    this.answerQuestions();
   }
 
   private get hasLedShards(): boolean {
@@ -122,14 +122,14 @@ export class JoinedStream extends Stream {
 
   /** The parts of a shard all go on from its place. */
   private followSplits(): void {
-    const { groupWidth } = this.host.cluster.node.topology;
+    const { shardWidth } = this.host.cluster.node.topology;
     const [{ scope }] = this.readers;
-    if (scope.end - scope.first <= groupWidth) return;
+    if (scope.end - scope.first <= shardWidth) return;
     this.cuts.retry();
     this.readers = this.readers.flatMap((reader) => {
       reader.close(false);
       const place = reader.id === '' ? undefined : reader.place;
-      return shardsIn(reader.scope, groupWidth).map((part) => new ShardReader(this.readerHost, part, place));
+      return shardsIn(reader.scope, shardWidth).map((part) => new ShardReader(this.readerHost, part, place));
     });
   }
 
@@ -184,21 +184,21 @@ export class JoinedStream extends Stream {
     if (out.bytes > 0) this.send(out);
     handOut?.(offset);
     for (const reader of readers) reader.readOn();
-    this.answerMarks();
+    this.answerQuestions();
   }
 
-  private answerMarks(): void {
-    for (const mark of this.marks) {
-      const places = [...mark.places];
+  private answerQuestions(): void {
+    for (const question of this.questions) {
+      const places = [...question.places];
       const isVoid =
         this.ended !== undefined ||
-        mark.readers !== this.readers ||
-        this.host.clock.elapsed() - mark.madeMs > MARK_MS ||
+        question.readers !== this.readers ||
+        this.host.clock.elapsed() - question.madeMs > QUESTION_MS ||
         places.some(([reader, { id }]) => id !== reader.id);
       const reached = places.filter(([reader, { offset }]) => reader.offset >= offset!);
-      if (!isVoid && reached.length < mark.readers.length) continue;
-      this.marks.delete(mark);
-      mark.done(isVoid ? undefined : this.backlog.end);
+      if (!isVoid && reached.length < question.readers.length) continue;
+      this.questions.delete(question);
+      question.done(isVoid ? undefined : this.backlog.end);
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../../../cluster/rpc/index.js';
 import type { StreamPlace } from '../../../services/call/index.js';
-import type { ChangeGroup } from '../change-group.js';
+import type { ChangeSet } from '../change-set.js';
 import type { PsyncHost } from '../host.js';
 import { ReplicationBacklog } from '../replication-backlog.js';
 import type { Scope } from '../scope.js';
@@ -13,7 +13,7 @@ export interface Inheritance {
   readonly state: StreamState;
   readonly backlog: ReplicationBacklog;
   /** They bring a replica from the end of the backlog to this node's data. */
-  readonly groups: readonly ChangeGroup[];
+  readonly sets: readonly ChangeSet[];
 }
 
 /** A follower's copy of the leader's backlog. That is enough to continue a joined stream. */
@@ -66,7 +66,7 @@ export class BacklogMirror {
   bequeath(done: (inheritance: Inheritance | undefined) => void): void {
     const { isReady, state, backlog } = this;
     this.end();
-    done(isReady ? { state: state!, backlog, groups: [] } : undefined);
+    done(isReady ? { state: state!, backlog, sets: [] } : undefined);
   }
 
   end(): void {

@@ -1,6 +1,6 @@
 import type { Assembly } from '../../../../cluster/node/index.js';
 import { seenOf, UNKNOWN } from '../../../../storage/values/index.js';
-import { type ChangeGroup, joinGroups, type RecordChange } from '../change-group.js';
+import { type ChangeSet, joinSets, type RecordChange } from '../change-set.js';
 
 /**
  * Prepares the groups with which a new leader continues a stream. None is dated earlier than `stampedMs`.
@@ -9,47 +9,43 @@ import { type ChangeGroup, joinGroups, type RecordChange } from '../change-group
  * last change from elsewhere. In between, its data may have lacked a part of a step, so those groups become
  * one transaction.
  */
-export function joinBridge(
-  groups: readonly ChangeGroup[],
-  stampedMs: number,
-  { names, store }: Assembly,
-): void {
-  const [corrections] = groups;
+export function joinBridge(sets: readonly ChangeSet[], stampedMs: number, { names, store }: Assembly): void {
+  const [corrections] = sets;
   // A flush counts too, because it may have voided writes that this node had yet to fetch.
-  const last = groups.findLastIndex(({ changes }) =>
+  const last = sets.findLastIndex(({ changes }) =>
     changes.some(
       (one) => 'argv' in one || newDots(one).some(([writer]) => writer !== names.of(one.db, one.key)),
     ),
   );
-  const inherited = groups.slice(0, Math.max(0, last) + 1);
+  const inherited = sets.slice(0, Math.max(0, last) + 1);
   // The last leader's final round is often applied only by its successor. Its own time is earlier.
   // Expiries may be dated too early by this, but a restore drops expired keys anyway.
   let writtenMs = stampedMs;
-  for (const group of inherited) {
-    const { changes, beganMs } = group;
+  for (const set of inherited) {
+    const { changes, beganMs } = set;
     for (const one of changes) {
       const times =
         'argv' in one ? [beganMs] : newDots(one).map(([, hlc]) => store.writers.timeScale.timeOf(hlc));
       writtenMs = Math.max(writtenMs, Math.min(beganMs, Math.max(...times)));
     }
-    group.beganMs = writtenMs;
+    set.beganMs = writtenMs;
   }
-  const first = corrections.changes.length > 0 ? 0 : inherited.findIndex((group) => !isNextRound(group));
-  if (first !== -1) joinGroups(inherited.slice(first));
-  for (const group of groups.slice(inherited.length)) group.beganMs = Math.max(group.beganMs, writtenMs);
+  const first = corrections.changes.length > 0 ? 0 : inherited.findIndex((set) => !isNextRound(set));
+  if (first !== -1) joinSets(inherited.slice(first));
+  for (const set of sets.slice(inherited.length)) set.beganMs = Math.max(set.beganMs, writtenMs);
 }
 
-function isNextRound({ changes, followsMiss }: ChangeGroup): boolean {
+function isNextRound({ changes, followsMiss }: ChangeSet): boolean {
   return (
     !followsMiss && changes.every((one) => 'key' in one && (one.isOfProposal || newDots(one).length === 0))
   );
 }
 
 /** Whether each write among the groups is a step of this node, and came whole, with its proposal. */
-export function areOwnSteps(groups: readonly ChangeGroup[], { names }: Assembly): boolean {
+export function areOwnSteps(sets: readonly ChangeSet[], { names }: Assembly): boolean {
   const isOwn = (one: RecordChange): boolean =>
     newDots(one).every(([writer]) => one.isOfProposal && writer === names.of(one.db, one.key));
-  return groups.every(({ changes }) => changes.every((one) => 'key' in one && isOwn(one)));
+  return sets.every(({ changes }) => changes.every((one) => 'key' in one && isOwn(one)));
 }
 
 function newDots({ before, after }: RecordChange): [writer: number, hlc: number][] {

@@ -1,7 +1,7 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../../../storage/records/index.js';
 import { UNKNOWN } from '../../../../storage/values/index.js';
-import type { ChangeGroup, PlainCommand, RecordChange } from '../change-group.js';
+import type { ChangeSet, PlainCommand, RecordChange } from '../change-set.js';
 import { dbIn, type Frame, flushes, keyIn, NO_RECORD, nameOf, showAlike, signatureOf } from './frames.js';
 
 /** The memory of a `Difference`, beyond its name. */
@@ -27,7 +27,7 @@ export class Differences {
   bytes = 0;
   private readonly keys = new Map<string, Difference>();
   /** The groups from the first with a change that the stream has not made. */
-  private readonly groups: ChangeGroup[] = [];
+  private readonly sets: ChangeSet[] = [];
   private readonly pending = new Set<RecordChange | PlainCommand>();
   private streamedMarks: readonly number[] = [];
   /** False while only one side has a flush. A change behind it cannot be compared with one before it. */
@@ -58,9 +58,9 @@ export class Differences {
       whole.streamedMarks,
     ];
     for (const [name, { streamed }] of whole.keys) if (has(keyIn(name))) this.addKey(name, streamed);
-    for (const group of whole.groups) {
-      const part = group.part((one) => whole.pending.has(one) && ('argv' in one || has(one.key)));
-      this.groups.push(part);
+    for (const set of whole.sets) {
+      const part = set.part((one) => whole.pending.has(one) && ('argv' in one || has(one.key)));
+      this.sets.push(part);
       this.bytes += part.bytes;
       for (const change of part.changes) {
         this.pending.add(change);
@@ -70,10 +70,10 @@ export class Differences {
   }
 
   /** Takes a group of this node's changes. */
-  changed(group: ChangeGroup): void {
-    this.groups.push(group);
-    this.bytes += group.bytes;
-    for (const change of group.changes) {
+  changed(set: ChangeSet): void {
+    this.sets.push(set);
+    this.bytes += set.bytes;
+    for (const change of set.changes) {
       if (!('argv' in change)) this.addChange(change);
       else if (flushes(change)) {
         this.pending.add(change);
@@ -98,8 +98,8 @@ export class Differences {
       this.match(name, difference);
     }
     this.compareFlushes();
-    const first = this.groups.findIndex(({ changes }) => changes.some((one) => this.pending.has(one)));
-    this.dropGroups(first === -1 ? this.groups.length : first);
+    const first = this.sets.findIndex(({ changes }) => changes.some((one) => this.pending.has(one)));
+    this.dropSets(first === -1 ? this.sets.length : first);
   }
 
   /**
@@ -108,10 +108,10 @@ export class Differences {
    */
   audit(unixMs: number): void {
     if (!this.hasSameFlushes || this.isAuditing) return;
-    const count = this.groups.findLastIndex(({ beganMs }) => beganMs < unixMs) + 1;
-    for (const { changes } of this.groups.slice(0, count))
+    const count = this.sets.findLastIndex(({ beganMs }) => beganMs < unixMs) + 1;
+    for (const { changes } of this.sets.slice(0, count))
       for (const change of changes) this.dropOldest(change);
-    this.dropGroups(count);
+    this.dropSets(count);
     this.isAuditing = true;
     this.withUnchanged(
       ({ streamed }) => !Number.isNaN(streamed),
@@ -164,14 +164,14 @@ export class Differences {
   }
 
   /** Gives away the groups, with only their pending changes. */
-  takeGroups(): ChangeGroup[] {
-    for (const { changes } of this.groups)
+  takeSets(): ChangeSet[] {
+    for (const { changes } of this.sets)
       for (const change of changes.splice(0)) if (this.pending.has(change)) changes.push(change);
-    return this.groups.splice(0);
+    return this.sets.splice(0);
   }
 
   close(): void {
-    this.dropGroups(this.groups.length);
+    this.dropSets(this.sets.length);
   }
 
   private addChange(change: RecordChange): void {
@@ -226,8 +226,8 @@ export class Differences {
     this.bytes -= KEY_BYTES + name.length;
   }
 
-  private dropGroups(count: number): void {
-    for (const { bytes, releasePages } of this.groups.splice(0, count)) {
+  private dropSets(count: number): void {
+    for (const { bytes, releasePages } of this.sets.splice(0, count)) {
       this.bytes -= bytes;
       releasePages?.();
     }

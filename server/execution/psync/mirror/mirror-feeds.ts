@@ -1,4 +1,4 @@
-import type { ChangeGroup } from '../change-group.js';
+import type { ChangeSet } from '../change-set.js';
 import type { PsyncHost } from '../host.js';
 import { ReplicationBacklog } from '../replication-backlog.js';
 import type { StreamState } from '../stream-state.js';
@@ -62,24 +62,24 @@ export class MirrorFeeds {
       .map(([name]) => name);
   }
 
-  sign(group: ChangeGroup): void {
+  sign(set: ChangeSet): void {
     const { node, store } = this.host.cluster;
     if (node.topology.alone) return;
-    for (const change of group.changes) {
-      if ('argv' in change) group.signed.push(change);
+    for (const change of set.changes) {
+      if ('argv' in change) set.signed.push(change);
       else {
         const signature = signatureOf(change.after, store.writers);
         if (signature > 0 || !showAlike(signatureOf(change.before, store.writers), signature))
-          group.signed.push({ name: nameOf(change), signature });
+          set.signed.push({ name: nameOf(change), signature });
       }
     }
   }
 
   /** Passes on the bytes of these groups, which have just entered the backlog. */
-  add(groups: readonly ChangeGroup[], bytes: readonly Buffer[]): void {
+  add(sets: readonly ChangeSet[], bytes: readonly Buffer[]): void {
     if (this.feeds.size === 0 && this.early === undefined) return;
     const { changed } = this;
-    for (const { signed } of groups)
+    for (const { signed } of sets)
       for (const one of signed) {
         if ('name' in one) changed.set(one.name, one.signature);
         else if (flushes(one))

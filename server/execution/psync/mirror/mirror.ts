@@ -1,6 +1,6 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import type { Definitions } from '../../backup/index.js';
-import { ChangeGroup } from '../change-group.js';
+import { ChangeSet } from '../change-set.js';
 import { indexChanges, libraryChanges } from '../definitions.js';
 import type { PsyncHost } from '../host.js';
 import { Recorder } from '../recorder.js';
@@ -43,7 +43,7 @@ export class Mirror extends BacklogMirror {
         }),
     );
     this.recorder = new Recorder(host, scope, {
-      take: (group) => (this.isEnded ? group.releasePages?.() : this.differences.changed(group)),
+      take: (set) => (this.isEnded ? set.releasePages?.() : this.differences.changed(set)),
       end: () => this.end(),
     });
     this.definitions = this.recorder.definitions;
@@ -56,7 +56,7 @@ export class Mirror extends BacklogMirror {
     const mirror = new Mirror(host, scope).adopt(own.state, own.backlog);
     mirror.differences.isComplete = true;
     mirror.differences.streamed({ marks: own.state.marks, names: [], signatures: [] });
-    for (const group of own.groups) mirror.differences.changed(group);
+    for (const set of own.sets) mirror.differences.changed(set);
     return mirror;
   }
 
@@ -97,14 +97,14 @@ export class Mirror extends BacklogMirror {
           this.end();
           return done(undefined);
         }
-        const [first, last] = [new ChangeGroup(host.clock.now()), new ChangeGroup(host.clock.now())];
+        const [first, last] = [new ChangeSet(host.clock.now()), new ChangeSet(host.clock.now())];
         first.releasePages = host.cluster.store.bodies.reclaimer.hold();
         for (const change of corrections) first.changes.push(change);
         for (const argv of commands) last.changes.push({ db: 0, argv });
-        const groups = [first, ...differences.takeGroups(), last];
-        this.join(groups);
+        const sets = [first, ...differences.takeSets(), last];
+        this.join(sets);
         this.end();
-        done({ state: state!, backlog, groups });
+        done({ state: state!, backlog, sets });
       },
     );
   }
@@ -116,8 +116,8 @@ export class Mirror extends BacklogMirror {
     this.differences.close();
   }
 
-  private join(groups: readonly ChangeGroup[]): void {
-    joinBridge(groups, 1000 * this.state!.stampedSecond, this.host.cluster);
+  private join(sets: readonly ChangeSet[]): void {
+    joinBridge(sets, 1000 * this.state!.stampedSecond, this.host.cluster);
   }
 
   /** Returns undefined if this node has never had the stream's definitions. */

@@ -8,7 +8,7 @@ import { type LoggedCommand, MOST_HELD_BYTES, readCommands, sizeOfCommand } from
  * Length of the hex marker that ends an RDB file which a server sends without a length. `redis-cli --rdb -`
  * leaves the marker in its output.
  */
-const END_MARK_BYTES = 40;
+const DELIMITER_BYTES = 40;
 
 export type AofItem = RdbItem | LoggedCommand;
 
@@ -28,8 +28,8 @@ export async function* readAof(
   const preamble = new RdbParser(options);
   const rest = yield* batchesOf(preamble, whole);
   const offset = preamble.reader.position;
-  const [behind, commands] = await peeked(prepended(rest, whole), END_MARK_BYTES + 1);
-  if (behind.length === END_MARK_BYTES && /^[\da-f]+$/.test(behind.latin1Slice())) return;
+  const [behind, commands] = await peeked(prepended(rest, whole), DELIMITER_BYTES + 1);
+  if (behind.length === DELIMITER_BYTES && /^[\da-f]+$/.test(behind.latin1Slice())) return;
   yield* wholeTransactions(readCommands(commands, { ...options, offset }));
 }
 

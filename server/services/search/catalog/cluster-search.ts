@@ -77,7 +77,7 @@ export class ClusterSearch {
   }
 
   /** Returns a clock reading between the writes that this node has seen and those that it will make. */
-  newMark(): number {
+  newReading(): number {
     return this.world.hlc.next(this.world.clock.now(), 0);
   }
 

@@ -119,8 +119,8 @@ class WithRare implements Candidates {
 export class WithPacked extends WithRare {
   constructor(reading: Reading, plain: Candidates, names: readonly string[]) {
     const scan = (name: string): Candidates => {
-      const { row, mark } = placeOf(name);
-      return new Scan(reading, spanOf(row), { value: (marks) => marks.includes(mark) });
+      const { row, fingerprint } = placeOf(name);
+      return new Scan(reading, spanOf(row), { value: (fingerprints) => fingerprints.includes(fingerprint) });
     };
     super(reading, plain, COUNTS.packed, () => names.map(scan));
   }

@@ -10,16 +10,16 @@ export const PACKED = 'p';
 export const BEGINNING_BYTES = 5;
 
 /** Returns the packed row for a name or its beginning, and the bytes that the row's value then includes. */
-export function placeOf(name: string): { row: string; mark: string } {
+export function placeOf(name: string): { row: string; fingerprint: string } {
   const hash = fnv1a(name);
-  return { row: rowOf(hash), mark: markOf(hash) };
+  return { row: rowOf(hash), fingerprint: fingerprintOf(hash) };
 }
 
 function rowOf(hash: number): string {
   return PACKED + String.fromCharCode(hash >>> 28, (hash >>> 20) & 255);
 }
 
-function markOf(hash: number): string {
+function fingerprintOf(hash: number): string {
   return String.fromCharCode(128 | ((hash >>> 14) & 63), (hash >>> 7) & 127, hash & 127);
 }
 
@@ -47,6 +47,6 @@ export function packed(rows: ReadonlyMap<string, string>): Map<string, string> {
     } else result.set(name, value);
   }
   for (const beginning of beginnings) add(beginning);
-  for (const [row, all] of hashes) result.set(row, all.map(markOf).join(''));
+  for (const [row, all] of hashes) result.set(row, all.map(fingerprintOf).join(''));
   return result;
 }

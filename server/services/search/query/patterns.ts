@@ -1,5 +1,5 @@
 import type { Pattern } from './query.js';
-import { charactersOf, STEM_MARK } from './text.js';
+import { charactersOf, STEM_PREFIX } from './text.js';
 
 /** Returns the pattern for `text*`, `*text` or `*text*`. */
 export function affixPattern(text: string, isOpenBefore: boolean, isOpenAfter: boolean): Pattern {
@@ -9,7 +9,7 @@ export function affixPattern(text: string, isOpenBefore: boolean, isOpenAfter: b
 
 /** Restricts a pattern to the words that stand in a text, which excludes stems. */
 export function ofWords({ prefix, cost, test }: Pattern): Pattern {
-  return { prefix, cost, test: (term) => term !== '' && term[0] !== STEM_MARK && test(term) };
+  return { prefix, cost, test: (term) => term !== '' && term[0] !== STEM_PREFIX && test(term) };
 }
 
 const ANY_ONE = 0;

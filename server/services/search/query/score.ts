@@ -6,7 +6,7 @@ import { conditionOf, locatorOf, needsPositions, shortestSpan, tagPickerOf, term
 import type { PatternNode, QueryNode, TagNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
 import type { IndexDefinition, TextField } from './schema.js';
-import { STEM_MARK } from './text.js';
+import { STEM_PREFIX } from './text.js';
 
 export const SCORERS: readonly Scorer[] = [
   'BM25STD',
@@ -191,7 +191,7 @@ export class ScoreFormula {
 
 /** In a field of a weight above 1, another form of a word counts less than the word itself. */
 export function weightOf({ weight }: TextField, term: string): number {
-  return term[0] === STEM_MARK && weight > 1 ? Math.max(1, Math.floor(weight * STEM_SHARE)) : weight;
+  return term[0] === STEM_PREFIX && weight > 1 ? Math.max(1, Math.floor(weight * STEM_SHARE)) : weight;
 }
 
 function highestFrequency(definition: IndexDefinition, document: Document): number {

@@ -9,7 +9,7 @@ import type { IndexDefinition, TagField, TextField } from './schema.js';
 /** The source of a regular expression for a word. A backslash makes punctuation or a space part of it. */
 export const WORD = String.raw`(?:[\w\x80-\xff]|\\[\t-\r -\xff])+`;
 /** This byte begins the term for a stem. No word contains it. */
-export const STEM_MARK = '\x01';
+export const STEM_PREFIX = '\x01';
 /** As in Redis, a document's shorter words get no stem. */
 const MIN_STEMMED_BYTES = 4;
 const MAX_STEMMED_BYTES = 64;
@@ -133,7 +133,7 @@ export function eachWord(
 /** Returns the marked stem that a document has beside this word, if any. */
 export function stemTermOf(word: string, language: Language): string | undefined {
   const root = word.length < MIN_STEMMED_BYTES ? word : stemOf(word, language);
-  return root === word ? undefined : STEM_MARK + root;
+  return root === word ? undefined : STEM_PREFIX + root;
 }
 
 function stemOf(word: string, language: Language): string {
@@ -147,7 +147,7 @@ function stemOf(word: string, language: Language): string {
 /** Returns the terms that a word of a query finds: itself, its stem, and the other words with that stem. */
 export function formsOf(word: string, language?: Language): string[] {
   const root = stemOf(word, language);
-  return root === word || root === '' ? [word, STEM_MARK + word] : [word, STEM_MARK + root, root];
+  return root === word || root === '' ? [word, STEM_PREFIX + word] : [word, STEM_PREFIX + root, root];
 }
 
 /**
@@ -155,7 +155,7 @@ export function formsOf(word: string, language?: Language): string[] {
  * from its word: dying gives die, skies sky, happy happi, hoping hope, and possibility possibl.
  */
 export function traceOf(term: string, language?: Language): string {
-  if (term[0] !== STEM_MARK) return term;
+  if (term[0] !== STEM_PREFIX) return term;
   return language === undefined ? term.slice(1).replace(/(?:ie|(?<=b)le?|[eiy])$/, '') : '';
 }
 
@@ -197,7 +197,7 @@ export function splitText(
 function addStems(terms: Map<string, number[]>, language: Language): void {
   for (const [word, positions] of terms) {
     // The stems come after all words.
-    if (word[0] === STEM_MARK) return;
+    if (word[0] === STEM_PREFIX) return;
     const term = stemTermOf(word, language);
     if (term === undefined) continue;
     terms.set(

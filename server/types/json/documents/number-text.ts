@@ -2,7 +2,7 @@ import { type JsonNumber, jsonInteger, WholeFloat } from './value.js';
 
 /** No integer of 64 bits has a longer text. */
 const LONGEST_INTEGER = 20;
-const FLOAT_MARK = /[.eE]/;
+const FLOAT_SYNTAX = /[.eE]/;
 
 /**
  * Returns the value of a number in JSON's syntax. `-0` is a float. A number that is too large is infinite.
@@ -10,7 +10,7 @@ const FLOAT_MARK = /[.eE]/;
 export function parseNumber(text: string): JsonNumber {
   const near = Number(text);
   if (!Number.isInteger(near)) return near;
-  if (text.length > LONGEST_INTEGER || text === '-0' || FLOAT_MARK.test(text)) return new WholeFloat(near);
+  if (text.length > LONGEST_INTEGER || text === '-0' || FLOAT_SYNTAX.test(text)) return new WholeFloat(near);
   return Number.isSafeInteger(near) ? near : jsonInteger(BigInt(text));
 }
 

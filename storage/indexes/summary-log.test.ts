@@ -3,15 +3,15 @@ import { metaKey } from '../records/key-layout.js';
 import { StoreBench } from '../records/record-store.test-support.js';
 import { SLOTS } from '../values/index.js';
 import { type SavedSummaries, Summaries } from './summaries.js';
-import { SummaryJournal } from './summary-journal.js';
-import { COUNTS_ROW, readSummaryJournal } from './summary-rows.js';
+import { SummaryLog } from './summary-log.js';
+import { COUNTS_ROW, readSummaryLog } from './summary-rows.js';
 
 const KEYS = 20_000;
 
 /** A journal whose commits hold nothing but its own rows. */
 class Bench extends StoreBench {
   private laps = 0;
-  private journal = this.start();
+  private summaryLog = this.start();
 
   constructor() {
     super(undefined, undefined, SLOTS);
@@ -19,7 +19,7 @@ class Bench extends StoreBench {
 
   /** Starts as after a clean stop, with the rows of the earlier journal on the disk. */
   restart(): void {
-    this.journal = this.start();
+    this.summaryLog = this.start();
   }
 
   /** Reports these keys as new, or as swept after a flush, and commits. */
@@ -31,14 +31,14 @@ class Bench extends StoreBench {
 
   commit(): void {
     const batch = this.engine.batch();
-    this.journal.commitBegins();
-    this.journal.addTo(batch);
+    this.summaryLog.commitBegins();
+    this.summaryLog.addTo(batch);
     batch.write(false, () => {});
     this.settle();
   }
 
   idle(): void {
-    while (this.journal.wantsCommit) this.commit();
+    while (this.summaryLog.wantsCommit) this.commit();
   }
 
   get journalRows(): number {
@@ -48,7 +48,7 @@ class Bench extends StoreBench {
   /** The number of keys that a start after a crash would find, or undefined if it had to recount. */
   get replayedKeys(): number | undefined {
     let saved: SavedSummaries | undefined;
-    readSummaryJournal(this.engine, this.engine.getManyNow([COUNTS_ROW])[0], (found) => {
+    readSummaryLog(this.engine, this.engine.getManyNow([COUNTS_ROW])[0], (found) => {
       saved = found;
     });
     this.settle();
@@ -56,16 +56,16 @@ class Bench extends StoreBench {
     return saved !== undefined && summaries.restore(saved) ? summaries.counts.total(0) : undefined;
   }
 
-  private start(): SummaryJournal {
+  private start(): SummaryLog {
     const world = {
       isExact: () => true,
       hasFailed: () => false,
       newLap: () => ++this.laps,
       hasRow: (key: Buffer) => this.engine.getManyNow([key])[0] !== undefined,
     };
-    const journal = new SummaryJournal(this.summaries, world, undefined);
-    this.summaries.listener = journal;
-    return journal;
+    const summaryLog = new SummaryLog(this.summaries, world, undefined);
+    this.summaries.listener = summaryLog;
+    return summaryLog;
   }
 }
 

@@ -24,9 +24,9 @@ class Repeater {
   }
 }
 
-function regroup(node: SimNode, unsharded: boolean): (string | null)[] {
+function changeMode(node: SimNode, unsharded: boolean): (string | null)[] {
   const failures: (string | null)[] = [];
-  node.instance!.assembly.control.regroup(unsharded, (failure) => failures.push(failure));
+  node.instance!.assembly.control.changeMode(unsharded, (failure) => failures.push(failure));
   return failures;
 }
 
@@ -47,7 +47,7 @@ it.each([1, 2])(
     new ClientLink(world.nodes[1]).send([['BLPOP', 'jobs', '0']], (replies) => waiter.push(...replies));
     for (const [i, mode] of ['unsharded', 'sharded', 'unsharded'].entries()) {
       world.runFor(200);
-      const failures = regroup(world.nodes[i], mode === 'unsharded');
+      const failures = changeMode(world.nodes[i], mode === 'unsharded');
       expect(world.runUntil(() => modes(world) === mode, 2000)).toBe(true);
       expect(failures).toEqual([null]);
     }
@@ -69,12 +69,12 @@ it.each(['joint', 'sealed'])(
   (phase) => {
     const world = cluster(3, 3, {});
     const [first, , last] = world.nodes;
-    regroup(first, true);
+    changeMode(first, true);
     untilIn(world, phase, first);
     last.crash();
     expect(send(world, first, SCRIPT)).toEqual([1]);
     expect(world.runUntil(() => modes(world) === 'sharded', 5000)).toBe(true);
-    const failures = regroup(first, true);
+    const failures = changeMode(first, true);
     world.runFor(3000);
     expect(failures).toEqual([`${last.address} is not up: changing the sharding needs all members`]);
   },
@@ -84,7 +84,7 @@ it('is taken back while a member holds a proposal of which it cannot learn the o
   const world = cluster(4, 3, {});
   const [first, second] = world.nodes;
   Object.defineProperty(second.instance!.assembly.registers.held, 'size', { value: 1 });
-  regroup(first, true);
+  changeMode(first, true);
   untilIn(world, 'joint', first);
   expect(send(world, first, SCRIPT)).toEqual([1]);
   expect(world.runUntil(() => modes(world) === 'sharded', 5000)).toBe(true);
@@ -93,7 +93,7 @@ it('is taken back while a member holds a proposal of which it cannot learn the o
 it('a member that is cut off in the middle refuses its clients after a while, and answers operators', () => {
   const world = cluster(5, 3, {});
   const [first, second, last] = world.nodes;
-  regroup(first, true);
+  changeMode(first, true);
   untilIn(world, 'joint', last);
   for (const other of [first, second]) world.network.cutBoth(last.address, other.address);
   expect(send(world, last, ['PING'])).toEqual(['PONG']);
@@ -104,7 +104,7 @@ it('a member that is cut off in the middle refuses its clients after a while, an
 });
 
 it('a cluster with more members than replicas is not unsharded', () => {
-  expect(regroup(cluster(6, 4, {}).nodes[0], true)).toEqual([
+  expect(changeMode(cluster(6, 4, {}).nodes[0], true)).toEqual([
     'an unsharded cluster has at most 3 members, the number of replicas, and this one has 4',
   ]);
 });

@@ -42,7 +42,7 @@ export interface PlainCommand {
 }
 
 /** Changes that a replica applies as a whole. Databases have the numbers that clients use. */
-export class ChangeGroup {
+export class ChangeSet {
   readonly changes: (RecordChange | PlainCommand)[] = [];
   /** The changes as mirrors learn of them. */
   readonly signed: ({ readonly name: string; readonly signature: number } | PlainCommand)[] = [];
@@ -71,8 +71,8 @@ export class ChangeGroup {
   constructor(public beganMs: number) {}
 
   /** Returns a new group with some of the changes. The pages stay until both have released them. */
-  part(has: (change: RecordChange | PlainCommand) => boolean): ChangeGroup {
-    const part = new ChangeGroup(this.beganMs);
+  part(has: (change: RecordChange | PlainCommand) => boolean): ChangeSet {
+    const part = new ChangeSet(this.beganMs);
     // The group that showed a miss may have no key of this part.
     part.followsMiss = true;
     for (const change of this.changes) if (has(change)) part.changes.push(change);
@@ -85,14 +85,14 @@ export class ChangeGroup {
 }
 
 /** Makes one transaction of groups that may hold another leader's writes. */
-export function joinGroups(groups: readonly ChangeGroup[]): void {
-  for (const group of groups.slice(0, -1)) group.isPartial = true;
-  groups.at(-1)!.endsCatchUp = true;
+export function joinSets(sets: readonly ChangeSet[]): void {
+  for (const set of sets.slice(0, -1)) set.isPartial = true;
+  sets.at(-1)!.endsCatchUp = true;
 }
 
 /** Turns the changes of groups into commands, in the order of the stream. */
-export class GroupEncoder implements CommandSink {
-  private group!: ChangeGroup;
+export class ChangeSetEncoder implements CommandSink {
+  private set!: ChangeSet;
   /** The place of the present change in the group. */
   private place = 0;
   private neighbours: Neighbours | undefined;
@@ -109,14 +109,14 @@ export class GroupEncoder implements CommandSink {
     private readonly isOfShard = false,
   ) {}
 
-  *encode(group: ChangeGroup): Generator<void> {
-    this.group = group;
+  *encode(set: ChangeSet): Generator<void> {
+    this.set = set;
     // A new replica may begin here.
-    if (group.onOffset !== undefined) this.selected = -1;
-    if (group.isSnapshot) this.forgetSameBytes();
+    if (set.onOffset !== undefined) this.selected = -1;
+    if (set.isSnapshot) this.forgetSameBytes();
     this.place = 0;
     this.neighbours = undefined;
-    for (const change of group.changes) {
+    for (const change of set.changes) {
       this.db = change.db;
       if ('argv' in change) this.writeCommand(change);
       else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
@@ -125,19 +125,19 @@ export class GroupEncoder implements CommandSink {
   }
 
   command(argv: readonly string[]): void {
-    const { group, db } = this;
-    const { bytes } = group.out;
+    const { set, db } = this;
+    const { bytes } = set.out;
     if (db >= USUAL_DATABASES) this.needs('databases');
-    if (db !== this.selected) group.out.add(['SELECT', String(db)]);
+    if (db !== this.selected) set.out.add(['SELECT', String(db)]);
     this.selected = db;
-    group.out.add(argv);
-    group.writes++;
-    this.grew(group.out.bytes - bytes);
+    set.out.add(argv);
+    set.writes++;
+    this.grew(set.out.bytes - bytes);
   }
 
   needs(feature: Feature): void {
-    this.group.needs ??= new Map();
-    this.group.needs.set(feature, this.name);
+    this.set.needs ??= new Map();
+    this.set.needs.set(feature, this.name);
   }
 
   isDeclared(feature: Feature): boolean {
@@ -167,7 +167,7 @@ export class GroupEncoder implements CommandSink {
   }
 
   neighbour(key: string, kind: Kind): readonly (Payload | undefined)[] | undefined {
-    this.neighbours ??= new Neighbours(this.group.changes);
+    this.neighbours ??= new Neighbours(this.set.changes);
     return this.neighbours.around(this.place, this.db, key)?.map((record) => {
       const shown =
         record === UNKNOWN ? undefined : visible(record, BEFORE_ALL_EXPIRIES, this.server.writers);

@@ -10,13 +10,13 @@ import { slotOf } from './slot.js';
  * A group has the number of its first slot, so tables indexed by slot also work for groups. Keys are always
  * stored under their own slot (`slotOf`), not under the group's number.
  */
-export const ONLY_GROUP = 0;
+export const ONLY_SHARD = 0;
 
 /** Whether the key belongs to this group with any number of groups. A group's width divides its number. */
-export function mayBeIn(group: number, key: string): boolean {
-  if (group === ONLY_GROUP) return true;
-  const widest = group & -group;
-  return (slotOf(key) & -widest) === group;
+export function mayBeIn(shard: number, key: string): boolean {
+  if (shard === ONLY_SHARD) return true;
+  const widest = shard & -shard;
+  return (slotOf(key) & -widest) === shard;
 }
 
 /** Returns the name of the cluster's mode, for messages to operators. */

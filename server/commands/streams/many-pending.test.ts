@@ -86,7 +86,7 @@ class StreamBench extends BodyBench {
  * Four workers have `count` pending entries, which they have read `atOnce` at a time. Behind them, `late` has
  * three, and the last of these is the oldest delivery. No tally is counted yet.
  */
-function backlog(count: number, atOnce: number): StreamBench {
+function withPending(count: number, atOnce: number): StreamBench {
   const bench = new StreamBench();
   bench.run('XGROUP CREATE k g 0 MKSTREAM');
   for (const name of ['fresh', 'late', 'w0', 'w1', 'w2', 'w3'])
@@ -128,7 +128,7 @@ describe('a stream with many pending entries', () => {
     ['one by one', 1],
     ['in runs', 100],
   ])('reads few pages for any poll, if they were delivered %s', (_, atOnce) => {
-    const bench = backlog(SIZE, atOnce);
+    const bench = withPending(SIZE, atOnce);
     const all = bench.costOf('XPENDING k g');
     expect(all.pages).toBeGreaterThan(120);
     for (const [i, line] of POLLS.entries()) {
@@ -141,7 +141,7 @@ describe('a stream with many pending entries', () => {
   });
 
   it('counts a loaded stream in the background, a part in each tick', () => {
-    const bench = backlog(SIZE, 1);
+    const bench = withPending(SIZE, 1);
     expect(bench.stream.length).toBe(SIZE + 3);
     const pagesByTick = range(20).map(() => {
       const { pagesRead } = bench.pages;
@@ -157,7 +157,7 @@ describe('a stream with many pending entries', () => {
   it.each(['XPENDING k g', 'XPENDING k g - + 10 late', 'XINFO CONSUMERS k g', 'XINFO STREAM k FULL'])(
     'lets other clients run while %s counts for the first time',
     (line) => {
-      const bench = backlog(SIZE, 1);
+      const bench = withPending(SIZE, 1);
       const marks = [bench.pages.pagesRead];
       const sliced = bench.run(line, () => marks.push(bench.pages.pagesRead));
       marks.push(bench.pages.pagesRead);
@@ -168,7 +168,7 @@ describe('a stream with many pending entries', () => {
   );
 
   it('counts nothing for XADD, XREADGROUP and XACK, and little to read the first pending entries', () => {
-    const bench = backlog(SIZE, 1);
+    const bench = withPending(SIZE, 1);
     for (const line of ['XADD k * f v', 'XADD k * f v', 'XREADGROUP GROUP g w0 STREAMS k >', 'XACK k g 7-0'])
       expect(bench.costOf(line).counted, line).toBe(0);
     expect(bench.costOf('XREADGROUP GROUP g w1 COUNT 10 STREAMS k 0').counted).toBeLessThan(300);

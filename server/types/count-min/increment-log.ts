@@ -14,11 +14,11 @@ const SHARE = 1 / 8;
 const MOST_BYTES = 1024 * 1024;
 const HEAD = Buffer.alloc(12);
 
-export function journalBytesFor(counterBytes: number): number {
+export function logBytesFor(counterBytes: number): number {
   return counterBytes < LEAST_COUNTER_BYTES ? 0 : Math.min(MOST_BYTES, Math.floor(counterBytes * SHARE));
 }
 
-export class Journal {
+export class IncrementLog {
   constructor(
     private readonly bytes: PatchedBytes,
     private readonly positionAt: number,

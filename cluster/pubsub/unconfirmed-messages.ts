@@ -3,11 +3,11 @@ import { DroppedChannels } from './dropped-channels.js';
 import type { ChannelKind } from './listeners.js';
 
 /**
- * A backlog holds at most this many bytes, and no message for longer than `BACKLOG_MS`. Beyond either bound
- * the oldest messages are dropped, and the peer disconnects the subscribers that have missed them.
+ * A backlog holds at most this many bytes, and no message for longer than `UNCONFIRMED_MS`. Beyond either
+ * bound the oldest messages are dropped, and the peer disconnects the subscribers that have missed them.
  */
-export const BACKLOG_BYTES = 16 * 1024 * 1024;
-export const BACKLOG_MS = 60_000;
+export const UNCONFIRMED_BYTES = 16 * 1024 * 1024;
+export const UNCONFIRMED_MS = 60_000;
 /** The approximate memory of a message, in addition to its channel and payload. */
 const MESSAGE_BYTES = 128;
 /** A shorter payload may be a slice of a client's input, all of which it would keep in memory. */
@@ -100,7 +100,10 @@ export class UnconfirmedMessages {
 
   /** Drops the messages that exceed the bounds. */
   trim(now: number): void {
-    while (this.bytes > BACKLOG_BYTES || (this.bytes > 0 && now - this.get(this.gone + 1).at > BACKLOG_MS))
+    while (
+      this.bytes > UNCONFIRMED_BYTES ||
+      (this.bytes > 0 && now - this.get(this.gone + 1).at > UNCONFIRMED_MS)
+    )
       this.dropUpTo(this.gone + 1);
   }
 

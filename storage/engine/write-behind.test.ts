@@ -1,20 +1,24 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { Backlog, LOGGED_ROW } from './backlog.js';
 import type { Done } from './engine.js';
 import { getMany } from './engine.test-support.js';
 import { MemoryEngine } from './engine-memory.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import { LogFrame, Slabs } from './log-frame.js';
+import { LOGGED_ROW, WriteBehind } from './write-behind.js';
 
 let database: MemoryEngine;
-let backlog: Backlog;
+let writeBehind: WriteBehind;
 let slabs: Slabs;
 let seq: number;
 beforeEach(async () => {
   database = new MemoryEngine((run) => process.nextTick(run));
   await database.open();
-  [backlog, slabs, seq] = [new Backlog(database, SYSTEM_CLOCK, 0, (done) => done(null)), new Slabs(), 0];
-  return () => backlog.stop();
+  [writeBehind, slabs, seq] = [
+    new WriteBehind(database, SYSTEM_CLOCK, 0, (done) => done(null)),
+    new Slabs(),
+    0,
+  ];
+  return () => writeBehind.stop();
 });
 
 const valueFor = (key: string): string => key.padEnd(10_000, '.');
@@ -24,11 +28,11 @@ function log(...keys: string[]): Buffer {
   const frame = new LogFrame(slabs);
   for (const key of keys) frame.add(Buffer.from(key), Buffer.from(valueFor(key)));
   frame.seal(++seq);
-  backlog.add(frame, seq);
+  writeBehind.add(frame, seq);
   return frame.buffer;
 }
 
-const handedOver = (): Promise<unknown> => new Promise((resolve) => backlog.settle(resolve));
+const handedOver = (): Promise<unknown> => new Promise((resolve) => writeBehind.settle(resolve));
 
 it('uses the memory of rows again once the database has them, and not before', async () => {
   const memory = new Set<Buffer>();
@@ -47,8 +51,8 @@ it('uses the memory of rows again once the database has them, and not before', a
 });
 
 it.each([
-  ['by its key', () => backlog.find('a')!],
-  ['in a walk', () => backlog.rowsIn({ from: Buffer.from('a'), to: Buffer.from('b') })[0][1]],
+  ['by its key', () => writeBehind.find('a')!],
+  ['in a walk', () => writeBehind.rowsIn({ from: Buffer.from('a'), to: Buffer.from('b') })[0][1]],
 ])('never writes over a row that a reader has found %s', async (_, read) => {
   log('a');
   const row = read();
@@ -62,12 +66,14 @@ it('finds the newest rows of a range in order, also among those of a very large 
   const frame = new LogFrame(slabs);
   for (const name of names) frame.add(Buffer.from(name), null);
   frame.seal(++seq);
-  backlog.add(frame, seq);
+  writeBehind.add(frame, seq);
   log('30');
   const range = { from: Buffer.from('2990'), to: Buffer.from('401') };
   const expected = names.filter((name) => name >= '2990' && name < '401').sort();
-  expect(backlog.rowsIn({ ...range, reverse: true }).map(([name]) => name)).toEqual(expected.toReversed());
-  expect(backlog.rowsIn(range).flatMap(([name, row]) => (row.value ? name : []))).toEqual(['30']);
+  expect(writeBehind.rowsIn({ ...range, reverse: true }).map(([name]) => name)).toEqual(
+    expected.toReversed(),
+  );
+  expect(writeBehind.rowsIn(range).flatMap(([name, row]) => (row.value ? name : []))).toEqual(['30']);
 });
 
 it.each([
@@ -80,8 +86,8 @@ it.each([
     const frame = new LogFrame(slabs);
     frame.add(Buffer.from('u1'), null);
     frame.seal(++seq);
-    backlog.add(frame, seq, isSynced);
-    await new Promise((resolve) => backlog.settle(resolve, 1));
+    writeBehind.add(frame, seq, isSynced);
+    await new Promise((resolve) => writeBehind.settle(resolve, 1));
     expect(await getMany(database, 'u1')).toEqual([stored]);
   },
 );
@@ -92,7 +98,7 @@ it('holds a full batch back until the deletion of its short-lived row is synced'
     const frame = new LogFrame(slabs);
     frame.add(Buffer.from(key), null);
     frame.seal(++seq);
-    backlog.add(frame, seq, key !== 'u1');
+    writeBehind.add(frame, seq, key !== 'u1');
   }
   await new Promise((resolve) => setImmediate(resolve));
   expect(await getMany(database, 'u1', 'filler 0')).toEqual([undefined, expect.anything()]);
@@ -103,7 +109,7 @@ it.each([
   ['whole if the log cannot be synced', new Error('IO error'), 1],
 ])('writes a long batch %s, and marks it as applied only at its end', async (_, error, parts) => {
   const syncs: Done[] = [];
-  backlog = new Backlog(database, SYSTEM_CLOCK, 0, (done) => void syncs.push(done));
+  writeBehind = new WriteBehind(database, SYSTEM_CLOCK, 0, (done) => void syncs.push(done));
   const marks: unknown[] = [];
   const batch = database.batch.bind(database);
   database.batch = () => {
@@ -114,7 +120,7 @@ it.each([
   const memory = log(...keys);
   expect(marks).toEqual([]);
   syncs[0](error);
-  await vi.waitUntil(() => backlog.isEmpty, 30_000);
+  await vi.waitUntil(() => writeBehind.isEmpty, 30_000);
   expect(marks).toEqual(Array(parts).fill(undefined));
   expect(memory.length).toBe(0);
   const values = await getMany(database, ...keys);
@@ -128,12 +134,12 @@ it('writes a long short-lived row after all if its deletion does not come in tim
     setTimer: (_: number, run: () => void) => timers.push(run),
     clearTimer: () => {},
   };
-  backlog = new Backlog(database, clock, 0, (done) => done(null));
+  writeBehind = new WriteBehind(database, clock, 0, (done) => done(null));
   const frame = new LogFrame(slabs);
   frame.add(Buffer.from('u'), Buffer.alloc(9_000_000));
-  backlog.add(frame, 1);
-  expect(backlog.hasLongRowUpTo(1)).toBe(true);
+  writeBehind.add(frame, 1);
+  expect(writeBehind.hasLongRowUpTo(1)).toBe(true);
   timers[0]();
-  await vi.waitUntil(() => backlog.isEmpty, 30_000);
+  await vi.waitUntil(() => writeBehind.isEmpty, 30_000);
   expect(database.getManyNow([Buffer.from('u')])[0]?.length).toBe(9_000_000);
 });

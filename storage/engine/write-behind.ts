@@ -73,7 +73,7 @@ interface PendingBatch {
  * Buffers the rows that are in the commit log but not yet in the database. It writes them in large batches,
  * with only the latest value of each key.
  */
-export class Backlog {
+export class WriteBehind {
   /** The pending batches, oldest first. New rows go into the last one, and the first one is written next. */
   private readonly batches: PendingBatch[] = [];
   private bytes = 0;

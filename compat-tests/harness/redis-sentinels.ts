@@ -10,14 +10,14 @@ import { settles } from './waiting.js';
 const HOST = '127.0.0.1';
 
 /** Real Sentinels that watch one server under the name `shop`. */
-export class SentinelGroup {
+export class RedisSentinels {
   private constructor(
     readonly ports: readonly number[],
     readonly processes: readonly TestProcess[],
     private readonly removeFolder: () => void,
   ) {}
 
-  static async start(count: number, watchedPort: number, downAfterMs: number): Promise<SentinelGroup> {
+  static async start(count: number, watchedPort: number, downAfterMs: number): Promise<RedisSentinels> {
     const folder = temporaryFolder();
     const ports = await freePorts(count);
     const processes = ports.map((port) => {
@@ -30,7 +30,7 @@ export class SentinelGroup {
       writeFileSync(file, `${lines.join('\n')}\n`);
       return new TestProcess('redis-server', [file, '--sentinel']);
     });
-    return new SentinelGroup(ports, processes, folder.remove);
+    return new RedisSentinels(ports, processes, folder.remove);
   }
 
   async say(pattern: RegExp): Promise<void> {

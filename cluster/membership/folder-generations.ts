@@ -3,13 +3,13 @@ import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.
 import type { Clock } from '../environment.js';
 import type { Greeting } from './greeting.js';
 
-export const MARKS_ROW = metaKey('folder marks');
+export const GENERATIONS_ROW = metaKey('folder marks');
 
 /**
- * Maximum number of node ids whose required folder marks (see `FolderMarks`) are kept. The lowest mark is
- * dropped first.
+ * Maximum number of node ids whose required folder marks (see `FolderGenerations`) are kept. The lowest mark
+ * is dropped first.
  */
-const MAX_MARKS = 4096;
+const MAX_GENERATIONS = 4096;
 
 /**
  * A summary of the tombstones that the cluster has forgotten. Two summaries merge by taking the maximum of
@@ -30,7 +30,7 @@ export interface Forgotten {
   readonly lostAt?: number;
 }
 
-export interface SavedMarks extends Forgotten {
+export interface SavedGenerations extends Forgotten {
   readonly nodeId: string;
   /**
    * The mark of this node's own data folder: a number that the node raises before it agrees to forget
@@ -49,7 +49,7 @@ export interface SavedMarks extends Forgotten {
  * highest hybrid clock reading of any forgotten tombstone (`upTo`).
  */
 export interface Shortfall {
-  readonly mark: number;
+  readonly generation: number;
   readonly upTo: number;
 }
 
@@ -63,7 +63,7 @@ export interface Shortfall {
  * Promise: a folder whose mark is at least the recorded one holds nothing that a forgotten tombstone had
  * deleted.
  */
-export class FolderMarks {
+export class FolderGenerations {
   /**
    * True if this process started on an old folder whose deleted keys have not been removed yet
    * (`healing/old-folder.ts`).
@@ -76,10 +76,10 @@ export class FolderMarks {
   isRefused = false;
   /** True while copied table files may replace the records. They may hold values that were deleted since. */
   isProvisional = false;
-  mark: number;
+  generation: number;
   upTo: number;
   private lostAt: number;
-  private readonly marks: Map<string, number>;
+  private readonly generations: Map<string, number>;
   private wasAlone: boolean;
   private isUnsaved = false;
 
@@ -87,12 +87,12 @@ export class FolderMarks {
     readonly nodeId: string,
     private readonly store: Pick<RecordStore, 'putRow' | 'putSynced' | 'whenOver' | 'writeError'>,
     private readonly clock: Pick<Clock, 'now'>,
-    saved: SavedMarks | undefined,
+    saved: SavedGenerations | undefined,
   ) {
-    this.mark = saved?.mark ?? 0;
+    this.generation = saved?.mark ?? 0;
     this.upTo = saved?.upTo ?? 0;
     this.lostAt = saved?.lostAt ?? 0;
-    this.marks = new Map(Object.entries(saved?.marks ?? {}));
+    this.generations = new Map(Object.entries(saved?.marks ?? {}));
     this.wasAlone = saved?.wasAlone === true;
     this.isCleaning = isOldFolder(saved);
   }
@@ -101,7 +101,7 @@ export class FolderMarks {
    * Whether the saved Paxos proposals must be discarded, because the data folder is older than a forgotten
    * tombstone. Such a folder has given up its votes, and its proposals could bring deleted keys back.
    */
-  static voidsProposals(saved: SavedMarks | undefined): boolean {
+  static voidsProposals(saved: SavedGenerations | undefined): boolean {
     return isOldFolder(saved);
   }
 
@@ -111,7 +111,7 @@ export class FolderMarks {
   }
 
   get known(): Forgotten {
-    return { upTo: this.upTo, marks: Object.fromEntries(this.marks), lostAt: this.lostAt };
+    return { upTo: this.upTo, marks: Object.fromEntries(this.generations), lostAt: this.lostAt };
   }
 
   /**
@@ -119,60 +119,66 @@ export class FolderMarks {
    * only copies of keys.
    */
   get predatesLoss(): boolean {
-    return this.mark < this.lostAt;
+    return this.generation < this.lostAt;
   }
 
   /** The fields about this folder that go into the node's greeting. */
   get told(): Pick<Greeting, 'mark' | 'cleaning'> {
-    return { mark: this.mark || undefined, cleaning: this.isCleaning || undefined };
+    return { mark: this.generation || undefined, cleaning: this.isCleaning || undefined };
   }
 
   /** Returns the lowest mark that this node id's folder may have without counting as old. */
-  markOf(nodeId: string): number {
-    return this.marks.get(nodeId) ?? 0;
+  generationOf(nodeId: string): number {
+    return this.generations.get(nodeId) ?? 0;
   }
 
   /**
    * Returns the reason to refuse a node whose folder is old, or null. A node that is cleaning its folder is
    * admitted, because it serves no requests and needs its peers.
    */
-  objection({ nodeId, mark = 0, cleaning }: Pick<Greeting, 'nodeId' | 'mark' | 'cleaning'>): string | null {
-    if (cleaning === true || mark >= this.markOf(nodeId)) return null;
-    return `its data folder may hold keys that were deleted since: mark ${this.markOf(nodeId)}, up to ${this.upTo}`;
+  objection({
+    nodeId,
+    mark: generation = 0,
+    cleaning,
+  }: Pick<Greeting, 'nodeId' | 'mark' | 'cleaning'>): string | null {
+    if (cleaning === true || generation >= this.generationOf(nodeId)) return null;
+    return `its data folder may hold keys that were deleted since: mark ${this.generationOf(nodeId)}, up to ${this.upTo}`;
   }
 
   /**
    * Raises this folder's mark, as the node must before it agrees to forget tombstones. When `done` is called
    * without an error, the mark and all earlier writes are synced. Fails if the folder is old.
    */
-  advance(done: (error: Error | null, mark: number) => void): void {
+  advance(done: (error: Error | null, generation: number) => void): void {
     if (this.holdsNode) return done(new Error('the data folder is old'), 0);
     if (this.isProvisional) return done(new Error('the database is provisional'), 0);
-    const mark = this.nextMark(this.mark);
-    this.mark = mark;
-    this.save(true, (error) => done(error, mark));
+    const generation = this.nextGeneration(this.generation);
+    this.generation = generation;
+    this.save(true, (error) => done(error, generation));
   }
 
   /**
    * If a peer's summary shows that this data folder is old, returns the mark that the folder must reach, and
    * the summary's `upTo`. Returns undefined if the folder is not old, or is already being cleaned.
    */
-  shortfallBy({ upTo, marks }: Forgotten): Shortfall | undefined {
-    const mark = marks[this.nodeId] ?? 0;
-    return mark > this.mark && !this.isCleaning ? { mark, upTo } : undefined;
+  shortfallBy({ upTo, marks: generations }: Forgotten): Shortfall | undefined {
+    const generation = generations[this.nodeId] ?? 0;
+    return generation > this.generation && !this.isCleaning ? { generation, upTo } : undefined;
   }
 
   /**
    * Merges in a summary of forgotten tombstones. Any change is written to disk ahead of all later writes,
    * without a sync. Returns true if a required folder mark or `lostAt` has risen.
    */
-  learn({ upTo, marks, lostAt = 0 }: Forgotten): boolean {
-    const news = Object.entries(marks).filter(([nodeId, mark]) => mark > this.markOf(nodeId));
+  learn({ upTo, marks: generations, lostAt = 0 }: Forgotten): boolean {
+    const news = Object.entries(generations).filter(
+      ([nodeId, generation]) => generation > this.generationOf(nodeId),
+    );
     const isNews = news.length > 0 || lostAt > this.lostAt;
     if (!isNews && upTo <= this.upTo && !this.isUnsaved) return false;
     this.lostAt = Math.max(this.lostAt, lostAt);
     this.upTo = Math.max(this.upTo, upTo);
-    for (const [nodeId, mark] of news) this.note(nodeId, mark);
+    for (const [nodeId, generation] of news) this.note(nodeId, generation);
     this.save(false);
     return isNews;
   }
@@ -182,7 +188,7 @@ export class FolderMarks {
    * without its consent.
    */
   displace(nodeId: string): void {
-    this.note(nodeId, this.nextMark(this.markOf(nodeId)));
+    this.note(nodeId, this.nextGeneration(this.generationOf(nodeId)));
     this.save(false);
   }
 
@@ -205,15 +211,15 @@ export class FolderMarks {
     if (!this.wasAlone || this.holdsNode) return;
     this.wasAlone = false;
     this.upTo = Math.max(this.upTo, upTo);
-    this.mark = this.nextMark(this.mark);
-    this.note(this.nodeId, this.mark);
+    this.generation = this.nextGeneration(this.generation);
+    this.note(this.nodeId, this.generation);
     this.save(true, noted);
   }
 
   /** Records, with a sync, that this folder is old, so that the next start cleans it. */
-  fallShort({ mark, upTo }: Shortfall, done: Done): void {
+  fallShort({ generation, upTo }: Shortfall, done: Done): void {
     this.upTo = Math.max(this.upTo, upTo);
-    this.note(this.nodeId, Math.max(mark, this.markOf(this.nodeId)));
+    this.note(this.nodeId, Math.max(generation, this.generationOf(this.nodeId)));
     this.save(true, done);
   }
 
@@ -221,10 +227,10 @@ export class FolderMarks {
    * Records, with a sync, that deleted keys have been removed from this old folder, and gives the folder this
    * mark. Cleaning goes on if a higher mark is required by then.
    */
-  cleaned(mark: number, done: Done): void {
-    this.mark = mark;
+  cleaned(generation: number, done: Done): void {
+    this.generation = generation;
     this.save(true, (error) => {
-      if (error === null) this.isCleaning = mark < this.markOf(this.nodeId);
+      if (error === null) this.isCleaning = generation < this.generationOf(this.nodeId);
       done(error);
     });
   }
@@ -234,29 +240,32 @@ export class FolderMarks {
     if (this.isUnsaved && this.store.writeError === null) this.save(true);
   }
 
-  private nextMark(after: number): number {
+  private nextGeneration(after: number): number {
     return Math.max(after + 1, Math.floor(this.clock.now()));
   }
 
-  private note(nodeId: string, mark: number): void {
-    this.marks.set(nodeId, mark);
-    if (this.marks.size <= MAX_MARKS) return;
-    const [lowest] = [...this.marks].reduce((a, b) => (b[1] < a[1] ? b : a));
-    this.marks.delete(lowest);
+  private note(nodeId: string, generation: number): void {
+    this.generations.set(nodeId, generation);
+    if (this.generations.size <= MAX_GENERATIONS) return;
+    const [lowest] = [...this.generations].reduce((a, b) => (b[1] < a[1] ? b : a));
+    this.generations.delete(lowest);
   }
 
   private save(isSynced: boolean, done: Done = () => {}): void {
-    const { store, nodeId, mark, wasAlone } = this;
-    const row = jsonRow({ ...this.known, nodeId, mark, wasAlone } satisfies SavedMarks);
+    const { store, nodeId, generation, wasAlone } = this;
+    const row = jsonRow({ ...this.known, nodeId, mark: generation, wasAlone } satisfies SavedGenerations);
     this.isUnsaved = false;
-    store.whenOver(isSynced ? store.putSynced(MARKS_ROW, row) : store.putRow(MARKS_ROW, row), (error) => {
-      if (error !== null) this.isUnsaved = true;
-      done(error);
-    });
+    store.whenOver(
+      isSynced ? store.putSynced(GENERATIONS_ROW, row) : store.putRow(GENERATIONS_ROW, row),
+      (error) => {
+        if (error !== null) this.isUnsaved = true;
+        done(error);
+      },
+    );
   }
 }
 
-function isOldFolder(saved: SavedMarks | undefined): boolean {
+function isOldFolder(saved: SavedGenerations | undefined): boolean {
   return saved !== undefined && saved.mark < (saved.marks[saved.nodeId] ?? 0);
 }
 
@@ -266,15 +275,15 @@ function isOldFolder(saved: SavedMarks | undefined): boolean {
  */
 export function shortfallIn(reason: string): Shortfall | undefined {
   const match = /deleted since: mark (\d{1,16}), up to (\d{1,16})/.exec(reason);
-  return match === null ? undefined : { mark: Number(match[1]), upTo: Number(match[2]) };
+  return match === null ? undefined : { generation: Number(match[1]), upTo: Number(match[2]) };
 }
 
 /** Parses a `Forgotten` that a peer has sent as JSON. Returns undefined if it is malformed. */
 export function parseForgotten(text: string): Forgotten | undefined {
   try {
-    const { upTo, marks, lostAt = 0 } = JSON.parse(text) as Forgotten;
-    return [upTo, lostAt, ...Object.values(marks)].every(Number.isSafeInteger)
-      ? { upTo, marks, lostAt }
+    const { upTo, marks: generations, lostAt = 0 } = JSON.parse(text) as Forgotten;
+    return [upTo, lostAt, ...Object.values(generations)].every(Number.isSafeInteger)
+      ? { upTo, marks: generations, lostAt }
       : undefined;
   } catch {
     return undefined;

@@ -16,7 +16,7 @@ const ROUND_BYTES_PER_MS = 25_000;
  *
  * Guarantee: a step runs only after the previous step of its connection.
  */
-export class GroupBatch extends Batch {
+export class ShardBatch extends Batch {
   /** For each reply log, the numbers of the steps that this batch has put back into the queue to wait. */
   private held: Map<number, Set<number>> | undefined;
   /** True if the batch has ended before all its tasks had their turn. */

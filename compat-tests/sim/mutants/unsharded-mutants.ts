@@ -3,16 +3,16 @@ import type { Batch } from '../../../cluster/consensus/leader/batch.js';
 import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
 import { Chain } from '../../../cluster/consensus/leader/chain.js';
 import { ReadBatch } from '../../../cluster/consensus/leader/early-reads.js';
-import { GroupLeader } from '../../../cluster/consensus/leader/group-leader.js';
 import { Leader } from '../../../cluster/consensus/leader/leader.js';
 import { PreparePhase } from '../../../cluster/consensus/leader/prepare-phase.js';
+import { ShardLeader } from '../../../cluster/consensus/leader/shard-leader.js';
 import { VoteRecovery } from '../../../cluster/consensus/recovery/vote-recovery.js';
 import { Registers } from '../../../cluster/consensus/registers.js';
 import { ReplyLog } from '../../../cluster/consensus/reply-log.js';
 import type { Task } from '../../../cluster/consensus/task.js';
-import { Regrouping } from '../../../cluster/rebalance/regrouping.js';
+import { ShardingChange } from '../../../cluster/rebalance/sharding-change.js';
 import { Coordinator } from '../../../cluster/replication/coordinator.js';
-import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ONLY_SHARD } from '../../../cluster/ring/index.js';
 import type { ForwardedRequest } from '../../../cluster/rpc/forwarded-request.js';
 import { Forwarder } from '../../../cluster/rpc/forwarder.js';
 import { Failure } from '../../../cluster/rpc/index.js';
@@ -62,7 +62,7 @@ function together(...undos: readonly Undo[]): Undo {
 }
 
 /** Mistakes in the one register of an unsharded cluster, and on the way to it. */
-export const groupMutants: readonly Mutant[] = [
+export const unshardedMutants: readonly Mutant[] = [
   mutant('no head key', 'proposals of different keys do not conflict', proposalLeftBehind, () =>
     replace<Chain, [Batch], void>(
       Chain.prototype,
@@ -171,13 +171,13 @@ export const groupMutants: readonly Mutant[] = [
     ),
   ),
   mutant('reads behind syncs', 'a read waits for the round of other keys', readsBesideRound, () =>
-    replace(GroupLeader.prototype, 'readEarly', () => () => {}),
+    replace(ShardLeader.prototype, 'readEarly', () => () => {}),
   ),
   mutant(
     'read behind its successor',
     'a read runs again after a later command was answered',
     readBeforeRound,
-    () => replace(GroupLeader.prototype, 'roundEnds', () => () => {}),
+    () => replace(ShardLeader.prototype, 'roundEnds', () => () => {}),
   ),
   mutant('read past its key', 'a read passes a round that writes its key', readsBesideRound, () =>
     replace(
@@ -218,7 +218,7 @@ export const groupMutants: readonly Mutant[] = [
               'pin',
               (pin) =>
                 function (db, _, key) {
-                  return pin.call(this, db, ONLY_GROUP, key);
+                  return pin.call(this, db, ONLY_SHARD, key);
                 },
             );
             try {
@@ -265,7 +265,7 @@ export const groupMutants: readonly Mutant[] = [
       together(
         replaceGetter(Registers.prototype, 'isClosed', () => false),
         replace<{ world: { topology(): { epoch: number } }; finish(epoch: number): void }, [], void>(
-          Regrouping.prototype,
+          ShardingChange.prototype,
           'work',
           () =>
             function () {

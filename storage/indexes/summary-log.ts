@@ -1,10 +1,10 @@
 import type { WriteBatch } from '../engine/index.js';
-import { type CommitJournal, DATABASES, jsonRow, type RecordEntry } from '../records/index.js';
+import { type CommitHooks, DATABASES, jsonRow, type RecordEntry } from '../records/index.js';
 import { SLOTS } from '../values/index.js';
 import { LaneTail } from './lane-tail.js';
 import { LEAVES, leafOf } from './slot-trees.js';
-import type { JournalPlace, Summaries, SummaryListener } from './summaries.js';
-import { COUNTS_ROW, type JournalHead, SummaryRowWriter, summaryRowKey } from './summary-rows.js';
+import type { Summaries, SummaryListener, SummaryLogPlace } from './summaries.js';
+import { COUNTS_ROW, type SummaryLogHead, SummaryRowWriter, summaryRowKey } from './summary-rows.js';
 
 /** How many bytes of slots one commit copies. Tests lower them. */
 export const LAPS = {
@@ -22,7 +22,7 @@ const CHANGES_PER_COPY = 2;
 const LEAVES_PER_DB = SLOTS * LEAVES;
 const END = DATABASES * SLOTS;
 
-export interface SummaryJournalWorld {
+export interface SummaryLogWorld {
   /** Whether the summaries describe exactly the records that were put. */
   readonly isExact: () => boolean;
   /** Whether the last commit failed. */
@@ -43,13 +43,13 @@ export interface SummaryJournalWorld {
  * earlier laps are obsolete. Laps alternate between two *lanes* of row keys, and overwrite the rows there. So
  * the journal's size depends on the number of leaves, not of keys, and no commit has to save all of them.
  */
-export class SummaryJournal implements CommitJournal, SummaryListener {
+export class SummaryLog implements CommitHooks, SummaryListener {
   private readonly leaves = new ChangedLeaves();
   private readonly flushed: number[] = [];
   private readonly row = new SummaryRowWriter();
   private readonly tails = [0, 1].map((lane) => new LaneTail(lane, (key) => this.world.hasRow(key)));
   /** Where the row of the commit that is being filled goes. Undefined if it has none. */
-  private filling: JournalPlace | undefined;
+  private filling: SummaryLogPlace | undefined;
   private hasHead: boolean;
   private dropsHead = false;
   /** The bytes of slots that are due to be copied. */
@@ -57,9 +57,9 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
 
   constructor(
     private readonly summaries: Summaries,
-    private readonly world: SummaryJournalWorld,
+    private readonly world: SummaryLogWorld,
     /** Undefined while there is no journal to continue. */
-    private place: JournalPlace | undefined,
+    private place: SummaryLogPlace | undefined,
   ) {
     this.hasHead = place !== undefined;
   }
@@ -116,7 +116,7 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     if (this.hasHead) for (const tail of this.tails) tail.trim(batch);
   }
 
-  private addRow(batch: WriteBatch, filling: JournalPlace): void {
+  private addRow(batch: WriteBatch, filling: SummaryLogPlace): void {
     const { lane, lap } = filling;
     const { isMeasured, mayBeTooHigh } = this.summaries.counts;
     const isCurrent = filling === this.place;
@@ -126,7 +126,7 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     );
     this.tails[lane].wrote(filling);
     if (filling.cursor < END || !isCurrent) return;
-    const head: JournalHead = { lane, lap, rows: filling.index, nextLap: this.world.newLap() };
+    const head: SummaryLogHead = { lane, lap, rows: filling.index, nextLap: this.world.newLap() };
     batch.put(COUNTS_ROW, jsonRow(head));
     this.hasHead = true;
     this.tails[lane].lapEnded(head);
@@ -147,7 +147,7 @@ export class SummaryJournal implements CommitJournal, SummaryListener {
     this.owedBytes += Math.ceil((ROW_BYTES + row.length) / CHANGES_PER_COPY);
   }
 
-  private copySlots(place: JournalPlace): void {
+  private copySlots(place: SummaryLogPlace): void {
     if (this.hasHead && this.owedBytes < LAPS.stepBytes) return;
     const { row } = this;
     const { trees } = this.summaries;

@@ -9,13 +9,14 @@ import { voteCutoff } from './vote-cutoff.js';
  * Returns how long sharding or unsharding can take before it is rolled back, in ms. The limit is normally
  * shorter than the request timeout, so that paused commands can still run.
  */
-export function regroupMs(requestTimeoutMs: number): number {
+export function shardingChangeMs(requestTimeoutMs: number): number {
   return Math.min(Math.max(0.75 * requestTimeoutMs, 1000), 5000);
 }
 
 /**
- * How much longer than `regroupMs` clients stay paused while the outcome of a sharding change is unknown, in
- * ms; busy members extend it. After that, commands with keys are refused until the outcome is known.
+ * How much longer than `shardingChangeMs` clients stay paused while the outcome of a sharding change is
+ * unknown, in ms; busy members extend it. After that, commands with keys are refused until the outcome is
+ * known.
  */
 const VOTE_MS = 3000;
 /**
@@ -32,7 +33,7 @@ const POLL_MS = 2;
 const UNDECIDED =
   'TRYAGAIN the cluster is changing how it is sharded, and this node has yet to learn the outcome: retry in a moment; nothing was applied';
 
-export interface RegroupingWorld {
+export interface ShardingChangeWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly progress: Progress;
@@ -65,7 +66,7 @@ export interface RegroupingWorld {
  * accepts none. A key therefore moves to another register only while neither register has an undecided
  * proposal.
  */
-export class Regrouping implements MigrationTask {
+export class ShardingChange implements MigrationTask {
   readonly rests = true;
   readonly left = 0;
   readonly total = 0;
@@ -88,7 +89,7 @@ export class Regrouping implements MigrationTask {
   private timer: TimerHandle | undefined;
   private readonly held = new Set<() => void>();
 
-  constructor(private readonly world: RegroupingWorld) {}
+  constructor(private readonly world: ShardingChangeWorld) {}
 
   get done(): boolean {
     return this.doneEpoch === this.world.topology().epoch;
@@ -126,7 +127,7 @@ export class Regrouping implements MigrationTask {
 
   private hold(): void {
     this.holdsClients = true;
-    this.holdsUntilMs = this.world.clock.elapsed() + regroupMs(this.world.requestTimeout()) + VOTE_MS;
+    this.holdsUntilMs = this.world.clock.elapsed() + shardingChangeMs(this.world.requestTimeout()) + VOTE_MS;
     this.schedulePoll(true);
   }
 

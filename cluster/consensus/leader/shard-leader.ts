@@ -7,7 +7,6 @@ import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task } from '../task.js';
 import { Chain } from './chain.js';
 import { ReadBatch, TenureCheck } from './early-reads.js';
-import { GroupBatch } from './group-batch.js';
 import { pinReplyLogs } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
@@ -15,6 +14,7 @@ import type { Question } from './prepare-phase.js';
 import { RoundDelay } from './round-delay.js';
 import { isMajority } from './round-time.js';
 import type { Ask, LeaderRound } from './rounds.js';
+import { ShardBatch } from './shard-batch.js';
 import { giveBack, noteProgress } from './waiting.js';
 
 /**
@@ -45,7 +45,7 @@ const LONG_BATCH_MS = 1;
  * key (`chain.ts`); an inherited one may be proposed again in part. A batch that writes nothing is answered
  * once a majority has confirmed the tenure, or under a read lease.
  */
-export class GroupLeader extends Leader {
+export class ShardLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
   isRunning = false;
   private readonly lagging: LaggingKeys;
@@ -87,16 +87,16 @@ export class GroupLeader extends Leader {
   private electedMs = Number.NEGATIVE_INFINITY;
   private isLinkWanted = false;
 
-  constructor(group: number, world: LeaderHost) {
-    super(group, world);
-    this.tenureCheck = new TenureCheck(group, world, {
+  constructor(register: number, world: LeaderHost) {
+    super(register, world);
+    this.tenureCheck = new TenureCheck(register, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.confirmed(ask),
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
     this.roundDelay = new RoundDelay(world.clock, () => world.plan(this));
-    this.lagging = new LaggingKeys(group, world, () => this.heldTasks.wake());
+    this.lagging = new LaggingKeys(register, world, () => this.heldTasks.wake());
   }
 
   override get waiting(): number {
@@ -132,12 +132,13 @@ export class GroupLeader extends Leader {
   becomeSteady(isNeeded = false): void {
     const { world } = this;
     const isStalled = isNeeded && this.hasLongScript && !this.busy && !this.inherited.any;
-    const seesAll = world.topology().liveReplicas(this.group) === world.topology().sizeOf(this.group);
+    const seesAll = world.topology().liveReplicas(this.register) === world.topology().sizeOf(this.register);
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
     // The catch-up needs a majority of replicas that have promised, and only a new prepare phase gets them.
-    if (!this.hasOwnPromise || !isMajority(world.topology(), this.group, this.promised)) {
-      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.group)) return;
+    if (!this.hasOwnPromise || !isMajority(world.topology(), this.register, this.promised)) {
+      if (world.elapsedMs() - this.electedMs < pauseMs || lacksWriters(world.topology(), this.register))
+        return;
       // Ending the tenure would take it from under tasks that have run and are not yet answered.
       if (this.isRunning || this.confirming.length > 0) return;
       this.electedMs = world.elapsedMs();
@@ -149,12 +150,14 @@ export class GroupLeader extends Leader {
   }
 
   private get hasOwnPromise(): boolean {
-    return this.world.acceptor.follows(this.group, this.world.proposer);
+    return this.world.acceptor.follows(this.register, this.world.proposer);
   }
 
   private get isSteady(): boolean {
     return (
-      this.isLinked && !this.inherited.any && this.world.tenureVersion(this.group) === this.membershipVersion
+      this.isLinked &&
+      !this.inherited.any &&
+      this.world.tenureVersion(this.register) === this.membershipVersion
     );
   }
 
@@ -177,7 +180,7 @@ export class GroupLeader extends Leader {
 
   override advance(): void {
     const { world } = this;
-    this.wasCoordinator = world.topology().firstLive[this.group] === world.topology().self;
+    this.wasCoordinator = world.topology().firstLive[this.register] === world.topology().self;
     const standsBack = !this.wasCoordinator && this.isJustReplaced;
     if (this.wasCoordinator) this.ledMs = world.elapsedMs();
     // Another node is the coordinator, so return the steps that arrived while this node still was. Two
@@ -190,7 +193,7 @@ export class GroupLeader extends Leader {
     }
     // Too few disks can store a vote, so no round will end. Reads that are sent again do without the register
     // (`diskless-read.ts`), but a retry must first look into the reply log.
-    if (lacksWriters(world.topology(), this.group)) {
+    if (lacksWriters(world.topology(), this.register)) {
       this.doubts.returnSteps(world);
       giveBack(
         world,
@@ -205,7 +208,9 @@ export class GroupLeader extends Leader {
     if (this.world.elapsedMs() >= this.standsBackUntilMs) return false;
     const topology = this.world.topology();
     // A node that is about to stop gets its own steps back if the others have no majority without it.
-    return topology.isReplica[this.group] === 1 && topology.firstLiveReplica(this.group) !== topology.self;
+    return (
+      topology.isReplica[this.register] === 1 && topology.firstLiveReplica(this.register) !== topology.self
+    );
   }
 
   override replicasChanged(): void {
@@ -229,9 +234,9 @@ export class GroupLeader extends Leader {
     if (!this.isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this))
       return;
     const tasks = this.queue.first();
-    const replyLogEntries = pinReplyLogs(world.store, tasks, this.group);
+    const replyLogEntries = pinReplyLogs(world.store, tasks, this.register);
     const batch = new ReadBatch(world, tasks, {
-      group: this.group,
+      register: this.register,
       replyLogs,
       replyLogEntries,
       knows: this.knowsSettled,
@@ -247,7 +252,7 @@ export class GroupLeader extends Leader {
     return !this.busy && this.queue.waiting.length * this.taskMs >= LONG_BATCH_MS;
   }
 
-  private run(batch: GroupBatch, tasks: readonly Task[]): void {
+  private run(batch: ShardBatch, tasks: readonly Task[]): void {
     this.queue.leave(tasks.length);
     this.isRunning = true;
     batch.run();
@@ -300,7 +305,7 @@ export class GroupLeader extends Leader {
   private confirmed({ answers }: Ask): void {
     assert(this.isLinked, 'a leader answers nothing before one of its own proposals is chosen');
     assert(
-      isMajority(this.world.topology(), this.group, answers),
+      isMajority(this.world.topology(), this.register, answers),
       'a majority confirms the tenure for a read',
     );
     // A majority had promised no rival after these tasks ran, so no rival had chosen a write before they ran.
@@ -376,12 +381,12 @@ export class GroupLeader extends Leader {
     const needsCatchUp = this.isLinkWanted || this.hasLongScript;
     const mustLink = needsCatchUp && !this.isLinked && world.store.writeError === null;
     if (first.length === 0 && !mustLink) return;
-    if (this.isLinked && !this.hasBacklog && this.roundDelay.delays(this.queue.waiting.length)) return;
+    if (this.isLinked && !this.hasMoreWork && this.roundDelay.delays(this.queue.waiting.length)) return;
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const chain = new Chain(world.store, this.group);
-    const replyLogEntries = pinReplyLogs(world.store, first, this.group);
+    const chain = new Chain(world.store, this.register);
+    const replyLogEntries = pinReplyLogs(world.store, first, this.register);
     const own = [...chain.entries, ...replyLogEntries.values()];
     this.keep(own);
     if (this.cannotFollow(chain)) return;
@@ -398,8 +403,8 @@ export class GroupLeader extends Leader {
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
-    const batch = new GroupBatch(world, tasks, {
-      group: this.group,
+    const batch = new ShardBatch(world, tasks, {
+      register: this.register,
       replyLogs,
       replyLogEntries,
       knows,
@@ -407,12 +412,12 @@ export class GroupLeader extends Leader {
       lacks,
     });
     this.run(batch, tasks);
-    this.hasBacklog = batch.isFull || this.queue.waiting.length > batch.again.length;
+    this.hasMoreWork = batch.isFull || this.queue.waiting.length > batch.again.length;
     if (batch.waiting.length > 0 || isLinkAlone) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
 
-  private conclude(batch: GroupBatch, chain: Chain): void {
+  private conclude(batch: ShardBatch, chain: Chain): void {
     batch.writeReplyLogs();
     if (batch.isTooLarge) {
       // The writes vanish with the batch. The logs in memory and a suspended run may already rest on them.
