@@ -89,7 +89,7 @@ describe('what makes a run fail', () => {
   });
 });
 
-it('the table has a line for each group of clients, and names the fault and its losses once', () => {
+it('the table has a line for each cohort of clients, and names the fault and its losses once', () => {
   const dead = served(DEAD, 1500);
   dead.refused('NOQUORUM 1 of 2');
   const seen = { ...outcome(dead, { lost: ['a'], untrue: ['b'] }), services: [served(ALIVE), dead] };

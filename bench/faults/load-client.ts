@@ -82,8 +82,8 @@ export class LoadClient {
   }
 
   /**
-   * Counts for this group from now on. So do requests under way: the fault that begins now is what happens to
-   * them.
+   * Counts for this cohort from now on. So do requests under way: the fault that begins now is what happens
+   * to them.
    */
   join(cohort: Cohort): void {
     this.closeGap();

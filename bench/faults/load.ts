@@ -67,7 +67,7 @@ export class Load {
     return before;
   }
 
-  /** Clients of these nodes count for this group from now on. */
+  /** Clients of these nodes count for this cohort from now on. */
   join(nodes: readonly number[], cohort: Cohort): void {
     for (const client of this.clients) if (nodes.includes(client.node)) client.join(cohort);
   }

@@ -13,7 +13,7 @@ const HEAD = [
   'stale reads',
 ];
 
-/** The table as Markdown: a line per fault and group of clients. */
+/** The table as Markdown: a line per fault and cohort of clients. */
 export function table(outcomes: readonly Outcome[]): string {
   const lines = outcomes.flatMap(({ fault, seconds, services, verdict }) => {
     const lost = verdict.lost.length + verdict.untrue.length;

@@ -11,7 +11,7 @@ const DOCUMENTED = /^(NOQUORUM|CLUSTERDOWN|OVERLOADED|LOADING)\b/;
 const CONNECTION = 'connection lost';
 const NO_REPLY = 'no reply';
 
-/** What a group of clients was given. */
+/** What a cohort of clients was given. */
 export class Service {
   acknowledged = 0;
   read = 0;
@@ -71,7 +71,7 @@ export function kindOf(text: string): string {
   return DOCUMENTED.exec(text)?.[1] ?? (text.startsWith(CONNECTION) ? CONNECTION : text);
 }
 
-/** The services of one measured span, by group, in the order in which they came up. */
+/** The services of one measured span, by cohort, in the order in which they came up. */
 export class Tally {
   private readonly byCohort = new Map<Cohort, Service>();
 

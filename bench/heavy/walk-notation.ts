@@ -50,7 +50,7 @@ export function commandsOf(line: string): string[] {
   return expand(line, 1).map(([name]) => name.toLowerCase());
 }
 
-/** The names of the line's keys that have one of the marks. */
-export function marked(line: string, marks: string): string[] {
-  return [...new Set(line.match(new RegExp(`(?<=\\B[${marks}])\\w+`, 'g')))];
+/** The names of the line's keys that have one of the sigils. */
+export function marked(line: string, sigils: string): string[] {
+  return [...new Set(line.match(new RegExp(`(?<=\\B[${sigils}])\\w+`, 'g')))];
 }

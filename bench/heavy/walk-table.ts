@@ -5,7 +5,7 @@
  *   pipeline.
  * - `$NAME` is a size, a large value or a script.
  * - `@key` needs the fixture of that name. `!key` needs it and uses it up. `=key` makes it.
- * - `~key` is deleted before the command. A mark counts only at the start of a word.
+ * - `~key` is deleted before the command. A sigil counts only at the start of a word.
  *
  * Commands that make a fixture alternate with commands that use it up, so that few fills are needed.
  */

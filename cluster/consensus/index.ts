@@ -1,4 +1,4 @@
-// Linearizable operations: a Paxos register for each group of slots.
+// Linearizable operations: a Paxos register for each shard, or in Dynamo mode for each slot.
 
 export {
   dropProposals,

@@ -65,7 +65,7 @@ export interface ProposalKey {
  * at all.
  */
 export interface Proposal {
-  /** The first slot of the register's group (`Leader.shard`). The keys may be in any slot of that group. */
+  /** The register's first slot (`Leader.register`). The keys may be in any of its slots. */
   readonly slot: number;
   readonly ballot: Ballot;
   readonly keys: readonly ProposalKey[];

@@ -44,7 +44,7 @@ function promised(request: number, keys: readonly string[]): void {
   for (const peer of [1, 2]) bench.take(peer, Message.Promise, bench.promise(request, entries));
 }
 
-/** The group that carries it will fail. */
+/** The commit that carries it will fail. */
 function putInVain(key: string): void {
   bench.disk.writeFailure = new Error('full');
   bench.store.put(bench.loaded(key), bench.others.record('lost', 5, bench.others.plain));

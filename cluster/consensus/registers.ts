@@ -160,8 +160,8 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Starts an operation, normally by queuing it at this node's leader for its group of slots. The operation
-   * is refused unless all its keys are in one group of which this node is a replica.
+   * Starts an operation, normally by queuing it at this node's leader of its register. The operation
+   * is refused unless all its keys belong to one register of which this node is a replica.
    */
   begin(operation: Operation): void {
     const { topology, clock } = this.options;
@@ -395,7 +395,7 @@ export class Registers implements SerialOperations {
     return this.options.topology().shards > 0;
   }
 
-  /** Whether the groups are about to change. No proposal may be pending then, so this node does not vote. */
+  /** Whether the shards are about to change. No proposal may be pending then, so this node does not vote. */
   private get isClosed(): boolean {
     const { regrouping, phase } = this.options.topology().ring;
     return regrouping === true && phase === 'sealed';

@@ -45,7 +45,7 @@ export class Task {
    * while its suspended run goes on.
    */
   isHeld?: boolean;
-  /** The group whose leader has suspended a run of the task, as for a long script. */
+  /** The register whose leader has suspended a run of the task, as for a long script. */
   suspendedIn?: number;
   /**
    * How many ticks the latest `SenderCheck` allowed this task's sender for confirming that it still waits.

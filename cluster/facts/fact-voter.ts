@@ -90,7 +90,7 @@ export class FactVoter {
     const hasHeardAll = others.every((member) => this.heard.has(member) || gone.has(member));
     if (!hasHeardAll && witnesses < recoveryQuorum(ring.current.length)) return;
     this.isCaughtUp = true;
-    // Save the merged state first: the caught-up mark must not reach the disk without it.
+    // Save the merged state first: the caught-up flag must not reach the disk without it.
     this.fact.take(this.fact.value, (failure) => {
       if (failure === null) store.putSynced(this.subject.caughtUpRow, jsonRow(true));
     });

@@ -117,14 +117,14 @@ export abstract class Collector<One extends Candidate> {
   /** The candidates of parts that differ. They stay pinned, and are listed when the others are dropped. */
   private readonly unproven: One[] = [];
   /**
-   * The folder marks (see `FolderGenerations`) of this node and of the members that have answered in this
-   * round, by node id. A copy of a data folder with a lower mark will count as old. It is null on a single
-   * node.
+   * The folder generations (see `FolderGenerations`) of this node and of the members that have answered in
+   * this round, by node id. A copy of a data folder with a lower generation will count as old. It is null on
+   * a single node.
    */
   private generations: Record<string, number> | null = null;
   /**
-   * The folder marks (see `FolderGenerations`) and the highest clock reading of the records being collected,
-   * as the JSON of a `Forgotten`. It is sent with the order to drop them.
+   * The folder generations (see `FolderGenerations`) and the highest clock reading of the records being
+   * collected, as the JSON of a `Forgotten`. It is sent with the order to drop them.
    */
   private note = '';
   private disturbedAt = Number.NEGATIVE_INFINITY;
@@ -206,8 +206,8 @@ export abstract class Collector<One extends Candidate> {
     this.claims.clear();
     this.generations = null;
     if (this.context.topology().alone) {
-      // Do not raise the folder's mark on a single node. The folder may be an old copy from before the node
-      // had peers, which recognise it as old by its low mark.
+      // Do not raise the folder's generation on a single node. The folder may be an old copy from before the
+      // node had peers, which recognise it as old by its low generation.
       generations.forgetsAlone();
       return this.context.store.sync((error) => this.begin(candidates, error));
     }
@@ -242,8 +242,8 @@ export abstract class Collector<One extends Candidate> {
   }
 
   /**
-   * Records the dots and folder marks of the records that are about to be forgotten. Other members do the
-   * same when they are told to drop them.
+   * Records the dots and folder generations of the records that are about to be forgotten. Other members do
+   * the same when they are told to drop them.
    */
   private takeNote(candidates: readonly One[], generations: Forgotten['marks']): void {
     const { forgotten } = this.context.store;
@@ -266,8 +266,8 @@ export abstract class Collector<One extends Candidate> {
   private dropElsewhere(candidates: readonly One[]): void {
     const topology = this.context.topology();
     if (this.generations !== null) this.takeNote(candidates, this.generations);
-    // Send the folder marks, by which old data folders are recognised, to every member. A node with an old
-    // folder may connect to any of them first.
+    // Send the folder generations, by which old data folders are recognised, to every member. A node with an
+    // old folder may connect to any of them first.
     const told = new Map<PeerId, One[]>(
       this.generations === null ? [] : topology.peers.map((peer) => [peer, []]),
     );

@@ -52,8 +52,8 @@ interface Asked {
 }
 
 /**
- * Sends members the known folder marks, the numbers by which an outdated copy of a data folder is recognised.
- * It also tells a node with such an old folder which records it may keep (see `old-folder.ts`).
+ * Sends members the known folder generations, the numbers by which an outdated copy of a data folder is
+ * recognised. It also tells a node with such an old folder which records it may keep (see `old-folder.ts`).
  */
 export class OldFolderWitness {
   readonly messages = [Message.FolderGenerations, Message.OldFolderAsk];
@@ -113,8 +113,8 @@ export class OldFolderWitness {
     const { generations, fellShort, isReady } = this.world;
     const shortfall = generations.shortfallBy(forgotten);
     if (shortfall !== undefined) fellShort(shortfall);
-    // Pass newly learned folder marks on to all peers. Before it knew them, this node may have admitted a
-    // peer whose data folder they show to be old.
+    // Pass newly learned folder generations on to all peers. Before it knew them, this node may have admitted
+    // a peer whose data folder they show to be old.
     else if (generations.learn(forgotten) && isReady()) this.tellAll();
     return true;
   }

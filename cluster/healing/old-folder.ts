@@ -92,8 +92,8 @@ export class OldFolder {
   private stopped = false;
   private cursor = dataKeyFrom(0);
   /**
-   * The mark that this data folder must reach to stop counting as old, and the clock reading of the newest
-   * forgotten tombstone, as known when the scan began. If either rises, the scan starts again.
+   * The generation that this data folder must reach to stop counting as old, and the clock reading of the
+   * newest forgotten tombstone, as known when the scan began. If either rises, the scan starts again.
    */
   private goal = { generation: 0, upTo: 0 };
   private goOnAt = 0;
@@ -182,7 +182,8 @@ export class OldFolder {
 
   /**
    * Asks the replicas whether to keep or drop the records that may have been deleted. All other members are
-   * asked too, because the folder marks that they know may show that a replica's data folder is old as well.
+   * asked too, because the folder generations that they know may show that a replica's data folder is old as
+   * well.
    */
   private ask(check: Check): void {
     const { members, clock } = this.world;

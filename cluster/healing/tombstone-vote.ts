@@ -142,8 +142,8 @@ export class TombstoneVote {
   }
 
   /**
-   * Stores the dots and folder marks that come with the order to drop tombstones. Returns false if they are
-   * malformed.
+   * Stores the dots and folder generations that come with the order to drop tombstones. Returns false if they
+   * are malformed.
    */
   private takeNote(body: FrameReader): boolean {
     const count = body.u32();

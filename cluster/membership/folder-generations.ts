@@ -6,8 +6,8 @@ import type { Greeting } from './greeting.js';
 export const GENERATIONS_ROW = metaKey('folder marks');
 
 /**
- * Maximum number of node ids whose required folder marks (see `FolderGenerations`) are kept. The lowest mark
- * is dropped first.
+ * Maximum number of node ids whose required folder generations (see `FolderGenerations`) are kept. The lowest
+ * generation is dropped first.
  */
 const MAX_GENERATIONS = 4096;
 
@@ -19,8 +19,8 @@ export interface Forgotten {
   /** The highest hybrid clock reading of any forgotten tombstone. */
   readonly upTo: number;
   /**
-   * The mark that each node's folder must have, by node id. A folder with a lower mark may hold a value that
-   * a forgotten tombstone had deleted.
+   * The generation that each node's folder must have, by node id. A folder with a lower generation may hold a
+   * value that a forgotten tombstone had deleted. The name is frozen, as a key of saved and sent JSON.
    */
   readonly marks: Readonly<Record<string, number>>;
   /**
@@ -33,20 +33,20 @@ export interface Forgotten {
 export interface SavedGenerations extends Forgotten {
   readonly nodeId: string;
   /**
-   * The mark of this node's own data folder: a number that the node raises before it agrees to forget
-   * tombstones.
+   * The generation of this node's own data folder: a number that the node raises before it agrees to forget
+   * tombstones. The name is frozen too.
    */
   readonly mark: number;
   /**
    * True if the node deleted keys without tombstones while it had no peers, and has not yet raised its
-   * folder's mark to make earlier copies of the folder count as old.
+   * folder's generation to make earlier copies of the folder count as old.
    */
   readonly wasAlone?: boolean;
 }
 
 /**
- * What a node learns when its data folder is found to be old: the mark that the folder must reach, and the
- * highest hybrid clock reading of any forgotten tombstone (`upTo`).
+ * What a node learns when its data folder is found to be old: the generation that the folder must reach, and
+ * the highest hybrid clock reading of any forgotten tombstone (`upTo`).
  */
 export interface Shortfall {
   readonly generation: number;
@@ -56,12 +56,13 @@ export interface Shortfall {
 /**
  * Recognises a copy of a data folder that is older than a forgotten tombstone, whenever the copy was taken.
  *
- * Each folder has a *mark*, a number that its node raises and syncs before it agrees to forget tombstones.
- * Each member records the marks of all members, at the latest when it drops the tombstones. Marks follow the
- * clock, so a restored folder does not reuse marks that its node had reached before the restore.
+ * Each folder has a *generation*, a number that its node raises and syncs before it agrees to forget
+ * tombstones. Each member records the generations of all members, at the latest when it drops the tombstones.
+ * Generations follow the clock, so a restored folder does not reuse generations that its node had reached
+ * before the restore.
  *
- * Promise: a folder whose mark is at least the recorded one holds nothing that a forgotten tombstone had
- * deleted.
+ * Promise: a folder whose generation is at least the recorded one holds nothing that a forgotten tombstone
+ * had deleted.
  */
 export class FolderGenerations {
   /**
@@ -127,7 +128,7 @@ export class FolderGenerations {
     return { mark: this.generation || undefined, cleaning: this.isCleaning || undefined };
   }
 
-  /** Returns the lowest mark that this node id's folder may have without counting as old. */
+  /** Returns the lowest generation that this node id's folder may have without counting as old. */
   generationOf(nodeId: string): number {
     return this.generations.get(nodeId) ?? 0;
   }
@@ -146,8 +147,8 @@ export class FolderGenerations {
   }
 
   /**
-   * Raises this folder's mark, as the node must before it agrees to forget tombstones. When `done` is called
-   * without an error, the mark and all earlier writes are synced. Fails if the folder is old.
+   * Raises this folder's generation, as the node must before it agrees to forget tombstones. When `done` is
+   * called without an error, the generation and all earlier writes are synced. Fails if the folder is old.
    */
   advance(done: (error: Error | null, generation: number) => void): void {
     if (this.holdsNode) return done(new Error('the data folder is old'), 0);
@@ -158,8 +159,8 @@ export class FolderGenerations {
   }
 
   /**
-   * If a peer's summary shows that this data folder is old, returns the mark that the folder must reach, and
-   * the summary's `upTo`. Returns undefined if the folder is not old, or is already being cleaned.
+   * If a peer's summary shows that this data folder is old, returns the generation that the folder must
+   * reach, and the summary's `upTo`. Returns undefined if the folder is not old, or is already being cleaned.
    */
   shortfallBy({ upTo, marks: generations }: Forgotten): Shortfall | undefined {
     const generation = generations[this.nodeId] ?? 0;
@@ -168,7 +169,7 @@ export class FolderGenerations {
 
   /**
    * Merges in a summary of forgotten tombstones. Any change is written to disk ahead of all later writes,
-   * without a sync. Returns true if a required folder mark or `lostAt` has risen.
+   * without a sync. Returns true if a required folder generation or `lostAt` has risen.
    */
   learn({ upTo, marks: generations, lostAt = 0 }: Forgotten): boolean {
     const news = Object.entries(generations).filter(
@@ -204,8 +205,8 @@ export class FolderGenerations {
 
   /**
    * Called when a single node gets peers. If it has deleted keys without tombstones, this raises its folder's
-   * mark, so that copies from its time alone count as old. `upTo` is a hybrid clock reading later than all of
-   * its deletes.
+   * generation, so that copies from its time alone count as old. `upTo` is a hybrid clock reading later than
+   * all of its deletes.
    */
   endAlone(upTo: number, noted: () => void): void {
     if (!this.wasAlone || this.holdsNode) return;
@@ -225,7 +226,7 @@ export class FolderGenerations {
 
   /**
    * Records, with a sync, that deleted keys have been removed from this old folder, and gives the folder this
-   * mark. Cleaning goes on if a higher mark is required by then.
+   * generation. Cleaning goes on if a higher generation is required by then.
    */
   cleaned(generation: number, done: Done): void {
     this.generation = generation;
@@ -235,7 +236,7 @@ export class FolderGenerations {
     });
   }
 
-  /** Saves the marks again if the last attempt failed and the disk accepts writes. */
+  /** Saves the generations again if the last attempt failed and the disk accepts writes. */
   tick(): void {
     if (this.isUnsaved && this.store.writeError === null) this.save(true);
   }
@@ -270,8 +271,8 @@ function isOldFolder(saved: SavedGenerations | undefined): boolean {
 }
 
 /**
- * Parses the required folder mark and `upTo` out of a refusal made by `objection`. Returns undefined if the
- * node was refused for another reason.
+ * Parses the required folder generation and `upTo` out of a refusal made by `objection`. Returns undefined if
+ * the node was refused for another reason.
  */
 export function shortfallIn(reason: string): Shortfall | undefined {
   const match = /deleted since: mark (\d{1,16}), up to (\d{1,16})/.exec(reason);

@@ -23,9 +23,9 @@ export interface Greeting {
   readonly life: number;
   readonly boot: number;
   /**
-   * The mark of the sender's data folder: a number by which peers recognise a copy that predates a forgotten
-   * tombstone. `cleaning` is set while deleted keys are being removed from such a copy (see
-   * `folder-generations.ts`).
+   * The generation of the sender's data folder: a number by which peers recognise a copy that predates a
+   * forgotten tombstone. `cleaning` is set while deleted keys are being removed from such a copy (see
+   * `folder-generations.ts`). The name `mark` is frozen.
    */
   readonly mark?: number | undefined;
   readonly cleaning?: boolean | undefined;

@@ -404,8 +404,8 @@ export class Members implements RingHost {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
     // Check for an outdated data folder only if the peer was cleaning one. Other peers were checked at the
-    // handshake, and could fail wrongly here: the folder mark required of them may have risen since they sent
-    // this message.
+    // handshake, and could fail wrongly here: the folder generation required of them may have risen since
+    // they sent this message.
     const byGeneration =
       this.greetings[peer]?.cleaning === true ? this.options.generations.objection(greeting) : null;
     this.greetings[peer] = greeting;

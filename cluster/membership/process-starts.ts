@@ -122,8 +122,9 @@ export class ProcessStarts {
 }
 
 /**
- * Parses a refusal made by `objection`. Returns undefined if the node was refused for another reason. `mark`
- * is the current mark of the refused node's folder, which may have risen since it sent its greeting.
+ * Parses a refusal made by `objection`. Returns undefined if the node was refused for another reason.
+ * `generation` is the current generation of the refused node's folder, which may have risen since it sent its
+ * greeting.
  */
 export function outlivedBy(reason: string, generation = 0): Outlived | undefined {
   const match = /older than what was seen of it: life (\d{1,15}), incarnation (\d{1,5})$/.exec(reason);

@@ -8,8 +8,8 @@ import type { Members } from './members.js';
 /** The minimum time between two progress reports, in ms. */
 const REPORT_MS = 200;
 /**
- * If the process uses at least this many ms of processor time between two ticks, it counts as working on a
- * backlog.
+ * If the process uses at least this many ms of processor time between two ticks, it counts as progress on
+ * queued work.
  */
 const SATURATED_MS = 0.8 * TICK_MS;
 /**
@@ -17,19 +17,20 @@ const SATURATED_MS = 0.8 * TICK_MS;
  * that it is busy.
  */
 const LONG_TURN_MS = 1.5 * TICK_MS;
-/** A disk or connection that has been occupied for this many ms has a backlog. */
+/** A disk or connection that has been occupied for this many ms is overloaded. */
 const OVERLOAD_MS = 200;
 /**
  * If the process uses at least this share of a processor while a commit waits, RocksDB is assumed to be
  * writing or compacting rows, which counts as progress.
  */
 const DATABASE_SHARE = 0.05;
-/** Reading at least this many records from disk between two ticks counts as work on a backlog. */
+/** Reading at least this many records from disk between two ticks counts as progress on queued work. */
 const MANY_LOADS = 256;
 
 /**
- * Watches this node's processor, disk and connections for progress on a backlog, and reports it to all peers.
- * During a long task the main thread cannot report, so the pulse thread does (`transport/pulse-thread.ts`).
+ * Watches this node's processor, disk and connections for progress on queued work, and reports it to all
+ * peers. During a long task the main thread cannot report, so the pulse thread does
+ * (`transport/pulse-thread.ts`).
  */
 export class ProgressReports implements NodePart {
   readonly messages = [Message.Progress];

@@ -23,7 +23,7 @@ interface GossipOfClaims {
 export class ScriptClaims {
   /** The claim that this node gossips. A node runs one long script at a time. */
   own: ScriptClaim | undefined;
-  /** By group, the ballot round in which a script began here that has not ended. */
+  /** By register, the ballot round in which a script began here that has not ended. */
   private readonly begun = new Map<number, number>();
   private lapsesAtMs = Number.POSITIVE_INFINITY;
   /** The claims of the other members, as of the last tick. */
@@ -57,7 +57,7 @@ export class ScriptClaims {
   }
 
   /**
-   * Whether this node's leader of the group must wait for another member's script. Of two claims the older
+   * Whether this node's leader of the register must wait for another member's script. Of two claims the older
    * one goes first, so leaders never wait for each other, and each gets its turn.
    */
   mustWait(register: number): boolean {

@@ -6,7 +6,7 @@ import { FLUSHING_ROW } from '../healing/index.js';
 import { COPY_ROW } from '../table-copy/index.js';
 
 /**
- * The kinds of rows that a copy keeps (`key-layout.ts`), in their order: records, pages, deletion marks,
+ * The kinds of rows that a copy keeps (`key-layout.ts`), in their order: records, pages, free lists,
  * derived rows, the indexes of tombstones and expiries, and the engine's own rows.
  */
 const DATA_KINDS = Buffer.from('degitx\xff', 'latin1');

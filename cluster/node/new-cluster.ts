@@ -47,7 +47,7 @@ export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name:
   batch.put(MEMBERS_ROW, jsonRow(saved));
   batch.put(RING_VOTES_ROW, NO_VOTES_YET);
   batch.put(MEMORY_ROW, WHOLE);
-  // Clear the folder marks, the numbers that show whether a data folder predates a purged tombstone.
+  // Clear the folder generations, the numbers that show whether a data folder predates a purged tombstone.
   // Otherwise an outdated folder would wait forever for peers to tell it which keys were deleted.
   if (facts.folderGenerations !== undefined)
     batch.put(GENERATIONS_ROW, jsonRow({ ...facts.folderGenerations, marks: {} }));

@@ -9,7 +9,7 @@ import {
 
 /**
  * How many bytes of published messages can be added to a peer's full queue, so that large writes do not crowd
- * them out. Further messages wait in the backlog.
+ * them out. Further messages wait in `unconfirmed`.
  */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 /** A peer that has confirmed nothing for this many ms is asked what it has received. */
@@ -90,7 +90,7 @@ export class PeerOutbox {
 
   private send(now: number): void {
     while (this.confirmed < this.unconfirmed.last && this.sendNext(now)) {}
-    // Trim last, so that a connected peer gets even a message that is larger than the backlog.
+    // Trim last, so that a connected peer gets even a message that is above `UNCONFIRMED_BYTES`.
     this.unconfirmed.trim(now);
   }
 

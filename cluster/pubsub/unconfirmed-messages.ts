@@ -3,8 +3,9 @@ import { DroppedChannels } from './dropped-channels.js';
 import type { ChannelKind } from './listeners.js';
 
 /**
- * A backlog holds at most this many bytes, and no message for longer than `UNCONFIRMED_MS`. Beyond either
- * bound the oldest messages are dropped, and the peer disconnects the subscribers that have missed them.
+ * A peer's queue holds at most this many bytes, and no message for longer than `UNCONFIRMED_MS`. Beyond
+ * either bound the oldest messages are dropped, and the peer disconnects the subscribers that have missed
+ * them.
  */
 export const UNCONFIRMED_BYTES = 16 * 1024 * 1024;
 export const UNCONFIRMED_MS = 60_000;
@@ -13,7 +14,7 @@ const MESSAGE_BYTES = 128;
 /** A shorter payload may be a slice of a client's input, all of which it would keep in memory. */
 const UNCOPIED_BYTES = 32 * 1024;
 
-/** A published message. The backlogs of all peers share it. */
+/** A published message. The queues of all peers share it. */
 export interface Publication {
   readonly kind: ChannelKind;
   readonly channel: string;
@@ -87,7 +88,7 @@ export class UnconfirmedMessages {
     return number <= this.channels[kind].get(channel)!.obsoleteUpTo;
   }
 
-  /** Fills this new backlog with the messages and losses of another. */
+  /** Fills this new queue with the messages and losses of another. */
   copyFrom(other: UnconfirmedMessages): void {
     this.gone = other.gone;
     for (const { number, at } of other.lost.from(1)) this.lost.addAny(number, at);

@@ -83,7 +83,7 @@ export class PeerBackoff {
   }
 }
 
-/** Returns the numbers of the slots whose entry in `marks` is 1. */
+/** Returns the numbers of the slots whose entry in `flags` is 1. */
 export function slotsIn(flags: Uint8Array): number[] {
   const slots: number[] = [];
   for (let slot = 0; slot < flags.length; slot++) if (flags[slot] === 1) slots.push(slot);

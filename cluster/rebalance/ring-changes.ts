@@ -79,7 +79,7 @@ export function nextRingForMode(ring: RingState, unsharded: boolean, founded: Ri
 }
 
 /**
- * Computes the next ring on the way to `count` shards that are dealt fairly. The groups can change once all
+ * Computes the next ring on the way to `count` shards that are dealt fairly. Their number can change once all
  * slots of each future shard have the same replicas. Otherwise slots move first.
  */
 export function nextRingForShards(

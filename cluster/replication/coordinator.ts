@@ -478,7 +478,7 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Returns the number of replicas that the request's level needs, minus the majority of the group. The
+   * Returns the number of replicas that the request's level needs, minus the register's majority. The
    * result is zero or negative if a majority is enough.
    */
   aboveMajority(

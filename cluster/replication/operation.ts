@@ -45,7 +45,7 @@ export interface Request extends Route {
   readonly keys: RequestKeys;
   readonly isWrite: boolean;
   /**
-   * True if the request is linearizable. All its keys are then in one group, and it goes through that group's
+   * True if the request is linearizable. All its keys then belong to one register, and it goes through that
    * register. `run` may be called again after an attempt that was certainly not applied.
    */
   readonly serial: boolean;

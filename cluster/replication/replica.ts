@@ -254,7 +254,7 @@ export class Replica {
 
   /**
    * Drops the incomplete shipments that began at or before `limitMs`, since their sender has stopped waiting.
-   * Also does the periodic work for the disk backlog, collection fetches and delayed read answers.
+   * Also does the periodic work for the disk's backpressure, collection fetches and delayed read answers.
    */
   expire(limitMs: number): void {
     this.backpressure.tick();

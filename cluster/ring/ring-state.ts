@@ -37,7 +37,7 @@ export interface RingState {
   readonly gone: readonly string[];
   /** If set, all slots form one group (`shards.ts`). */
   readonly unsharded?: true;
-  /** The number of shards, each of which is a group. In a sharded ring without it, each slot is a group. */
+  /** The number of shards. In a sharded ring without it, each slot has a register of its own. */
   readonly shards?: number;
   /**
    * Which of the `current` and of the `other` members hold which slots. Without a table, their tokens decide.
@@ -53,8 +53,9 @@ export interface RingState {
    */
   readonly serialWrites?: true;
   /**
-   * Set in `joint` and `sealed` while the groups change. The members stay the same. The ring then gets
-   * `shardsToBe` shards, or without that field switches between sharded and unsharded.
+   * Set in `joint` and `sealed` while the sharding changes. The members stay the same. The ring then gets
+   * `shardsToBe` shards, or without that field switches between sharded and unsharded. The name is frozen: it
+   * is a key of the JSON that nodes save and send.
    */
   readonly regrouping?: true;
   readonly shardsToBe?: number;
@@ -124,7 +125,7 @@ export function withShards(ring: RingState, shards: number, replicas: number): R
   return { ...ring, serialWrites: true, shards, table: deal(ring.current, replicas, shards) };
 }
 
-/** Returns the next ring of a cluster that goes on with one member, and with the same groups. */
+/** Returns the next ring of a cluster that goes on with one member, and with the same sharding. */
 export function continuedBy(member: Member, ring: RingState): RingState {
   const { epoch, unsharded, replicas, shards } = ring;
   const next: RingState = {
@@ -179,7 +180,7 @@ export function advanced(ring: RingState): RingState | null {
   return { epoch, phase: 'stable', current, other: null, gone: [], ...mode, ...settled };
 }
 
-/** Returns the fields for the groups and tables of the ring that follows a `sealed` or `clearing` one. */
+/** Returns the fields for the sharding and tables of the ring that follows a `sealed` or `clearing` one. */
 function modeAfter(ring: RingState): Partial<RingState> {
   const { phase, current, table, otherTable, shardsToBe: shards } = ring;
   if (shards !== undefined) {

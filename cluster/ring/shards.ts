@@ -2,17 +2,18 @@ import { ClusterLevel, type ClusterLevels } from './cluster-level.js';
 import { slotOf } from './slot.js';
 
 /**
- * The number of the single group of an unsharded cluster.
+ * The number of the single shard of an unsharded cluster.
  *
- * A group is a range of slots that share their replicas, their coordinator and their register. An unsharded
- * cluster has one group. In a sharded cluster each shard is a group, or each slot if the ring has no shards.
+ * A shard is a range of slots that share their replicas, their coordinator and their register. An unsharded
+ * cluster has one shard. Dynamo mode has none: there each slot has a register of its own. Code that serves
+ * both therefore speaks of a *register*.
  *
- * A group has the number of its first slot, so tables indexed by slot also work for groups. Keys are always
- * stored under their own slot (`slotOf`), not under the group's number.
+ * A shard and its register have the number of their first slot, so tables indexed by slot also work for
+ * shards. Keys are always stored under their own slot (`slotOf`), not under the shard's number.
  */
 export const ONLY_SHARD = 0;
 
-/** Whether the key belongs to this group with any number of groups. A group's width divides its number. */
+/** Whether the key belongs to this shard with any number of shards. A shard's width divides its number. */
 export function mayBeIn(shard: number, key: string): boolean {
   if (shard === ONLY_SHARD) return true;
   const widest = shard & -shard;

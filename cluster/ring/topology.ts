@@ -84,13 +84,13 @@ export class Topology {
   readonly peers: readonly number[];
   /** True if this node is the ring's only member. */
   readonly alone: boolean;
-  /** True if all slots form one group (see `shards.ts`). */
+  /** True if all slots form one shard (see `shards.ts`). */
   readonly unsharded: boolean;
   /** True if one atomic request may use keys of several slots. */
   readonly allowsCrossSlot: boolean;
   /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has a register of its own. */
   readonly shards: number;
-  /** The number of slots in a group. */
+  /** The number of slots in a shard. Without shards it is 1, so `shardOf` gives the slot's own register. */
   readonly shardWidth: number;
   /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
   readonly sloppy: boolean;
@@ -117,7 +117,7 @@ export class Topology {
   slowSince = 0;
   /**
    * By member number, 1 if the member may lack data, for example while it fills a new disk from its peers
-   * (see `filling.ts`). A peer outside the ring is never marked, because nothing would clear its mark.
+   * (see `filling.ts`). A peer outside the ring is never marked, because nothing would clear its flag.
    */
   readonly filling: Uint8Array;
   /**
@@ -468,7 +468,7 @@ export class Topology {
     return true;
   }
 
-  /** Marks a member as a preferred coordinator, or clears the mark. Returns false if nothing changed. */
+  /** Marks a member as a preferred coordinator, or clears the flag. Returns false if nothing changed. */
   setPreferred(member: number, isPreferred: boolean): boolean {
     if (this.inRing[member] !== 1 || this.preferred[member] === (isPreferred ? 1 : 0)) return false;
     this.preferred[member] = isPreferred ? 1 : 0;
@@ -493,7 +493,7 @@ export class Topology {
     return this.lined[this.placement.listOf[slot]];
   }
 
-  /** Returns the coordinator that each slot would have if the member's preferred mark were `isPreferred`. */
+  /** Returns the coordinator that each slot would have if the member's preferred flag were `isPreferred`. */
   coordinatorsIf(member: number, isPreferred: boolean): Uint16Array {
     const preferred = this.preferred.slice();
     preferred[member] = isPreferred ? 1 : 0;

@@ -127,7 +127,7 @@ export class Calls {
 
   /**
    * Sends a command to its coordinator. The command times out there after `budgetMs`, unless the cluster is
-   * making progress on a backlog. The limit is a duration because clocks differ. The receiver uses the time
+   * making progress on queued work. The limit is a duration because clocks differ. The receiver uses the time
    * of sending only to compare it with earlier messages (see `TransitAges`).
    */
   readonly forward = (

@@ -15,7 +15,7 @@ export abstract class ForwardedRequest {
   /** When the forwarder took the request, on the `Clock.elapsed` clock. */
   startedMs = 0;
   /**
-   * When the request times out, unless the cluster is making progress on a backlog (see `Progress.cutoff`).
+   * When the request times out, unless the cluster is making progress on queued work (see `Progress.cutoff`).
    */
   deadline = 0;
   /**
@@ -85,7 +85,7 @@ export abstract class ForwardedRequest {
   client: { readonly hasLeft: boolean } | null = null;
 
   constructor(
-    /** The slot of the request's keys, or for a step the number of their group. */
+    /** The slot of the request's keys, or for a step the number of their register. */
     public slot: number,
     /**
      * Whether the request is safe to retry. `yes`: it is idempotent. `reads`: it changes nothing. `no`: it
@@ -100,8 +100,8 @@ export abstract class ForwardedRequest {
   ) {}
 
   /**
-   * Called before each attempt at a step. If the groups have changed, and no earlier attempt can have been
-   * applied, the step starts anew in the group that has its keys.
+   * Called before each attempt at a step. If the shards have changed, and no earlier attempt can have been
+   * applied, the step starts anew in the shard that has its keys.
    */
   followShards(topology: Topology): void {
     if (this.doubtful || !topology.hasSteps || (!this.isOfSlot && this.shards === topology.shards)) return;

@@ -525,7 +525,7 @@ export class Forwarder {
 
   private hasSteps({ isOfSlot, slot, shards }: ForwardedRequest): boolean {
     const topology = this.topology();
-    // With other groups the keys have another reply log, which knows nothing of earlier attempts.
+    // With another sharding the keys have another reply log, which knows nothing of earlier attempts.
     return isOfSlot ? hasSlotSteps(topology, slot) : topology.hasSteps && topology.shards === shards;
   }
 

@@ -132,12 +132,12 @@ export const Message = {
   TombstoneAsk: 30,
   /**
    * request:u32 count:u16, then for each key or part yes:u8 -- Answers a `TombstoneAsk`. The answer to `drop`
-   * 2 or 6 ends with nodeId mark:f64.
+   * 2 or 6 ends with nodeId generation:f64.
    */
   TombstoneAnswer: 31,
   /** As `TombstoneAsk`, then from:f64 until:f64 -- Lists keys that have expired between these times. */
   ExpiryAsk: 120,
-  /** As `TombstoneAnswer` -- Answers an `ExpiryAsk`. A refusal of the whole round has no mark. */
+  /** As `TombstoneAnswer` -- Answers an `ExpiryAsk`. A refusal of the whole round has no generation. */
   ExpiryAnswer: 121,
   /**
    * request:u32 epoch:u32 slot:u16 ballot count:u32, then for each key db:u8 key a:u32 b:u32 -- Paxos prepare
@@ -298,8 +298,8 @@ export const Message = {
   /** id:u32 idleMs:f64 count:u8 -- Reports the idle time and use count that RESTORE has set for a key. */
   KeyRestored: 77,
   /**
-   * json -- Shares the mark that each member's data folder must have (`Forgotten`). A folder with a lower
-   * mark may hold values whose tombstones were purged.
+   * json -- Shares the generation that each member's data folder must have (`Forgotten`). A folder with a
+   * lower generation may hold values whose tombstones were purged.
    */
   FolderGenerations: 79,
   /**
@@ -308,8 +308,8 @@ export const Message = {
    */
   OldFolderAsk: 80,
   /**
-   * request:u32 nodeId mark:f64 json count:u16, then for each key verdict:u8 -- Answers `OldFolderAsk` with a
-   * verdict for each key.
+   * request:u32 nodeId generation:f64 json count:u16, then for each key verdict:u8 -- Answers `OldFolderAsk`
+   * with a verdict for each key.
    */
   OldFolderAnswer: 81,
   /**
@@ -320,7 +320,7 @@ export const Message = {
   /** Answers a `CopyAsk`. The last `CopyAsk` of a copy gets no answer. */
   CopyTold: 83,
   /**
-   * isBusy:u8 -- Reports that the sender has made progress on a backlog, or that one of its peers is busy
+   * isBusy:u8 -- Reports that the sender has made progress on queued work, or that one of its peers is busy
    * (`progress.ts`). `isBusy` is 1 only if the sender's own work has delayed its replies.
    */
   Progress: 84,
@@ -337,8 +337,8 @@ export const Message = {
    */
   LeaderVote: 85,
   /**
-   * epoch:u32 number:f64 proposer [group:u16] -- Asks a voter for a read lease (`consensus/read-lease/`). The
-   * group is left out if it is 0.
+   * epoch:u32 number:f64 proposer [shard:u16] -- Asks a voter for a read lease (`consensus/read-lease/`). The
+   * shard is left out if it is 0.
    */
   LeaseAsk: 105,
   /** The same fields -- Grants that request. A refusal is not answered. */

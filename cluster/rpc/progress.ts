@@ -12,14 +12,14 @@ const LATE_TICK_MS = 100;
 const BUSY_MS = 600;
 
 /**
- * Tracks when any live member last made progress on a backlog (`membership/progress-reports.ts`).
+ * Tracks when any live member last made progress on queued work (`membership/progress-reports.ts`).
  *
  * A request whose deadline has passed keeps waiting until no member has made progress for `request-timeout`;
  * `cutoff` has the exceptions. This decides only how long requests wait. No safety argument may rest on it.
  */
 export class Progress {
   // All times in this class are on the `Clock.elapsed` clock.
-  /** When this node last made progress on a backlog. */
+  /** When this node last made progress on queued work. */
   ownMs = Number.NEGATIVE_INFINITY;
   /** When a peer last reported progress. */
   peersMs = Number.NEGATIVE_INFINITY;

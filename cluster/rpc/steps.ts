@@ -144,8 +144,8 @@ export class StepWindow {
 }
 
 /**
- * The reply logs that accept a sender's new steps. Each group has its own, so a stuck group does not make
- * other groups' logs grow.
+ * The reply logs that accept a sender's new steps. Each register has its own, so a stuck register does not
+ * make other registers' logs grow.
  */
 export class StepWindows {
   private readonly ofSlots = new Map<number, StepWindow>();

@@ -291,7 +291,7 @@ describe('SYNC', () => {
     expect((await ownFields(functions)).map(({ kind }) => kind)).toEqual(['version']);
   });
 
-  it('waits for a slow client, and sends no end mark when the node stops meanwhile', async () => {
+  it('waits for a slow client, and sends no closing delimiter when the node stops meanwhile', async () => {
     const megabytes = 40;
     await ours.pipeline(
       Array.from({ length: megabytes }, (_, i) => ['SETRANGE', `large ${i}`, '999999', 'x']),
@@ -314,8 +314,8 @@ describe('SYNC', () => {
         .resume(),
     );
     const text = Buffer.concat(chunks).latin1Slice();
-    const [head, mark] = /^\+OK\r\n\$EOF:(\w{40})\r\nREDIS/.exec(text)!;
-    expect(text.includes(mark, head.length)).toBe(false);
+    const [head, delimiter] = /^\+OK\r\n\$EOF:(\w{40})\r\nREDIS/.exec(text)!;
+    expect(text.includes(delimiter, head.length)).toBe(false);
     expect(await node.process.ended()).toBe(0);
   });
 });

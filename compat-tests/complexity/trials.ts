@@ -59,8 +59,8 @@ export class Trials {
 }
 
 /** The key `keys1` belongs to the fixture `keys`. */
-function fixturesOf(line: string, marks: string): string[] {
-  return marked(line, marks).map((key) => key.replace(/\d+$/, ''));
+function fixturesOf(line: string, sigils: string): string[] {
+  return marked(line, sigils).map((key) => key.replace(/\d+$/, ''));
 }
 
 function stringsIn(reply: string): string[] {

@@ -32,7 +32,7 @@ async function eventsAt(port: number): Promise<string[]> {
 describe('beside real Sentinels', () => {
   let ring: RingCluster;
   let servers: RedisServer[];
-  let group: RedisSentinels;
+  let redisSentinels: RedisSentinels;
   beforeAll(async () => {
     const first = await RedisServer.start('--repl-diskless-sync-delay', '0');
     servers = [
@@ -41,17 +41,19 @@ describe('beside real Sentinels', () => {
     ];
     await becomes(first, ['INFO', 'replication'], /online.*online/s);
     for (const replica of servers.slice(1)) await becomes(replica, ['ROLE'], /connected/);
-    group = await RedisSentinels.start(3, first.port, 3000);
+    redisSentinels = await RedisSentinels.start(3, first.port, 3000);
     ring = await RingCluster.start(3, { 'sentinel-port': '0', 'sentinel-name': 'shop' });
-    await Promise.all([group.say(/\+sentinel.*\+sentinel/s), agreedPrimary(ring.nodes, 'shop')]);
+    await Promise.all([redisSentinels.say(/\+sentinel.*\+sentinel/s), agreedPrimary(ring.nodes, 'shop')]);
     // A Sentinel announces its peers and replicas before it has connected to them.
     for (const kind of ['SENTINELS', 'REPLICAS'])
       await until(
         async () =>
-          !(await RespConnection.once(group.ports[0], ['SENTINEL', kind, 'shop'])).includes('disconnected'),
+          !(await RespConnection.once(redisSentinels.ports[0], ['SENTINEL', kind, 'shop'])).includes(
+            'disconnected',
+          ),
       );
   });
-  afterAll(() => Promise.all([ring, group, ...servers].map((one) => one.stop())));
+  afterAll(() => Promise.all([ring, redisSentinels, ...servers].map((one) => one.stop())));
 
   const NAMED = ['GET-MASTER-ADDR-BY-NAME', 'MASTER', 'replicas', 'SLAVES', 'SENTINELS', 'CKQUORUM'];
   const LINES = [
@@ -64,7 +66,7 @@ UNSUBSCRIBE;SUBSCRIBE a;PSUBSCRIBE b*;PING;ROLE;UNSUBSCRIBE;PUNSUBSCRIBE b*;PING
 
   it.each([2, 3])('replies have the same shapes in RESP%i', async (resp) => {
     const both = await Promise.all(
-      [await sentinelPortOf(ring.nodes[0]), group.ports[0]].map((port) => RespConnection.open(port)),
+      [await sentinelPortOf(ring.nodes[0]), redisSentinels.ports[0]].map((port) => RespConnection.open(port)),
     );
     const ask = (line: string) =>
       Promise.all(both.map(async (one) => parseReply(await one.command(...line.split(' ')))));
@@ -107,12 +109,12 @@ UNSUBSCRIBE;SUBSCRIBE a;PSUBSCRIBE b*;PING;ROLE;UNSUBSCRIBE;PUNSUBSCRIBE b*;PING
   it('events of a failover have the same forms', async () => {
     const primary = await agreedPrimary(ring.nodes, 'shop');
     const ours = await eventsAt(await sentinelPortOf(ring.nodes.find((one) => one !== primary)!));
-    const theirs = await Promise.all(group.ports.slice(0, 2).map(eventsAt));
+    const theirs = await Promise.all(redisSentinels.ports.slice(0, 2).map(eventsAt));
     // Two Sentinels may split their votes, and then try again after twice this time.
-    for (const port of group.ports)
+    for (const port of redisSentinels.ports)
       await RespConnection.once(port, ['SENTINEL', 'SET', 'shop', 'failover-timeout', '2000']);
     await Promise.all(
-      [primary.process, servers[0].process, group.processes[2]].map((one) => one.stop('SIGKILL')),
+      [primary.process, servers[0].process, redisSentinels.processes[2]].map((one) => one.stop('SIGKILL')),
     );
     await until(() => [ours, ...theirs].every((all) => /switch-master.*\+sdown slave/.test(all.join())));
     expect(theirs.flat().map(general)).toEqual(expect.arrayContaining(ours.map(general)));

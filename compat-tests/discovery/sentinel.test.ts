@@ -9,16 +9,16 @@ import { RingCluster } from '../harness/servers.js';
  */
 const HOST = '127.0.0.1';
 let ring: RingCluster;
-let group: RedisSentinels;
+let redisSentinels: RedisSentinels;
 
 beforeAll(async () => {
   ring = await RingCluster.start(1);
-  group = await RedisSentinels.start(2, ring.nodes[0].port, 500);
+  redisSentinels = await RedisSentinels.start(2, ring.nodes[0].port, 500);
 });
-afterAll(() => Promise.all([ring?.stop(), group?.stop()]));
+afterAll(() => Promise.all([ring?.stop(), redisSentinels?.stop()]));
 
 it('real Sentinels find each other through a node, lead clients to it, and notice its death and return', async () => {
-  const { ports, processes: sentinels } = group;
+  const { ports, processes: sentinels } = redisSentinels;
   await Promise.all(sentinels.map((sentinel) => sentinel.says(/\+sentinel sentinel/)));
   const client = new Redis({ sentinels: ports.map((port) => ({ host: HOST, port })), name: 'shop' });
   client.on('error', () => {});

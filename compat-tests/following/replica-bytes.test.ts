@@ -50,10 +50,10 @@ class Listener {
       () => this.heard,
       (text) => head.test(text),
     );
-    const [, offset, mark] = head.exec(heard)!;
-    while (!this.heard.endsWith(mark)) {
-      this.heard = this.heard.slice(-mark.length);
-      await until(() => this.heard.length > mark.length);
+    const [, offset, delimiter] = head.exec(heard)!;
+    while (!this.heard.endsWith(delimiter)) {
+      this.heard = this.heard.slice(-delimiter.length);
+      await until(() => this.heard.length > delimiter.length);
     }
     return offset;
   }

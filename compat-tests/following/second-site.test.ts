@@ -111,7 +111,7 @@ it(
       return socket.on('data', (bytes) => {
         const at = bytes.indexOf('unseen');
         if (!cutsCopies || at === -1) return;
-        // The rest of the file and its end mark never arrive.
+        // The rest of the file and its closing delimiter never arrive.
         bytes.fill(0, at);
         socket.destroy();
         source.process.signal('SIGKILL');

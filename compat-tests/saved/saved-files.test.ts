@@ -103,7 +103,7 @@ describe('an RDB file', () => {
     ]);
   });
 
-  it('that redis-cli writes to a pipe may end with the mark of its transfer', async () => {
+  it('that redis-cli writes to a pipe may end with the delimiter of its transfer', async () => {
     const server = await serverIn(folderWith(), 'redis-server', '--repl-diskless-sync-delay', '0');
     await server.command('SET', 'a', 'b');
     const bytes = execFileSync('redis-cli', ['-p', `${server.port}`, '--rdb', '-'], { stdio: 'pipe' });

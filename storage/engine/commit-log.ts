@@ -178,8 +178,8 @@ export class CommitLog {
   }
 
   /**
-   * Appends a sync mark for frame `seq`, so that recovery can detect a database that has lost that frame. No
-   * other append may be in progress. A full disk only costs the mark.
+   * Appends a sync frame for frame `seq`, so that recovery can detect a database that has lost that frame. No
+   * other append may be in progress. A full disk only costs the sync frame.
    */
   appendSyncFrame(seq: number): void {
     if (this.isBroken) return;
@@ -225,8 +225,9 @@ export class CommitLog {
   }
 
   /**
-   * Returns the number of the frame before the log's first, if a sync mark shows that the database has synced
-   * it. Without a mark, a power loss may have taken a whole file that the database had not synced either.
+   * Returns the number of the frame before the log's first, if a sync frame shows that the database has
+   * synced it. Without a sync frame, a power loss may have taken a whole file that the database had not
+   * synced either.
    */
   syncedInDatabase(): number | undefined {
     const readers = this.readers();
@@ -251,7 +252,7 @@ export class CommitLog {
         // rows, so they are dropped although they are intact.
         if (seqBefore(frame) >= next)
           return rest?.isTornTail === false ? rest : reader.behindGap(frame, next - 1);
-        // The database has this frame already, or it is a sync mark.
+        // The database has this frame already, or it is a sync frame.
         if (frame.seq < next) continue;
         yield frame;
         next++;

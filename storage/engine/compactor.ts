@@ -34,7 +34,7 @@ export interface CompactorWorld {
   readonly live: () => { readonly keys: number; readonly bytes: number } | undefined;
   /** Returns how many records have been deleted from the disk since the node started. */
   readonly removed: () => number;
-  /** The counts of the deletion marks of freed pages (`Reclaimer`). */
+  /** The counts of the free lists of freed pages (`Reclaimer`). */
   readonly freeLists: { readonly queued: number; readonly ended: number };
   readonly hasRoom: () => boolean;
 }
@@ -47,9 +47,9 @@ export interface CompactorWorld {
 export class Compactor {
   private isBusy = false;
   private removedBefore = 0;
-  /** The number of deletion marks whose pages the last compaction has covered. */
+  /** The number of free lists whose pages the last compaction has covered. */
   private listsBefore = 0;
-  /** Set while a compaction is due. It starts when so many deletion marks have ended. */
+  /** Set while a compaction is due. It starts when so many free lists have ended. */
   private dueAtLists: number | undefined;
   /** The most live bytes since a compaction last became due. */
   private peakBytes = 0;

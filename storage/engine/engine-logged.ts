@@ -49,7 +49,7 @@ export class LoggedEngine implements StorageEngine {
   /** The number of the last frame appended to the log. */
   private seq = 0;
   /**
-   * The number of the last frame known to be synced, which the next append records in the log (a sync mark).
+   * The number of the last frame known to be synced, which the next append records in the log (a sync frame).
    * Each append resets it to 0, which means that there is nothing to record.
    */
   private syncedSeq = 0;
@@ -68,7 +68,7 @@ export class LoggedEngine implements StorageEngine {
   /** The number of the last frame in that file. */
   private fullFileSeq = 0;
   private releasing = false;
-  /** The last frame of a file that was emptied, until a sync mark records that the database has synced it. */
+  /** The last frame of an emptied file, until a sync frame records that the database has synced it. */
   private releasedSeq = 0;
 
   constructor(
@@ -309,7 +309,7 @@ export class LoggedEngine implements StorageEngine {
       });
     };
     // Recovery reads a file's position in the sequence from its first frame. So a file must not start with a
-    // sync mark (an empty frame that records a sync), which may carry an older number.
+    // sync frame (an empty frame that records a sync), which may carry an older number.
     const bytes = frame.seal(this.seq + 1, from === 0 ? 0 : this.syncedSeq);
     this.syncedSeq = 0;
     log.append(bytes, appended, sync);
@@ -419,7 +419,7 @@ export class LoggedEngine implements StorageEngine {
 }
 
 /**
- * Merges the results of a read: each key gets its backlog row if it has one, or else the next value from the
+ * Merges the results of a read: each key gets its buffered row if it has one, or else the next value from the
  * database.
  */
 function valuesOf(

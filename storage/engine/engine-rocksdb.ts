@@ -415,7 +415,7 @@ const MEND_EVERY_MS = 500;
 /** Matches RocksDB's error text for a full disk (ENOSPC). */
 const NO_SPACE = /No space left on device/;
 
-/** The size of the shared buffer for a batch. The backlog writes 1 to 3 MB at a time. */
+/** The size of the shared buffer for a batch. `WriteBehind` writes 1 to 3 MB at a time. */
 const BATCH_ROOM_BYTES = 4 << 20;
 const PROPERTIES = [
   'estimate-num-keys',

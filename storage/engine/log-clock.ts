@@ -1,4 +1,4 @@
-/** The clock and timers of the commit log and its backlog. The simulator provides its own. */
+/** The clock and timers of the commit log and its write-behind buffer. The simulator provides its own. */
 export interface LogClock {
   /** Returns monotonic time in fractional ms since an arbitrary start. */
   elapsed(): number;

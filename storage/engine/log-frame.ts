@@ -8,7 +8,7 @@ import type { WriteBatch } from './engine.js';
  *     length:u32 | ~length:u32 | crc32:u32 of what follows | seq:u48 | rows
  *     a row: length of the key:u32 | length of the value + 1:u32, 0 where the key is deleted | key | value
  *
- * A frame without rows is a *sync mark*: all frames up to its number were synced before it was written.
+ * A frame without rows is a *sync frame*: all frames up to its number were synced before it was written.
  */
 export const FRAME_HEADER_BYTES = 18;
 const ROW_HEADER_BYTES = 8;
@@ -128,7 +128,7 @@ export class LogFrame {
   readonly rows: LoggedRow[] = [];
   private slab: Slab;
   /**
-   * The frame's offset in `buffer`. Space is reserved before it for a sync mark, an empty frame that records
+   * The frame's offset in `buffer`. Space is reserved before it for a sync frame, an empty frame that records
    * the last sync.
    */
   begin: number;
@@ -175,7 +175,7 @@ export class LogFrame {
 
   /**
    * Finishes the frame with number `seq`, and returns the bytes to append to the log. If `syncedSeq` is not
-   * 0, they begin with a sync mark for that number.
+   * 0, they begin with a sync frame for that number.
    */
   seal(seq: number, syncedSeq = 0): Buffer {
     const { begin, end, buffer } = this;
@@ -226,7 +226,7 @@ function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): v
   buffer.writeUInt32LE(checksum(buffer, begin + CHECKED_FROM, end), begin + 8);
 }
 
-/** Returns the bytes of a sync mark for frame `seq`. */
+/** Returns the bytes of a sync frame for frame `seq`. */
 export function syncFrameFor(seq: number): Buffer {
   const bytes = Buffer.alloc(FRAME_HEADER_BYTES);
   writeHeader(bytes, 0, bytes.length, seq);
@@ -234,7 +234,7 @@ export function syncFrameFor(seq: number): Buffer {
 }
 
 /**
- * Returns the highest frame number of any sync mark (an empty frame that records a sync) in these bytes, or
+ * Returns the highest frame number of any sync frame (an empty frame that records a sync) in these bytes, or
  * -1 if there is none. The bytes need not start at a frame boundary.
  */
 export function highestSyncFrame(bytes: Buffer): number {
@@ -255,7 +255,7 @@ export interface ReadFrame {
 }
 
 /**
- * Returns the number of the frame that precedes this one. A frame without rows (a sync mark) takes no number
+ * Returns the number of the frame that precedes this one. A frame without rows (a sync frame) takes no number
  * of its own, so the number that it carries is returned.
  */
 export function seqBefore({ seq, rows }: ReadFrame): number {

@@ -38,7 +38,7 @@ async function readAfter(harm: (log: Buffer) => unknown) {
 it.each<[string, (log: Buffer) => unknown, number, boolean | undefined]>([
   ['zeros ahead of the log are its end', () => {}, 3, undefined],
   ['a missing sector in the last frame is a torn write', (log) => log.fill(0, 5120, 5632), 2, true],
-  ['a missing sector before a sync mark is damage', (log) => log.fill(0, 2560, 3072), 1, false],
+  ['a missing sector before a sync frame is damage', (log) => log.fill(0, 2560, 3072), 1, false],
   ['a changed byte in the last frame is damage', (log) => log.writeUInt8(1, 5120), 2, false],
 ])('%s', async (_, harm, last, isTorn) => {
   expect(await readAfter(harm)).toEqual({ last, isTorn });

@@ -86,7 +86,7 @@ export class LogReader {
   }
 
   /**
-   * Whether a sync mark (an empty frame that records a sync) from offset `from` on covers a frame after
+   * Whether a sync frame (an empty frame that records a sync) from offset `from` on covers a frame after
    * number `seq`. If so, that frame was once safe, and has been damaged since.
    */
   private hasSyncFrameBeyond(seq: number, from: number): boolean {

@@ -4,9 +4,9 @@ import type { Slices } from '../values/index.js';
 /**
  * A list of buffers packed into one, so that it passes between threads as cheaply as a single buffer:
  *
- *     mark:u32 | padding | bytes | padding
+ *     tag:u32 | padding | bytes | padding
  *
- * The mark is the length + 2, or `ABSENT`, or `APART`. Each buffer starts at a multiple of 8, because V8
+ * The tag is the length + 2, or `ABSENT`, or `APART`. Each buffer starts at a multiple of 8, because V8
  * copies shared memory by words only when it is aligned.
  */
 export type Packed = PackedMemory | string;
@@ -113,7 +113,7 @@ export class Unpacker {
     return this.at >= this.all.length;
   }
 
-  /** The size of all buffers, with their marks and padding. */
+  /** The size of all buffers, with their tags and padding. */
   get bytes(): number {
     return this.apart.reduce((sum, { length }) => sum + length, this.all.length);
   }

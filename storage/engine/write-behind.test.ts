@@ -110,18 +110,18 @@ it.each([
 ])('writes a long batch %s, and marks it as applied only at its end', async (_, error, parts) => {
   const syncs: Done[] = [];
   writeBehind = new WriteBehind(database, SYSTEM_CLOCK, 0, (done) => void syncs.push(done));
-  const marks: unknown[] = [];
+  const loggedRows: unknown[] = [];
   const batch = database.batch.bind(database);
   database.batch = () => {
-    marks.push(database.getManyNow([LOGGED_ROW])[0]);
+    loggedRows.push(database.getManyNow([LOGGED_ROW])[0]);
     return batch();
   };
   const keys = Array.from({ length: 900 }, (_, i) => `${i}`);
   const memory = log(...keys);
-  expect(marks).toEqual([]);
+  expect(loggedRows).toEqual([]);
   syncs[0](error);
   await vi.waitUntil(() => writeBehind.isEmpty, 30_000);
-  expect(marks).toEqual(Array(parts).fill(undefined));
+  expect(loggedRows).toEqual(Array(parts).fill(undefined));
   expect(memory.length).toBe(0);
   const values = await getMany(database, ...keys);
   expect(keys.filter((key, i) => values[i] !== valueFor(key))).toEqual([]);

@@ -10,7 +10,7 @@ import { ForkRows } from './fork-rows.js';
 afterAll(useTinyPages());
 
 const MEMBERS = 400;
-/** After this many ticks a node has begun to search for marks. */
+/** After this many ticks a node has begun to search for intents. */
 const FIRST_LOOK_TICKS = 1200;
 
 function members(name: string, count: number, value: string): Record<string, string> {
@@ -68,7 +68,7 @@ class CrashBench extends BodyBench {
     for (const entry of [source, target]) this.store.unpin(entry);
   }
 
-  /** Lets the node rest. Returns how many rows the key's body does not need, and how many marks are left. */
+  /** Lets the node rest. Returns how many rows the key's body does not need, and how many intents remain. */
   leftOver(key: string): { rows: number; intents: number } {
     this.tick(FIRST_LOOK_TICKS + 5 * GRACE.ticks);
     return { rows: this.rows().length - this.rowsNeeded(key), intents: this.rowsIn(forkRange()).length };
@@ -115,7 +115,7 @@ it.each(INTERRUPTED)('the rows of a %s are freed if a rename comes just before t
   expect(contentOf(bench.stored('moved'))).toBe(contentOf(before.recordAt(0, 'moved')));
 });
 
-it.each([0, 1, 2, 3, 4])('a rename %i turns into the search for marks does not hide a fork', (turns) => {
+it.each([0, 1, 2, 3, 4])('a rename %i turns into the search for intents does not hide a fork', (turns) => {
   const before = filled();
   before.beginFork('key');
   const bench = before.restarted();
@@ -151,7 +151,7 @@ it('a held version stays readable while the rows of a crash are freed', () => {
   expect(bench.leftOver('key')).toEqual(NOTHING);
 });
 
-it('an open fork keeps its rows and its mark', () => {
+it('an open fork keeps its rows and its intent', () => {
   const bench = filled();
   const staged = bench.beginFork('key');
   expect(bench.leftOver('key').intents).toBe(1);

@@ -19,18 +19,19 @@ import {
  */
 const FIRST_LOOK_TICKS = 1200;
 /**
- * The most fork marks (rows that record a second tree in a large collection) handled in one pass. Further
- * marks wait until these are deleted.
+ * The most fork intents (rows that record a second tree in a large collection) handled in one pass. Further
+ * intents wait until these are deleted.
  */
 const INTENTS_AT_ONCE = 256;
 
 /**
  * Frees the rows of abandoned forks and of unfinished checkpoints. A fork is a second tree in a large
  * collection's body, into which a replica writes the changes that it lacks. Such rows are tracked only in
- * memory, so after a crash they are found through the body's mark row, which names the key that owns the
- * body. Rows beyond those that the head record uses are reserved, and the next checkpoint frees them.
+ * memory, so after a crash they are found through the body's fork intent, a row that names the key that
+ * owns the body. Rows beyond those that the head record uses are reserved, and the next checkpoint frees
+ * them.
  *
- * Guarantee: a mark is deleted only when its body is dropped, or has no row that the head record does not
+ * Guarantee: an intent is deleted only when its body is dropped, or has no row that the head record does not
  * account for.
  */
 export class ForkRows {
@@ -45,7 +46,7 @@ export class ForkRows {
     if (!reclaimer.hasForkIntents || this.isBusy || this.ticks % GRACE.ticks !== 0) return;
     this.isBusy = true;
     reclaimer.hasForkIntents = false;
-    // Wait for pending commits first, because one may carry the mark that has set the flag.
+    // Wait for pending commits first, because one may carry the intent that has set the flag.
     this.store.whenSettled(() =>
       this.read(forkRange(), INTENTS_AT_ONCE, (intents) => {
         reclaimer.hasForkIntents ||= intents?.length !== 0;
@@ -101,12 +102,12 @@ export class ForkRows {
     store.upkeep.requestCheckpoint(entry);
   }
 
-  /** Whether the mark still names the same key. A `RENAME` may have rewritten it since it was read. */
+  /** Whether the intent still names the same key. A `RENAME` may have rewritten it since it was read. */
   private isUnchanged({ key, value }: Entry): boolean {
     try {
       return this.store.bodies.engine.getManyNow([key])[0]?.equals(value) === true;
     } catch {
-      // The next pass reads the mark again.
+      // The next pass reads the intent again.
       return false;
     }
   }

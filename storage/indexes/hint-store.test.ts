@@ -159,7 +159,7 @@ describe('the group commit', () => {
   it('writes a hint again while the outcome of its first write is unknown', () => {
     hints.keep('n2', key('k'), 1);
     bench.endTurn();
-    // On its way to the disk. What is acknowledged with the next group must not depend on it.
+    // On its way to the disk. What is acknowledged with the next commit must not depend on it.
     hints.keep('n2', key('k'), 2);
     bench.writeFailure = null;
     bench.settle();
@@ -297,7 +297,7 @@ describe('whatever happens', () => {
         world.settle();
         /** Kept by a caller who was told that the group commit of that moment is in the log. */
         const owed = new Set<string>();
-        /** Asked for in a group that is not over. */
+        /** Asked for in a commit that is not over. */
         const asked = new Map<number, string[]>();
         world.store.attach({
           commitEnds: (seq, error) => {
@@ -318,7 +318,7 @@ describe('whatever happens', () => {
           if (one.do === 'keep') {
             expect(life.keep(`n${one.target}`, key(`key${one.key}`), 1)).toBe(true);
             const { rowsSeq } = world.store;
-            // The caller's write is in the group that carries rows now, whether or not the hint had to be
+            // The caller's write is in the commit that carries rows now, whether or not the hint had to be
             // written anew.
             world.store.putRow(Buffer.from('m the write'), Buffer.alloc(0));
             asked.set(rowsSeq, [...(asked.get(rowsSeq) ?? []), name]);

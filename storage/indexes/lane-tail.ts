@@ -8,7 +8,7 @@ const KEPT_TIMES = 2;
 const DELETES_PER_COMMIT = 1000;
 
 /**
- * The rows that longer laps have left at the end of one lane of the summary journal, as before a flush. They
+ * The rows that longer laps have left at the end of one lane of the summary log, as before a flush. They
  * are deleted from the last one down, because a replay takes a gap for damage.
  */
 export class LaneTail {

@@ -151,7 +151,7 @@ export class SlotTrees implements RecordObserver {
     return slots;
   }
 
-  /** Sets the mark of each slot that has records in any database to 1. */
+  /** Sets the flag of each slot that has records in any database to 1. */
   markUsed(flags: Uint8Array): void {
     for (const { slotA, slotB } of this.used)
       for (let slot = 0; slot < slotA.length; slot++) if ((slotA[slot] | slotB[slot]) !== 0) flags[slot] = 1;

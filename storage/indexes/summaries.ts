@@ -5,7 +5,7 @@ import { leafOf, type SlotTrees } from './slot-trees.js';
 
 export const ALL_DATABASES: readonly number[] = Array.from({ length: DATABASES }, (_, db) => db);
 
-/** The place of the summary journal's next row. */
+/** The place of the summary log's next row. */
 export interface SummaryLogPlace {
   readonly lane: number;
   /** A random number that tells this lap's rows from those that earlier laps have left in the lane. */
@@ -23,7 +23,7 @@ export interface SavedSummaries {
   readonly keys?: Buffer | undefined;
   /** `Summaries.newest`, as one f64 for each database. Older releases did not save it. */
   readonly newest?: Buffer | undefined;
-  /** Set after a crash, when they come from the summary journal. */
+  /** Set after a crash, when they come from the summary log. */
   readonly summaryLog?: SummaryLogPlace;
 }
 

@@ -8,7 +8,7 @@ import { COUNTS_ROW, readSummaryLog } from './summary-rows.js';
 
 const KEYS = 20_000;
 
-/** A journal whose commits hold nothing but its own rows. */
+/** A summary log whose commits hold nothing but its own rows. */
 class Bench extends StoreBench {
   private laps = 0;
   private summaryLog = this.start();
@@ -17,7 +17,7 @@ class Bench extends StoreBench {
     super(undefined, undefined, SLOTS);
   }
 
-  /** Starts as after a clean stop, with the rows of the earlier journal on the disk. */
+  /** Starts as after a clean stop, with the rows of the earlier summary log on the disk. */
   restart(): void {
     this.summaryLog = this.start();
   }
@@ -41,7 +41,7 @@ class Bench extends StoreBench {
     while (this.summaryLog.wantsCommit) this.commit();
   }
 
-  get journalRows(): number {
+  get logRows(): number {
     return this.rowsIn({ from: metaKey('summary '), to: metaKey('summary!') }).length;
   }
 
@@ -69,12 +69,12 @@ class Bench extends StoreBench {
   }
 }
 
-describe('the summary journal', () => {
+describe('the summary log', () => {
   it.each([false, true])('gives its rows back after a flush (restarted before: %s)', (isRestarted) => {
     const bench = new Bench();
     bench.change(0, KEYS, true);
     for (let i = 0; i < 6000; i++) bench.change(KEYS + i, 1, true);
-    expect(bench.journalRows).toBe(1000);
+    expect(bench.logRows).toBe(1000);
     if (isRestarted) bench.restart();
     bench.idle();
     expect(bench.replayedKeys).toBe(KEYS + 6000);
@@ -85,7 +85,7 @@ describe('the summary journal', () => {
       expect(bench.replayedKeys).toBe(0);
     }
     bench.idle();
-    expect(bench.journalRows).toBeLessThan(10);
+    expect(bench.logRows).toBeLessThan(10);
     bench.change(0, 7, true);
     expect(bench.replayedKeys).toBe(7);
   });

@@ -10,7 +10,7 @@ import { COUNTS_ROW, type SummaryLogHead, SummaryRowWriter, summaryRowKey } from
 export const LAPS = {
   /** Slots are copied once so many bytes of copies are due. */
   stepBytes: 16 * 1024,
-  /** The first lap copies so many with each commit, because the journal is useless until its end. */
+  /** The first lap copies so many with each commit, because the summary log is useless until its end. */
   firstStepBytes: 256 * 1024,
 };
 /** Replaying a row costs as much as so many bytes of entries. */
@@ -36,12 +36,12 @@ export interface SummaryLogWorld {
 /**
  * Keeps the key counts and Merkle trees on disk, so that a start after a crash need not read the records.
  *
- * Promise: after each commit, the journal describes exactly the records on disk, or it has no head.
+ * Promise: after each commit, the summary log describes exactly the records on disk, or it has no head.
  *
  * Each commit has a row with the new values of the leaves that it changes. In proportion to these, the
- * journal also copies the other slots, in turn. After such a *lap* over all slots, the rows of
+ * summary log also copies the other slots, in turn. After such a *lap* over all slots, the rows of
  * earlier laps are obsolete. Laps alternate between two *lanes* of row keys, and overwrite the rows there. So
- * the journal's size depends on the number of leaves, not of keys, and no commit has to save all of them.
+ * the summary log's size depends on the number of leaves, not of keys, and no commit has to save all of them.
  */
 export class SummaryLog implements CommitHooks, SummaryListener {
   private readonly leaves = new ChangedLeaves();
@@ -58,13 +58,13 @@ export class SummaryLog implements CommitHooks, SummaryListener {
   constructor(
     private readonly summaries: Summaries,
     private readonly world: SummaryLogWorld,
-    /** Undefined while there is no journal to continue. */
+    /** Undefined while there is no summary log to continue. */
     private place: SummaryLogPlace | undefined,
   ) {
     this.hasHead = place !== undefined;
   }
 
-  /** Whether a commit is needed to complete, trim or withdraw the journal, even if no record changes. */
+  /** Whether a commit is needed to complete, trim or withdraw the summary log, even if no record changes. */
   get wantsCommit(): boolean {
     if (this.world.hasFailed()) return false;
     if (!this.world.isExact()) return this.hasHead;

@@ -6,7 +6,7 @@ import { LEAVES, SlotTrees } from './slot-trees.js';
 import { type SavedSummaries, Summaries, type SummaryLogPlace } from './summaries.js';
 
 /**
- * The rows of the summary journal (`summary-log.ts`):
+ * The rows of the summary log (`summary-log.ts`):
  *
  *     'm' 'summary ' lane:u8 index:u32   ->   crc:u32 lap:u48 cursor:u32 isMeasured:u8 entries
  *
@@ -26,7 +26,7 @@ const USUAL_ROW_BYTES = 64 * 1024;
 
 /**
  * Holds the `SummaryLogHead` while the node runs, and the key counts after a clean stop. Releases without a
- * journal delete this row at their start, so a journal that has missed their writes is never read.
+ * summary log delete this row at their start, so one that has missed their writes is never read.
  */
 export const COUNTS_ROW = metaKey('counts');
 
@@ -104,8 +104,8 @@ export class SummaryRowWriter {
 }
 
 /**
- * Replays the journal that `countsRow` names. `done` gets undefined if it names none, or if a row is damaged
- * or cannot be read.
+ * Replays the summary log that `countsRow` names. `done` gets undefined if it names none, or if a row is
+ * damaged or cannot be read.
  */
 export function readSummaryLog(
   engine: StorageEngine,
@@ -144,7 +144,7 @@ function replayLap(engine: StorageEngine, place: SummaryLogPlace, summaries: Sum
           row.length < HEADER_BYTES ||
           !key.equals(summaryRowKey(place.lane, place.index))
         )
-          return end(new Error('a row of the summary journal is damaged or missing'));
+          return end(new Error('a row of the summary log is damaged or missing'));
         if (row.readUIntBE(0, 6) !== place.lap) return end(null);
         place.index++;
         place.cursor = row.readUInt32BE(6);

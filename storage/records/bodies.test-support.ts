@@ -57,7 +57,7 @@ export class BodyBench extends StoreBench {
     this.tick(2 * GRACE.ticks + 1);
   }
 
-  /** The rows of all bodies, and their marks. */
+  /** The rows of all bodies, and their free lists. */
   rows(): Buffer[] {
     const rows: Buffer[] = [];
     const iterator = this.store.iterate({ from: Buffer.from('e'), to: Buffer.from('h'), keysOnly: true });

@@ -276,7 +276,7 @@ it('pages that come before their collection are kept for it, and not written aga
     'set',
     makeRecord(record.context, [collectionVersion(version, SET, 0, collection, bench.writers)]),
   );
-  // The record, and the mark.
+  // The record, and the free list.
   expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([2]);
   bench.reclaim();
   expect(payloadOf(bench.stored('set'))).toBe(payload);

@@ -150,7 +150,7 @@ export class Bodies implements PageDisk {
    */
   private readonly reserved = new Map<number, number>();
   /**
-   * The latest deletion mark queued for each abandoned body. It is kept so that the deletion can be cancelled
+   * The latest free list queued for each abandoned body. It is kept so that the deletion can be cancelled
    * if a record uses the body again.
    */
   private readonly freeLists = new WeakMap<PagedBody, FreeList>();
@@ -258,7 +258,8 @@ export class Bodies implements PageDisk {
     const isMoved = formerKey !== undefined && paged === elements.home && !isSameKey(formerKey, owner);
     const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
     if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
-    // The body may have a fork mark that names its former key, or may have lost the mark while it had no key.
+    // The body may have a fork intent that names its former key, or may have lost the intent while it had no
+    // key.
     if ((isMoved || wasDropped) && paged.pages.next > FEW_ROWS) paged.file.putForkIntent(batch);
     // Write a large extension of a string straight into pages. Going through the journal would write it
     // twice.
@@ -275,13 +276,13 @@ export class Bodies implements PageDisk {
   }
 
   /**
-   * Adds a deletion mark for the rows that a write frees. Returns a function to call once the write is in the
+   * Adds a free list for the rows that a write frees. Returns a function to call once the write is in the
    * log.
    */
   free(sink: RowSink, { file, pages }: PagedBody, { freed, logged }: BodyWrite): () => void {
     if (freed.length === 0) return logged;
-    // A retry after a failed write uses the same mark key. So it overwrites a mark that reached the disk
-    // despite the failure.
+    // A retry after a failed write uses the same key. So it overwrites a free list that reached the
+    // disk despite the failure.
     const freeList = freedKey(file.prefix, pages.journal);
     this.reclaimer.willWrite(freeList);
     sink.put(freeList, freeListValue(freed));
@@ -303,7 +304,7 @@ export class Bodies implements PageDisk {
 
   /**
    * Schedules the body for deletion after the grace period, unless a record refers to it before then. Its
-   * deletion mark must already be in the log.
+   * free list must already be in the log.
    */
   abandon(paged: PagedBody): void {
     // Cancel an earlier deletion that is still waiting, because it would delete the rows before the new grace
@@ -459,7 +460,7 @@ export class Bodies implements PageDisk {
       const { paged } = body;
       if (paged !== undefined) this.dropped.add(paged);
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
-      // For a small body, list its rows in the mark. That saves a range scan when they are deleted.
+      // For a small body, list its rows in the free list. That saves a range scan when they are deleted.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
       this.reclaimer.willWrite(freeListKey(body));
       batch.put(freeListKey(body), freeListValue(list));

@@ -52,7 +52,7 @@ describe('data beyond the write limit of one turn', () => {
     for (const entry of [a, b, c]) bench.store.put(entry, bench.record('1'));
   });
 
-  it('follows in the next turns, and is one group and one batch all the same', () => {
+  it('follows in the next turns, and is one commit and one batch all the same', () => {
     bench.store.putRow(metaKey('fact'), Buffer.from('true'));
     bench.endTurn();
     expect(log).toEqual(['begin 1', 'a=1']);
@@ -75,7 +75,7 @@ describe('data beyond the write limit of one turn', () => {
     expect([...weights, bench.store.gatheringBytes]).toEqual([6, 4, 2, 0]);
   });
 
-  it('is handed over as it was when it is put again before its turn; the new record goes with the next group', () => {
+  it('is handed over as it was when it is put again before its turn; the new record goes with the next commit', () => {
     bench.endTurn();
     bench.store.put(c, bench.record('2', 2));
     bench.store.put(c, bench.record('3', 3));
@@ -147,7 +147,7 @@ describe('a record that came encoded', () => {
   it.each([
     ['by one made here', undefined],
     ['by another that came: many of one key are one row more, not many', 'came'],
-  ])('is replaced %s in the same group', (_by, how) => {
+  ])('is replaced %s in the same commit', (_by, how) => {
     bench.store.put(entry, bench.record('1'), came());
     for (const payload of ['2', '3', '4'])
       bench.store.put(entry, bench.record(payload), how === undefined ? undefined : came());
@@ -192,7 +192,7 @@ describe('a quiet put', () => {
     bench.endTurn();
   });
 
-  it('is seen at once, and begins no group', () => {
+  it('is seen at once, and begins no commit', () => {
     expect(bench.seen('k')).toBe('1');
     expect(log).toEqual([]);
   });

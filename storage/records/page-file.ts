@@ -34,7 +34,7 @@ export interface PageDisk {
   readonly out: PageWriter;
   /** Reports that the tree node's page is missing or damaged, after two attempts to read it. */
   missing<K, E extends K>(file: PageFile, node: BTreeNode<K, E>, format: PageFormat<K, E>): void;
-  /** Reports that a fork mark was added to a commit. A disk that is only read needs no such method. */
+  /** Reports that a fork intent was added to a commit. A disk that is only read needs no such method. */
   marked?(): void;
 }
 
@@ -95,8 +95,8 @@ export class PageFile {
   }
 
   /**
-   * Writes the body's fork mark, which names the key that owns it. The mark says that the body may have rows
-   * beyond those that its record uses. See `indexes/fork-rows.ts`.
+   * Writes the body's fork intent, which names the key that owns it. The intent says that the body may have
+   * rows beyond those that its record uses. See `indexes/fork-rows.ts`.
    */
   putForkIntent(sink: RowSink): void {
     const { slot, db, hash, key } = this.key;

@@ -82,7 +82,7 @@ interface Checkpoint {
  * A second body in the same page file, in which a new version is built while the record still uses the
  * original. It starts from the pages of the last checkpoint, and writes its own pages to later rows. So the
  * cost of updating a copy depends only on the changes. Nothing is freed until a record refers to the fork.
- * After a crash, its rows are found through its mark (`PageFile.putForkIntent`).
+ * After a crash, its rows are found through its intent (`PageFile.putForkIntent`).
  */
 export interface Fork {
   readonly body: PagedBody;
@@ -104,7 +104,7 @@ const NO_ROWS: readonly number[] = [];
  * pages, and frees the replaced pages and the journal.
  *
  * A long checkpoint is written in *slices*, one per commit, to rows ahead of the journal. Only the last
- * commit makes the record refer to them. The first carries a fork mark, so that a crash leaks none of them.
+ * commit makes the record refer to them. The first carries a fork intent, so that a crash leaks none of them.
  *
  * Invariant: the collection's stubs and patches refer only to pages of the last checkpoint. So every other
  * row may be freed.

@@ -6,7 +6,7 @@ import { useTinyPages } from './tiny-pages.js';
 
 afterAll(useTinyPages());
 
-/** A node that died before it had deleted a dropped body. Its first searches for deletion marks will fail. */
+/** A node that died before it had deleted a dropped body. Its first searches for free lists will fail. */
 function restarted(failures: number): BodyBench {
   const before = new BodyBench();
   before.syncMode = 'always';

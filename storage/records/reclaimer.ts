@@ -12,15 +12,15 @@ export const GRACE = {
 };
 /** The most rows that the reclaimer deletes before it waits for their commit. */
 const ROWS_AT_ONCE = 1024;
-/** The most deletion marks that one multi-get reads. */
+/** The most free lists that one multi-get reads. */
 const LISTS_AT_ONCE = 64;
 /**
- * The scan for deletion marks left by an earlier run starts after this many ticks, or earlier when this run
- * first writes a mark.
+ * The scan for free lists left by an earlier run starts after this many ticks, or earlier when this run
+ * first writes a free list.
  */
 const SCAN_TICK = 1200;
 /**
- * A failed scan is not resumed once this run has written more deletion marks than this. The marks of earlier
+ * A failed scan is not resumed once this run has written more free lists than this. The free lists of earlier
  * runs then wait for the next start.
  */
 const MOST_OWN_LISTS = 100_000;
@@ -36,13 +36,13 @@ export interface ReclaimHost {
 }
 
 /**
- * A deletion mark: a row that says which rows of a body are to be deleted. It is written in the batch that
+ * A free list: a row that says which rows of a body are to be deleted. It is written in the batch that
  * frees them, and deleted with the last of them.
  */
 export interface FreeList {
   readonly key: Buffer;
   readonly body: number;
-  /** The tick at which the mark's grace period began. It is -Infinity if the mark has no grace period. */
+  /** The tick at which the free list's grace period began. It is -Infinity if it has none. */
   readonly since: number;
   /**
    * `begun`: the rows are being deleted. `taken back`: the deletion is cancelled, because a record uses the
@@ -55,7 +55,7 @@ interface Hold {
   readonly since: number;
 }
 
-/** Encodes the value of a deletion mark for these rows. Without `rows`, the mark covers the whole body. */
+/** Encodes the value of a free list for these rows. Without `rows`, the free list covers the whole body. */
 export function freeListValue(rows?: readonly number[]): Buffer {
   if (rows === undefined) return EMPTY;
   const bytes = Buffer.allocUnsafe(rows.length * ROW_BYTES);
@@ -72,23 +72,23 @@ export function freeListValue(rows?: readonly number[]): Buffer {
  */
 export class Reclaimer {
   /**
-   * True if the disk should be searched for fork marks (`PageFile.freeList`). `indexes/fork-rows.ts` clears
-   * it when a search starts.
+   * True if the disk should be searched for fork intents (`PageFile.putForkIntent`). `indexes/fork-rows.ts`
+   * clears it when a search starts.
    */
   hasForkIntents = false;
-  /** The number of deletion marks that were queued, and of those that are done with. */
+  /** The number of free lists that were queued, and of those that are done with. */
   readonly freeLists = { queued: 0, ended: 0 };
   private ticks = 0;
-  /** The tick at which the scan for the deletion marks of earlier runs starts, or resumes after a failure. */
+  /** The tick at which the scan for the free lists of earlier runs starts, or resumes after a failure. */
   private scanTick = SCAN_TICK;
-  /** The part of the deletion marks that the scan has not reached. Undefined until the scan starts. */
+  /** The part of the free lists that the scan has not reached. Undefined until the scan starts. */
   private unscanned: Range | undefined = undefined;
-  /** The keys of the deletion marks that this run writes. Undefined once the scan is over. */
+  /** The keys of the free lists that this run writes. Undefined once the scan is over. */
   private ownLists: Set<string> | undefined = new Set();
   private isBusy = false;
-  /** The deletion marks that are in their grace period, in the order in which they were queued. */
+  /** The free lists that are in their grace period, in the order in which they were queued. */
   private readonly queue = new Set<FreeList>();
-  /** The deletion marks whose grace period is over, but whose rows a `hold` still protects. */
+  /** The free lists whose grace period is over, but whose rows a `hold` still protects. */
   private readonly held: FreeList[] = [];
   private readonly due: FreeList[] = [];
   private readonly holds = new Map<number, Set<Hold>>();
@@ -98,14 +98,14 @@ export class Reclaimer {
     private readonly host: ReclaimHost,
   ) {}
 
-  /** The number of deletion marks that wait to be processed. */
+  /** The number of free lists that wait to be processed. */
   get size(): number {
     return this.queue.size + this.held.length + this.due.length;
   }
 
   /**
-   * Queues a deletion mark that is in the log. Pass `isRead` false if no code reads the rows. The mark then
-   * ignores holds and has no grace period of its own, but still waits for the marks queued before it.
+   * Queues a free list that is in the log. Pass `isRead` false if no code reads the rows. The free list then
+   * ignores holds and has no grace period of its own, but still waits for the free lists queued before it.
    */
   add(key: Buffer, body: number, isRead = true): FreeList {
     const freeList: FreeList = {
@@ -134,7 +134,7 @@ export class Reclaimer {
 
   tick(): void {
     if (++this.ticks >= this.scanTick) this.scan();
-    // While any `hold` exists, recheck the blocked deletion marks only every `HELD_TICKS` ticks, because a
+    // While any `hold` exists, recheck the blocked free lists only every `HELD_TICKS` ticks, because a
     // long hold can block many.
     if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
       for (const freeList of this.held.splice(0)) this.classify(freeList);
@@ -147,7 +147,7 @@ export class Reclaimer {
   }
 
   /**
-   * Must be called before this run writes a deletion mark. The scan must not queue that mark, because it may
+   * Must be called before this run writes a free list. The scan must not queue that free list, because it may
    * belong to a body that is still being filled.
    */
   willWrite(freeList: Buffer): void {
@@ -155,7 +155,7 @@ export class Reclaimer {
     if (this.unscanned === undefined) this.scan();
   }
 
-  /** Queues the deletion marks left by earlier runs. If a read fails, it resumes after a grace period. */
+  /** Queues the free lists left by earlier runs. If a read fails, it resumes after a grace period. */
   scan(): void {
     const { ownLists } = this;
     if (ownLists === undefined) return;
@@ -203,7 +203,7 @@ export class Reclaimer {
   }
 
   /**
-   * Deletes the rows that the deletion marks list, resuming with the mark at index `at` and byte `from` of
+   * Deletes the rows that the free lists name, resuming with the list at index `at` and byte `from` of
    * its list.
    */
   private clear(
@@ -220,8 +220,8 @@ export class Reclaimer {
       if (freeList.state === 'taken back' || value === undefined) continue;
       freeList.state = 'begun';
       const { prefix } = parseDroppedKey(freeList.key);
-      // An empty value means "all rows" only in the mark of a whole body. A checkpoint's mark has a longer
-      // key.
+      // An empty value means "all rows" only in the free list of a whole body. A checkpoint's free list has a
+      // longer key.
       if (value.length === 0 && freeList.key.length === prefix.length + 1)
         return this.clearAll(freeList, prefix, goOn(i + 1, 0));
       const list = verifiedContent(value) ?? EMPTY;

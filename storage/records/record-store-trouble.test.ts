@@ -26,7 +26,7 @@ describe('a commit that fails', () => {
     expect(bench.read('new')).toBeNull();
   });
 
-  it('is reported to the waiters of its group, and counts as ended', () => {
+  it('is reported to the waiters of its commit, and counts as ended', () => {
     const ends: (string | undefined)[] = [];
     bench.store.attach({ commitEnds: (_seq, error) => ends.push(error?.message) });
     bench.put('k', 'lost', 2);

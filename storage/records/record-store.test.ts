@@ -32,13 +32,13 @@ describe('a put', () => {
     expect(bench.store.counters.committedRecords).toBe(4);
   });
 
-  it('counts only the size of the last put of its key in the group', () => {
+  it('counts only the size of the last put of its key in the commit', () => {
     const entry = bench.pinLoaded('k');
     for (let i = 1; i <= 100; i++) bench.store.put(entry, bench.record('v'.repeat(i), i));
     expect(bench.store.gatheringBytes).toBe(101);
   });
 
-  it('gathers while an earlier group is being written: one write at a time', () => {
+  it('gathers while an earlier commit is being written: one write at a time', () => {
     const [a, b] = [bench.pinLoaded('a'), bench.pinLoaded('b')];
     bench.store.put(a, bench.record('1'));
     bench.endTurn();
@@ -60,7 +60,7 @@ describe('a put', () => {
     expect([bench.store.committedSeq, bench.store.idle]).toEqual([2, true]);
   });
 
-  it('is synced with its group under appendfsync always, and only then', () => {
+  it('is synced with its commit under appendfsync always, and only then', () => {
     bench.syncMode = 'always';
     bench.put('a', '1');
     bench.settle();
@@ -101,7 +101,7 @@ it('a key whose life is prolonged again and again has one row in the index of ex
     bench.settle();
     return rows;
   };
-  // Some in one group, some apart, and back to a time that it has had.
+  // Some in one commit, some apart, and back to a time that it has had.
   for (const expireAt of [5000, 5001, 5002, 5001]) bench.put('session', 'v', expireAt, expireAt);
   bench.settle();
   expect(await expiries()).toBe(1);
@@ -260,7 +260,7 @@ describe('sync', () => {
     expect(synced()).toBe(1);
   });
 
-  it('does not cover a group that was still being written when it was requested', () => {
+  it('does not cover a commit that was still being written when it was requested', () => {
     bench.put('k', 'v');
     bench.endTurn();
     bench.store.sync(() => {});

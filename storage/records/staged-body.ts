@@ -69,7 +69,7 @@ export const PIECES = {
 
 /**
  * Writes a large collection to disk piece by piece as it arrives, so that it is never whole in memory. Until
- * a record refers to the body, it carries a deletion mark, so a crash leaks no rows. Alternatively it writes
+ * a record refers to the body, it carries a free list, so a crash leaks no rows. Alternatively it writes
  * into a `Fork` of the key's existing body, which has its own marker row.
  */
 export class StagedBody {

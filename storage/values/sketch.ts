@@ -164,7 +164,7 @@ export class Sketch {
       this.setWord(i, values[i] | (values[i + 1] << 6) | (values[i + 2] << 12) | (values[i + 3] << 18));
   }
 
-  /** In the dense encoding, four registers share a group of three bytes. */
+  /** In the dense encoding, four registers share a word of three bytes. */
   private wordOf(register: number): number {
     const { bytes } = this;
     const at = SKETCH_HEADER_BYTES + 3 * (register >> 2);

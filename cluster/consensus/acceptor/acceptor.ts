@@ -81,7 +81,7 @@ class Promised {
 
 /**
  * This node's Paxos acceptor (Lamport 1998) for every register that it replicates. As in rows and messages,
- * `slot` names a register here: it is the first slot of the register's group, and not the slot of a key.
+ * `slot` names a register here: it is the register's first slot, and not the slot of a key.
  *
  * Guarantees: a yes is synced to disk before it is sent. No ballot below a promise is accepted. Accepting a
  * ballot also promises the same proposer's next ballot.

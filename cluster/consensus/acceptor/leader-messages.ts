@@ -23,7 +23,7 @@ interface Queued {
  * would find no base. Different leaders never wait for each other.
  *
  * After a message that read many pages, the next one waits for another event-loop turn. Otherwise a replica
- * that works off a backlog would stop responding.
+ * that works off a long queue would stop responding.
  */
 export class LeaderMessages {
   private readonly waiting = new Map<number, Queued[]>();

@@ -46,7 +46,7 @@ export interface BatchWorld extends LeaderWorld {
 
 /** The leader's state that a batch uses. */
 export interface BatchState {
-  /** The number of the leader's group of slots. */
+  /** The number of the leader's register. */
   readonly register: number;
   /**
    * The reply logs in memory, by id. The leader of a shard keeps them between batches, including

@@ -4,7 +4,7 @@ import type { LeaderWorld } from './leader-world.js';
 const AGAIN_MS = 1000;
 
 /**
- * Brings a leader up to date by comparing all the rows of its group with a majority, once for each tenure.
+ * Brings a leader up to date by comparing all the rows of its shard with a majority, once for each tenure.
  * Those replicas have already promised, and have reported their pending proposals. Afterwards the
  * leader's rows contain every chosen write, so it need not ask for single keys.
  */

@@ -11,12 +11,12 @@ import type { LeaderRound } from './rounds.js';
  */
 const LATE_MS = 300;
 /**
- * The most chosen proposals of one group that wait for late votes, unless the cluster is busy. Beyond that,
- * the records of the oldest are sent as an ordinary replicated write.
+ * The most chosen proposals of one register that wait for late votes, unless the cluster is busy. Beyond
+ * that, the records of the oldest are sent as an ordinary replicated write.
  */
 const MAX_LATE = 16;
 /**
- * The most chosen proposals of one group that wait for late votes while the cluster is busy. It is higher
+ * The most chosen proposals of one register that wait for late votes while the cluster is busy. It is higher
  * than `MAX_LATE`, because sending the records would double the replicas' work.
  */
 const MAX_LATE_IF_BUSY = 1024;
@@ -35,7 +35,7 @@ interface Told {
 }
 
 /**
- * Tells a group's other replicas which proposals were chosen. A replica that has accepted a proposal needs
+ * Tells a register's other replicas which proposals were chosen. A replica that has accepted a proposal needs
  * only this notice; if the notice is lost, it finds out the outcome as after any lost round
  * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, because the client may read from
  * them next. While a shard's rounds follow each other closely, the notice shares a frame with
@@ -147,7 +147,7 @@ export class CommitNotifier {
   }
 
   /**
-   * Called when the group's replicas have changed. Sends out the records of all rounds with missing votes,
+   * Called when the register's replicas have changed. Sends out the records of all rounds with missing votes,
    * since it is unknown which replica has them.
    */
   replicasChanged(): void {

@@ -10,7 +10,7 @@ import { giveBack } from './waiting.js';
  */
 const PAUSE_MS = 400;
 /**
- * The group's coordinator pauses only after losing to a rival leader this many times. It must pause
+ * The register's coordinator pauses only after losing to a rival leader this many times. It must pause
  * eventually, because an unreachable rival may also consider itself the coordinator.
  */
 const COORDINATOR_DEFEATS = 3;

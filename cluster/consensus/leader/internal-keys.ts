@@ -39,12 +39,12 @@ export function marksTextOf({ keys }: Proposal): string | undefined {
   return undefined;
 }
 
-/** Whether the key holds a reply log or one of its long replies. */
+/** Whether the key holds a reply log or one of its long replies. The `journal` in their keys is frozen. */
 export function isOfReplyLog({ db, key }: RecordEntry): boolean {
   return db === INTERNAL_DB && key.includes('}journal ');
 }
 
-/** Pins the reply logs that the tasks use in this group, and the long replies that they need. */
+/** Pins the reply logs that the tasks use in this register, and the long replies that they need. */
 export function pinReplyLogs(store: RecordStore, tasks: readonly Task[], register: number): ReplyLogEntries {
   const entries: ReplyLogEntries = new Map();
   for (const { operation, needsAnswer } of tasks) {

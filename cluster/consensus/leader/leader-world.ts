@@ -37,7 +37,7 @@ export interface LeaderContext
   currentHold(): Hold | null;
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
-  /** Synchronizes this node's rows of a group with the peer's. `failure` is null on success. */
+  /** Synchronizes this node's rows of a register's slots with the peer's. `failure` is null on success. */
   repairWith(peer: number, register: number, done: (failure: string | null) => void): void;
 }
 

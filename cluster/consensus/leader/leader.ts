@@ -41,8 +41,8 @@ export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 
 /**
- * Leads the register of one group of slots, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
- * A group is a shard (`ShardLeader`), or in a cluster without shards a single slot (`SlotLeader`).
+ * Leads one register, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
+ * It is that of a shard (`ShardLeader`), or in a cluster without shards that of one slot (`SlotLeader`).
  *
  * The leader's *tenure* is a ballot that a majority has promised, including this node. Under the tenure, the
  * merge of a majority's records is a key's current state. Operations run here in sequence, and their writes
@@ -72,7 +72,7 @@ export abstract class Leader {
   /** Entries that stay pinned between calls of `advance`, such as the keys of inherited proposals. */
   private kept: readonly RecordEntry[] = [];
   protected readonly knownKeys: KnownKeys;
-  /** Whether the leader should resolve the group's pending proposals even though no operation is waiting. */
+  /** Whether the leader should resolve the register's pending proposals although no operation is waiting. */
   wanted = false;
   private isRetired = false;
   readonly preparePhase: PreparePhase;
@@ -96,7 +96,7 @@ export abstract class Leader {
   protected hasMoreWork = false;
 
   constructor(
-    /** The number of the group's first slot. It stands for the group wherever a slot is asked for. */
+    /** The register's number: its first slot, which stands for it wherever a slot is asked for. */
     readonly register: number,
     protected readonly world: LeaderHost,
   ) {
@@ -375,7 +375,7 @@ export abstract class Leader {
   }
 
   /**
-   * Whether this node's own acceptor has open proposals in the group, which must end before anything else
+   * Whether this node's own acceptor has open proposals in the register, which must end before anything else
    * runs. Starts to resolve them.
    */
   private isUnsettled(): boolean {
@@ -508,15 +508,15 @@ export abstract class Leader {
   }
 
   /**
-   * Ends the tenure because the group's replicas have changed. If this node is no longer one of them, waiting
-   * tasks move elsewhere at the end of the turn.
+   * Ends the tenure because the register's replicas have changed. If this node is no longer one of them,
+   * waiting tasks move elsewhere at the end of the turn.
    */
   replicasChanged(): void {
     this.commitNotifier.replicasChanged();
     this.lose(NO_BALLOT);
   }
 
-  /** Stops this leader for good, because the number of groups has changed. */
+  /** Stops this leader for good, because the number of shards has changed. */
   retire(): void {
     this.replicasChanged();
     this.handOn(NOT_REPLICA);

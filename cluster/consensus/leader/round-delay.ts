@@ -9,7 +9,7 @@ const MOST_SKIPPED = 256;
 
 /**
  * Holds a round back until the clients of the last round have sent their next writes. Otherwise clients that
- * wait for their replies split into two groups that take turns, and each write waits for two syncs.
+ * wait for their replies split into two parties that take turns, and each write waits for two syncs.
  *
  * Clients that write at their own pace gain nothing from it, so each wait in vain makes waits rarer.
  */

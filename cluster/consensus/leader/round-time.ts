@@ -3,7 +3,7 @@ import { Resending } from '../../paxos/index.js';
 import type { Topology } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** Returns the group's other replicas that are up. */
+/** Returns the register's other replicas that are up. */
 export function otherReplicas(topology: Topology, register: number): number[] {
   const { alive, self } = topology;
   const others: number[] = [];
@@ -12,7 +12,7 @@ export function otherReplicas(topology: Topology, register: number): number[] {
   return others;
 }
 
-/** Whether the voters include this node and a majority of the group's replicas. Fallbacks do not count. */
+/** Whether the voters include this node and a majority of the register's replicas. Fallbacks do not count. */
 export function isMajority(
   topology: Topology,
   register: number,

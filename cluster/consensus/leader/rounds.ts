@@ -157,7 +157,7 @@ export class LeaderRound {
   }
 }
 
-/** Returns the group's other live replicas that have neither promised nor failed in this prepare request. */
+/** Returns the register's other live replicas that have neither promised nor failed in this request. */
 export function awaited(topology: Topology, register: number, { answers, failed }: Ask): readonly number[] {
   return otherReplicas(topology, register).filter((peer) => !answers.has(peer) && !failed.has(peer));
 }

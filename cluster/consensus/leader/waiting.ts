@@ -8,11 +8,11 @@ import type { LeaderRound } from './rounds.js';
 
 /** How long operations wait for replicas that are up but do not vote yet, in ms. */
 export const VOTERS_WAIT_MS = 1500;
-/** An operation that has waited this long is part of a backlog, ms. */
+/** An operation that has waited this long counts as queued work, in ms. */
 const OVERLOAD_MS = 200;
 
 /**
- * Call when a majority has answered. Reports progress on a backlog if the task that was served had waited
+ * Call when a majority has answered. Reports progress on queued work if the task that was served had waited
  * long.
  */
 export function noteProgress(world: LeaderWorld, served: Task | undefined): void {

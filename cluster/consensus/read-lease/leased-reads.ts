@@ -82,7 +82,7 @@ export class LeasedReads implements NodePart {
     return this.leaseAt(topology.shardOf(keys.slot), readLevel);
   }
 
-  /** Returns the group's lease if it can cover reads at this level. */
+  /** Returns the shard's lease if it can cover reads at this level. */
   leaseAt(shard: number, readLevel: Level): ReadLease | undefined {
     const topology = this.context.topology();
     if (!topology.hasSteps || !this.settings.readLease()) return undefined;

@@ -26,7 +26,7 @@ interface Traffic {
 export class CachedReads {
   /** The node that must confirm the record that `find` has just returned. `SELF` means that none must. */
   checker: PeerId = NOBODY;
-  /** The group for which `checker` holds, and whether one replica is enough there. */
+  /** The shard for which `checker` holds, and whether one replica is enough there. */
   private shard = -1;
   private isLocal = false;
   private level: Level = DEFAULT;
@@ -102,7 +102,7 @@ export class CachedReads {
     return hasExpired(version, now) || haveFieldsExpired(version, now);
   }
 
-  /** Whether a follower may show a record of this group, if this node has the same one at hand. */
+  /** Whether a follower may show a record of this shard, if this node has the same one at hand. */
   vouchesFor(shard: number): boolean {
     const topology = this.context.topology();
     const lease = topology.isReplica[shard] === 1 ? this.leased.leaseAt(shard, QUORUM) : undefined;

@@ -103,7 +103,7 @@ describe('an invalid repair message closes the connection', () => {
   it.each<[string, number, (out: FrameWriter) => void]>([
     ['a depth that does not exist', Message.TreeAsk, (out) => out.u8(6)],
     ['a root of places', Message.TreeAsk, (out) => [out.u8(Depth.Root), out.u16(1)]],
-    ['a group that does not exist', Message.TreeAsk, (out) => [out.u8(Depth.Slots), out.u16(128)]],
+    ['a range of slots that does not exist', Message.TreeAsk, (out) => [out.u8(Depth.Slots), out.u16(128)]],
     ['a slot that does not exist', Message.TreeAsk, (out) => [out.u8(Depth.Leaves), out.u16(16384)]],
     [
       'more slots than fit an answer',

@@ -196,7 +196,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Repairs one group, or all shared slots, with one peer. Returns false if too many repairs are queued.
+   * Repairs one register's slots, or all shared slots, with one peer. Returns false if too many repairs are
+   * queued.
    */
   repairWith(peer: PeerId, done: (failure: string | null) => void, register: number | null = null): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;

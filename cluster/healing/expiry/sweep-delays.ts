@@ -3,7 +3,7 @@ import type { PeerId } from '../../rpc/index.js';
 
 /** The sweeper waits this many ms for a coordinator's next message, and then makes tombstones after all. */
 const SILENCE_MS = 2000;
-/** Keys that expired this many ms ago get tombstones, so that a slow member causes no endless backlog. */
+/** Keys that expired this many ms ago get tombstones, so that a slow member cannot make them pile up. */
 export const MOST_BEHIND_MS = 30_000;
 
 /**

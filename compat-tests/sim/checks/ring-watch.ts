@@ -78,7 +78,7 @@ export class RingWatch {
 export function ringText(ring: RingState): string {
   const { epoch, phase, current, other, unsharded, regrouping, replicas } = ring;
   const sides = other === null ? membersText(current) : `${membersText(current)} | ${membersText(other)}`;
-  const mode = `${unsharded ? ', unsharded' : ''}${regrouping ? ', regrouping' : ''}`;
+  const mode = `${unsharded ? ', unsharded' : ''}${regrouping ? ', changing its sharding' : ''}`;
   const shards =
     (ring.shards ?? ring.shardsToBe) ? `, shards ${ring.shards ?? ''}>${ring.shardsToBe ?? ''}` : '';
   const n = replicas === undefined ? '' : `, N ${replicas.join(' | ')}`;

@@ -4,7 +4,7 @@ import type { SimNode } from '../world/sim-node.js';
 
 const STALE = 'STALE the mark has moved (in KV.FOLLOW|MARK)';
 
-/** Three nodes and the requests of an importer. Its keys and its mark are in one slot. */
+/** Three nodes and the requests of an importer. Its keys and its bookmark are in one slot. */
 class Import extends ThreeNodes {
   private run = '';
 
@@ -17,10 +17,10 @@ class Import extends ThreeNodes {
     return `KV.FOLLOW JOIN ${this.run}`;
   }
 
-  /** Sends the batch that moves the mark to `number`. The function waits for the reply to its EXEC. */
+  /** Sends the batch that moves the bookmark to `number`. The function waits for the reply to its EXEC. */
   batch(node: SimNode, number: number, ...lines: string[]): () => string {
-    const mark = `KV.FOLLOW MARK {t}mark ${number === 1 ? '' : number - 1} ${number}`;
-    const replies = this.send(node, this.join, 'MULTI', mark, ...lines, 'EXEC');
+    const bookmark = `KV.FOLLOW MARK {t}mark ${number === 1 ? '' : number - 1} ${number}`;
+    const replies = this.send(node, this.join, 'MULTI', bookmark, ...lines, 'EXEC');
     return () => replies().replace(/^OK OK (QUEUED )+/, '');
   }
 
@@ -98,7 +98,7 @@ describe('a followed import', () => {
     expect(scene.ask(scene.third, scene.join)).toBe('ENDED the import has ended');
   });
 
-  it('hides its marks, and keeps them from other clients and from a flush', () => {
+  it('hides its bookmarks, and keeps them from other clients and from a flush', () => {
     const scene = new Import(1);
     const { first } = scene;
     scene.begin(first);

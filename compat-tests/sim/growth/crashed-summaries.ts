@@ -42,7 +42,7 @@ export function crashedSummaries(seed: number, nodes = 1): readonly string[] {
       node.crash(random.chance(0.3));
       if (startsWithSummaryLog(world, node)) summaryLogs++;
     }
-    if (summaryLogs < CRASHES / 2) world.checker.violation(`only ${summaryLogs} starts found a journal`);
+    if (summaryLogs < CRASHES / 2) world.checker.violation(`only ${summaryLogs} starts found a summary log`);
     return world.checker.violations;
   } finally {
     Object.assign(LAPS, usual);
@@ -66,15 +66,15 @@ function startsWithSummaryLog(world: SimWorld, node: SimNode): boolean {
   node.start();
   while (node.instance === undefined) world.runFor(0.01);
   const { recounter, counts, summaries } = node.instance.assembly.records;
-  const hasJournal = recounter.known && recounter.counters.recounts === 0;
+  const hasSummaryLog = recounter.known && recounter.counters.recounts === 0;
   const totals = (): string =>
     String([COMMANDS_DB, 3].map((db) => [counts.totalsOf(db), summaries.newest[db]]));
   const saved = totals();
   world.runUntil(() => recounter.counters.recounts > 0);
   // In a cluster, peers bring further writes meanwhile.
-  const haveTotalsChanged = hasJournal && world.nodes.length === 1 && totals() !== saved;
+  const haveTotalsChanged = hasSummaryLog && world.nodes.length === 1 && totals() !== saved;
   if (recounter.counters.mismatches > 0 || haveTotalsChanged)
-    world.checker.violation('the journal differs from the records');
+    world.checker.violation('the summary log differs from the records');
   world.runFor(2000);
-  return hasJournal;
+  return hasSummaryLog;
 }

@@ -20,7 +20,7 @@ import { interruptedRefill, refillOfLocalNumbers, stalledRefill } from './refill
 
 const without = (name: string, mistake: string, prototype: object, method: string): Mutant =>
   inScene(
-    `summary journal: ${name}`,
+    `summary log: ${name}`,
     mistake,
     (seed) => crashedSummaries(seed),
     () => replace(prototype, method, () => () => {}),

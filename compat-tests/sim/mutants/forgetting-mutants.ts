@@ -35,7 +35,7 @@ const skip = (prototype: object, name: string) => (): Undo => replace(prototype,
 /** Mistakes by which a key comes back, or is lost, once tombstones go soon. */
 export const forgettingMutants: readonly Mutant[] = [
   inScene(
-    'marks not noted',
+    'generations not noted',
     'an old copy of a folder is not recognised',
     oldCopyReturns,
     skip(FolderGenerations.prototype, 'learn'),
@@ -79,8 +79,8 @@ export const forgettingMutants: readonly Mutant[] = [
     () => withFate((fate) => (fate === Verdict.Later ? Verdict.Keep : fate)),
   ),
   inScene(
-    'marks not spread',
-    'a new disk is not told of the marks',
+    'generations not spread',
+    'a new disk is not told of the generations',
     newDiskLetsItIn,
     skip(OldFolderWitness.prototype, 'linkUp'),
   ),

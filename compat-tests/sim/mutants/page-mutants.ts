@@ -167,13 +167,13 @@ export const pageTroubleMutants: readonly Mutant[] = [
   inScene('copy restarts for ever', 'every change of the record makes a copy begin anew', disturbedCopy, () =>
     replace(MissingBases.prototype, 'mayRestart', () => () => true),
   ),
-  inScene('fork mark deleted early', 'the mark of a fork goes, and its rows stay', crashedFork, () =>
+  inScene('fork intent deleted early', 'the intent of a fork goes, and its rows stay', crashedFork, () =>
     replace<{ store: RecordStore }, [unknown, Buffer], void>(
       ForkRows.prototype,
       'free',
       () =>
-        function (_, mark) {
-          this.store.putFirst(mark, null);
+        function (_, intent) {
+          this.store.putFirst(intent, null);
         },
     ),
   ),

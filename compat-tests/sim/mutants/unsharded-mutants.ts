@@ -204,7 +204,7 @@ export const unshardedMutants: readonly Mutant[] = [
       ),
   ),
   mutant(
-    'keys pinned under the group',
+    'keys pinned under the shard',
     "an acceptor files a proposal's keys under the register's number",
     steps(),
     () =>

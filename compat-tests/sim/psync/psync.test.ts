@@ -104,7 +104,7 @@ it.each([
       ),
   ],
   [
-    'the groups between two terms are not joined',
+    'the change sets between two terms are not joined',
     () => replace(ChangeStream.prototype, 'join', () => () => {}),
   ],
 ])('the replica sees half a step if %s', async (_, mutate) => {

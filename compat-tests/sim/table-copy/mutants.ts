@@ -35,10 +35,14 @@ export const tableCopyMutants: readonly Mutant[] = [
     'a copying node agrees to forget tombstones',
     deleteDuringCopy,
     () =>
-      around<FolderGenerations, [Done]>(FolderGenerations.prototype, 'advance', (marks, advance, done) => {
-        marks.isProvisional = false;
-        advance(done);
-      }),
+      around<FolderGenerations, [Done]>(
+        FolderGenerations.prototype,
+        'advance',
+        (generations, advance, done) => {
+          generations.isProvisional = false;
+          advance(done);
+        },
+      ),
   ),
   inScene('tables: flush undone', "the copy keeps the source's flush marks", flushDuringCopy, () =>
     replace(CopiedRows.prototype, 'addFlushes', () => (_: unknown, done: Done) => done(null)),

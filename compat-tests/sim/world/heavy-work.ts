@@ -12,7 +12,7 @@ export interface Costs {
   readonly store: number;
 }
 
-const MARK = '<heavy ';
+const OPENING = '<heavy ';
 const COSTS = /<heavy (?<run>\d+) (?<receive>\d+) (?<store>\d+)>/;
 
 /**
@@ -20,7 +20,7 @@ const COSTS = /<heavy (?<run>\d+) (?<receive>\d+) (?<store>\d+)>/;
  * it.
  */
 export function heavyValue({ run, receive, store }: Costs): string {
-  return `${MARK}${run} ${receive} ${store}>`;
+  return `${OPENING}${run} ${receive} ${store}>`;
 }
 
 /** Makes one process spend simulated CPU time on the heavy values that it handles. */
@@ -54,5 +54,5 @@ export class HeavyWork {
 }
 
 function costOf(stage: keyof Costs, bytes: Buffer | string): number {
-  return bytes.includes(MARK) ? Number(COSTS.exec(bytes.toString('latin1'))?.groups?.[stage] ?? 0) : 0;
+  return bytes.includes(OPENING) ? Number(COSTS.exec(bytes.toString('latin1'))?.groups?.[stage] ?? 0) : 0;
 }

@@ -9,8 +9,8 @@ import {
 import { NO_KEYS } from '../../services/table/index.js';
 
 /**
- * The time to live of a mark, the key that holds an importer's progress. Marks thus need no deleting. Like
- * all expired keys, they are removed only after the import has ended.
+ * The time to live of a bookmark, the key that holds an importer's progress. Bookmarks thus need no deleting.
+ * Like all expired keys, they are removed only after the import has ended.
  */
 const BOOKMARK_LIFE_MS = 86_400_000;
 /** A source address must be short, printable ASCII, because it is shown in INFO and sent as JSON. */
@@ -95,9 +95,9 @@ const join: ServerCommandSpec = {
 };
 
 /**
- * Reads or conditionally sets a mark: a key in the internal database that holds the importer's progress. A
- * transaction that sets the mark is applied together with it or not at all, so it can be resent after any
- * fault.
+ * Reads or conditionally sets a bookmark: a key in the internal database that holds the importer's progress.
+ * A transaction that sets the bookmark is applied together with it or not at all, so it can be resent after
+ * any fault.
  */
 const bookmark: ServerCommandSpec = {
   ...ROW,

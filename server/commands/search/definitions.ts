@@ -25,7 +25,7 @@ export const CHANGE_ROW = {
 
 interface Change extends Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'syntax' | 'note'> {
   readonly flags?: ServerCommandSpec['flags'];
-  /** Whether the edit needs a `mark`: the reading of the leader's clock. */
+  /** Whether the edit needs a reading of the leader's clock. */
   needsReading?(call: ServerCall): boolean;
   edit(catalog: Catalog, call: ServerCall, reading?: number): Catalog;
 }

@@ -158,10 +158,10 @@ describe('a stream with many pending entries', () => {
     'lets other clients run while %s counts for the first time',
     (line) => {
       const bench = withPending(SIZE, 1);
-      const marks = [bench.pages.pagesRead];
-      const sliced = bench.run(line, () => marks.push(bench.pages.pagesRead));
-      marks.push(bench.pages.pagesRead);
-      expect(Math.max(...marks.slice(1).map((mark, i) => mark - marks[i]))).toBeLessThan(130);
+      const counts = [bench.pages.pagesRead];
+      const sliced = bench.run(line, () => counts.push(bench.pages.pagesRead));
+      counts.push(bench.pages.pagesRead);
+      expect(Math.max(...counts.slice(1).map((count, i) => count - counts[i]))).toBeLessThan(130);
       bench.time--;
       expect(bench.run(line, () => expect.unreachable())).toBe(sliced);
     },

@@ -91,7 +91,7 @@ export class Session implements Pipeline, Applicant, Reader {
   private membershipVersion = 0;
   /** The command that is running exclusively, or null. Only commands of its `sharedWait` may start. */
   private alone: PipelineEntry | null = null;
-  /** The group of the commands in progress, if they share their wait for other nodes. */
+  /** The wait for other nodes that the commands in progress share, if any. */
   private sharedWait: SharedWait | undefined;
   private readonly free: PipelineEntry[] = [];
   /** The number of calls at the start of `free` that have already dropped their arguments. */
@@ -458,7 +458,7 @@ export class Session implements Pipeline, Applicant, Reader {
     const { row } = command;
     if (this.hasMembershipChanged() && row.hasKeys) return false;
     if (entry.refusal !== null) return this.alone === null && this.underWay === 1;
-    // PING and the like may join any group.
+    // PING and the like may join any wait.
     if (this.sharedWait !== undefined && this.underWay > 1)
       return (
         (row.alone ? this.sharedWaitOf(command) === this.sharedWait : !row.hasKeys) && !this.isHeldUp(command)
@@ -483,7 +483,7 @@ export class Session implements Pipeline, Applicant, Reader {
     return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
   }
 
-  /** The group whose wait for other nodes the next call may share. */
+  /** The wait for other nodes that the next call may share. */
   private sharedWaitOf({ row }: CommandRun): SharedWait | undefined {
     return row.alone && this.weight.heldBytes <= MOST_SHARING_BYTES ? row.spec.sharedWait : undefined;
   }

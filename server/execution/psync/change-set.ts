@@ -46,7 +46,9 @@ export class ChangeSet {
   readonly changes: (RecordChange | PlainCommand)[] = [];
   /** The changes as mirrors learn of them. */
   readonly signed: ({ readonly name: string; readonly signature: number } | PlainCommand)[] = [];
-  /** The flush marks and definitions behind this group. Set for the last one that a confirmation covers. */
+  /**
+   * The flush marks and definitions behind this change set. Set for the last one that a confirmation covers.
+   */
   facts: StreamFacts | undefined;
   /** The estimated memory of `changes`. */
   bytes = 0;
@@ -56,24 +58,26 @@ export class ChangeSet {
   writes = 0;
   /** The features that `out` needs, each with the name of a key or index. */
   needs: Map<Feature, string> | undefined;
-  /** True if the records may have held a part of a step after this group. It then goes with the next one. */
+  /**
+   * True if the records may have held a part of a step after this change set. It then goes with the next one.
+   */
   isPartial = false;
-  /** True if this node may have missed a round since the last group with a proposal. */
+  /** True if this node may have missed a round since the last change set with a proposal. */
   followsMiss = false;
   /** True if it ends a transaction that may have another leader's writes, whose times are unknown. */
   endsCatchUp = false;
-  /** True for the group without changes at which a snapshot is taken. */
+  /** True for the change set without changes at which a snapshot is taken. */
   isSnapshot = false;
-  /** Set for a group without changes. Gets the stream's offset here, or undefined if it is of no use. */
+  /** Set for a change set without changes. Gets the stream's offset here, or undefined if it is of no use. */
   onOffset: ((offset: number | undefined) => void) | undefined;
 
   /** `beganMs` is Unix time. */
   constructor(public beganMs: number) {}
 
-  /** Returns a new group with some of the changes. The pages stay until both have released them. */
+  /** Returns a new change set with some of the changes. The pages stay until both have released them. */
   part(has: (change: RecordChange | PlainCommand) => boolean): ChangeSet {
     const part = new ChangeSet(this.beganMs);
-    // The group that showed a miss may have no key of this part.
+    // The change set that showed a miss may have no key of this part.
     part.followsMiss = true;
     for (const change of this.changes) if (has(change)) part.changes.push(change);
     part.bytes = Math.floor((this.bytes * part.changes.length) / (this.changes.length || 1));
@@ -84,16 +88,16 @@ export class ChangeSet {
   }
 }
 
-/** Makes one transaction of groups that may hold another leader's writes. */
+/** Makes one transaction of change sets that may hold another leader's writes. */
 export function joinSets(sets: readonly ChangeSet[]): void {
   for (const set of sets.slice(0, -1)) set.isPartial = true;
   sets.at(-1)!.endsCatchUp = true;
 }
 
-/** Turns the changes of groups into commands, in the order of the stream. */
+/** Turns the changes of change sets into commands, in the order of the stream. */
 export class ChangeSetEncoder implements CommandSink {
   private set!: ChangeSet;
-  /** The place of the present change in the group. */
+  /** The place of the present change in the change set. */
   private place = 0;
   private neighbours: Neighbours | undefined;
   private selected = -1;

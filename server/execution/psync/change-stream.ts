@@ -13,25 +13,25 @@ import { type Copied, Stream } from './stream.js';
 import type { StreamFacts } from './stream-state.js';
 import type { FeedRequest } from './wire.js';
 
-/** Groups gather for so long, and then share one confirmation and one write to each replica. */
+/** Change sets gather for so long, and then share one confirmation and one write to each replica. */
 const GATHER_MS = 20;
 /** All shards send at the multiples of this time, so that their messages share turns and frames. */
 const SHARD_GATHER_MS = 200;
 /** The stream ends after so long without a confirmation, even if this node should lead. */
 const UNCONFIRMED_MS = 60_000;
-/** A mark that meets a long command tries again after so long. */
+/** If `askOffset` meets a long command, it tries again after so long. */
 const ASK_AGAIN_MS = 200;
 
 /**
  * The changes of a leader's data: all keys, or those of one shard.
  *
- * Promise: a group enters the backlog only after a majority has confirmed that this node still led when the
- * group was complete. So the stream has every chosen write, in order, and no part of a step alone.
+ * Promise: a change set enters the backlog only after a majority has confirmed that this node still led when
+ * the change set was complete. So the stream has every chosen write, in order, and no part of a step alone.
  */
 export class ChangeStream extends Stream {
   readonly recorder: Recorder;
   facts: StreamFacts;
-  /** The groups that are not in the backlog yet. The first ones are `encoded`, and `confirmed`. */
+  /** The change sets that are not in the backlog yet. The first ones are `encoded`, and `confirmed`. */
   private readonly sets: ChangeSet[] = [];
   private encoded = 0;
   private confirmed = 0;
@@ -94,7 +94,7 @@ export class ChangeStream extends Stream {
     this.recorder.catchUp();
     this.endIfOverfull();
     if (this.ended !== undefined || this.isSealed) return;
-    // A split that was rolled back leaves groups that are ready.
+    // A split that was rolled back leaves change sets that are ready.
     if (this.facts.sealedIn !== undefined) this.release();
     if (scope.isShard) return this.stampNewSecond();
     if (!this.isPingDue) return;
@@ -121,7 +121,7 @@ export class ChangeStream extends Stream {
     this.recorder.addEmpty();
   }
 
-  /** Ends the stream at a split. Returns nothing if the unsent groups do not tell all changes. */
+  /** Ends the stream at a split. Returns nothing if the unsent change sets do not tell all changes. */
   bequeath(): Inheritance | undefined {
     this.recorder.catchUp();
     const sets = this.hasFailedCommit ? undefined : this.sets.map((set) => set.part(() => true));
@@ -166,7 +166,7 @@ export class ChangeStream extends Stream {
       [this.gathering, this.isConfirming] = [undefined, true];
       if (this.ended !== undefined) return;
       if (this.scope.isShard) this.stampNewSecond();
-      // The open group may have the last records of a catch-up, which the confirmation must cover.
+      // The open change set may have the last records of a catch-up, which the confirmation must cover.
       this.recorder.catchUp();
       const count = this.sets.length - this.confirmed;
       this.sets.at(-1)!.facts = this.recordedFacts;
@@ -228,7 +228,7 @@ export class ChangeStream extends Stream {
     this.release();
   };
 
-  /** Moves the groups that are encoded and confirmed into the backlog. */
+  /** Moves the change sets that are encoded and confirmed into the backlog. */
   private release(): void {
     if (this.hasFailedCommit) return this.end('the disk has refused a write');
     if (this.isSealed) return;
@@ -257,7 +257,7 @@ export class ChangeStream extends Stream {
     }
   }
 
-  /** Writes the groups as one transaction. */
+  /** Writes the change sets as one transaction. */
   private write(out: CommandBuffer, sets: readonly ChangeSet[]): void {
     const { beganMs, endsCatchUp } = sets.at(-1)!;
     const isNewSecond = Math.floor(beganMs / 1000) !== this.stampedSecond;

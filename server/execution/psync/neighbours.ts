@@ -7,7 +7,7 @@ interface KeyChange {
   readonly after: KeyRecord | null;
 }
 
-/** Finds the changes of a key in a group. A group may have several, one for each of its steps. */
+/** Finds the changes of a key in a change set. A change set may have several, one for each of its steps. */
 export class Neighbours {
   /** The places of each key's changes, in rising order. */
   private readonly places = new Map<string, number[]>();
@@ -22,7 +22,7 @@ export class Neighbours {
 
   /**
    * Returns the key's record as the changes before `place` leave it, and as its next change does. Returns
-   * undefined if the group does not change the key.
+   * undefined if the change set does not change the key.
    */
   around(place: number, db: number, key: string): readonly [KeyRecord | null, KeyRecord | null] | undefined {
     const places = this.places.get(`${db} ${key}`);

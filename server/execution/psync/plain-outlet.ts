@@ -77,7 +77,7 @@ export class PlainOutlet {
 
   private async writeSnapshot(bytes: string): Promise<void> {
     const { delimiter } = this;
-    // The leader sends nothing behind the mark before an acknowledgement.
+    // The leader sends nothing behind the delimiter before an acknowledgement.
     this.tail = (this.tail + bytes.slice(-delimiter.length)).slice(-delimiter.length);
     const file = await this.file;
     if (file !== undefined) {

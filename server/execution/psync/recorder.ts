@@ -19,16 +19,18 @@ interface RecorderOutput {
   end(reason: string): void;
 }
 
-/** A snapshot that will be taken when commit `seq` has ended. `mark` notes its place among the groups. */
+/**
+ * A snapshot that will be taken when commit `seq` has ended. `place` notes its place among the change sets.
+ */
 interface PlannedSnapshot {
   readonly seq: number;
   place(): void;
 }
 
 /**
- * Collects this node's changes in some slots into groups. A step puts its records without a pause, so a group
- * that ends between two turns of the event loop has whole steps. Only a long command of a single node takes
- * several turns, and keeps its group open.
+ * Collects this node's changes in some slots into change sets. A step puts its records without a pause, so a
+ * change set that ends between two turns of the event loop has whole steps. Only a long command of a single
+ * node takes several turns, and keeps its change set open.
  */
 export class Recorder implements Tap {
   private open: ChangeSet | undefined;
@@ -56,7 +58,7 @@ export class Recorder implements Tap {
     this.untap = Taps.add(host.cluster.store, this);
   }
 
-  /** The estimated memory of the group that is still open. */
+  /** The estimated memory of the change set that is still open. */
   get bytes(): number {
     return this.open?.bytes ?? 0;
   }
@@ -70,7 +72,7 @@ export class Recorder implements Tap {
     const set = this.setOfStep();
     set.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
     set.followsMiss ||= this.mayHaveMissed;
-    // A mirror may drop a group of deletions before the stream has it, so the doubt lasts up to a value.
+    // A mirror may drop a change set of deletions before the stream has it, so the doubt lasts up to a value.
     if (this.mayHaveMissed && ballot !== undefined)
       this.mayHaveMissed = !(signatureOf(after, this.host.cluster.store.writers) > 0);
     const isLarge = largeSiblings(after) !== undefined;
@@ -99,13 +101,13 @@ export class Recorder implements Tap {
     this.databases = databases;
   }
 
-  /** Closes the open group unless a long command goes on, and records changed definitions. */
+  /** Closes the open change set unless a long command goes on, and records changed definitions. */
   catchUp(): void {
     this.closeIfWhole();
     if (this.open === undefined) this.compareDefinitions();
   }
 
-  /** Adds a group without changes behind all changes so far. Returns false during a long command. */
+  /** Adds a change set without changes behind all changes so far. Returns false during a long command. */
   addEmpty(onOffset?: ChangeSet['onOffset']): boolean {
     this.catchUp();
     if (this.open !== undefined) return false;
@@ -141,7 +143,7 @@ export class Recorder implements Tap {
     });
   }
 
-  /** Hands out the open group, and records no more. */
+  /** Hands out the open change set, and records no more. */
   stop(): void {
     this.untap();
     this.close();
@@ -153,12 +155,12 @@ export class Recorder implements Tap {
     if (open !== undefined) this.output.take(open);
   }
 
-  /** A leader's rounds count up by one. Each gets its own group, so that a successor can date it. */
+  /** A leader's rounds count up by one. Each gets its own change set, so that a successor can date it. */
   private beginRound(ballot: Ballot): void {
     this.mayHaveMissed ||=
       ballot.proposer !== this.ballot?.proposer || ballot.round !== this.ballot.round + 1;
     this.ballot = ballot;
-    // A repair of one of its keys may have decided this proposal, and must stay in its group.
+    // A repair of one of its keys may have decided this proposal, and must stay in its change set.
     const last = this.open?.changes.at(-1);
     if (last !== undefined && 'key' in last && last.isOfProposal) this.closeIfWhole();
   }
@@ -179,7 +181,7 @@ export class Recorder implements Tap {
     return new ChangeSet(this.host.clock.now());
   }
 
-  /** Returns the group for a change of the running step. */
+  /** Returns the change set for a change of the running step. */
   private setOfStep(): ChangeSet {
     if (this.planned.length > 0) this.placeSnapshots();
     if (this.longCommand !== undefined) this.closeIfWhole();

@@ -47,7 +47,9 @@ export abstract class Stream {
   needed: readonly number[] = [];
   /** How much longer the stream is kept if no replica asks for it. */
   keptMs = 0;
-  /** For each feature, the offset behind the last group that needs it, and the key or index that does. */
+  /**
+   * For each feature, the offset behind the last change set that needs it, and the key or index that does.
+   */
   readonly needs = new Map<Feature, { readonly offset: number; readonly name: string }>();
   /** Why the stream has ended. */
   ended: string | undefined;
@@ -105,7 +107,7 @@ export abstract class Stream {
     return end !== undefined && offset >= this.backlog.start && offset <= end;
   }
 
-  /** The error line for a replica of an ended stream, and for a group that has got no offset. */
+  /** The error line for a replica of an ended stream, and for a change set that has got no offset. */
   get interruption(): string {
     return passingFailure(
       this.ended === undefined

@@ -11,7 +11,7 @@ import type { StreamState } from './stream-state.js';
 /** The most bytes in one answer. */
 export const ANSWER_BYTES = 512 << 10;
 
-/** The lines before a snapshot, with its id, its offset and the mark that follows it. */
+/** The lines before a snapshot, with its id, its offset and the delimiter that follows it. */
 export const COPY_HEAD = /^(\+FULLRESYNC (\w+) (\d+)\r\n)\$EOF:(\w+)\r\n/;
 
 export interface FeedRequest {

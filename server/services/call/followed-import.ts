@@ -7,8 +7,8 @@ export const IMPORT_ROW = metaKey('import');
 export const TELL_IMPORT = 85;
 
 /**
- * The database number for an importer's marks, which record its position in the source. No client can select
- * it.
+ * The database number for an importer's bookmarks, which record its position in the source. No client can
+ * select it.
  */
 export const HIDDEN_DB: number = MAX_DATABASES;
 

@@ -244,7 +244,7 @@ export interface Staged {
 export type Handler<C extends Call = Call> = (call: C) => void;
 
 /**
- * Commands that otherwise run alone may wait for other nodes together, if they are of one group. Either each
+ * Commands that otherwise run alone may wait for other nodes together, if their wait is the same. Either each
  * takes effect on this node when it starts, or their order makes no difference.
  */
 export type SharedWait = 'subscriptions' | 'watches' | 'script loads' | 'script lookups';

@@ -104,12 +104,12 @@ function section(title: string, names: readonly SettingName[]): string[] {
 
 function settingRow(name: SettingName): string {
   const row: SettingRow = SETTINGS[name];
-  const marks = [row.mutable ? 'live' : '', row.shared ? 'shared' : ''].filter((mark) => mark !== '');
+  const notes = [row.mutable ? 'live' : '', row.shared ? 'shared' : ''].filter((note) => note !== '');
   const needsUnit = row.unit !== undefined && row.unit !== 'bytes';
   const range = row.kind.allowed.replace(/a whole number from (?=\S+ to )/, '');
   const allowed = needsUnit ? `${range} (${row.unit})` : range;
   const byDefault = row.byDefault === '' ? '' : `\`${row.byDefault}\``;
-  return tableRow([`\`${name}\``, byDefault, allowed, marks.join(', '), row.doc]);
+  return tableRow([`\`${name}\``, byDefault, allowed, notes.join(', '), row.doc]);
 }
 
 function ofRedis(): string[] {

@@ -12,11 +12,11 @@ const MAY_BE_LOST = 'the target has writes that a failover of the source may hav
 
 export interface ApplierWorld {
   /**
-   * Returns access to the marks (the importer's progress keys in the target) over the connection with this
-   * number.
+   * Returns access to the bookmarks (the importer's progress keys in the target) over the connection with
+   * this number.
    */
   connection(number: number): Promise<ImportProgress>;
-  /** Name of the mark (a progress key in the target) that stores this shard's position. */
+  /** Name of the bookmark (a progress key in the target) that stores this shard's position. */
   readonly bookmark: string;
   /** Index of this shard in the source, and the number of the source's shards. */
   readonly shard: number;
@@ -30,12 +30,12 @@ export interface ApplierWorld {
 
 /**
  * Applies the replication stream of one source shard to the target, each write exactly once. Progress is
- * stored in marks, which are internal keys of the target.
+ * stored in bookmarks, which are internal keys of the target.
  *
  * - On a single node and in an unsharded cluster, one transaction writes a batch and advances the position.
- * - In a sharded cluster, each slot's part of a batch advances a mark in that slot, and the position advances
- *   when all parts are done. After a restart, a slot's mark shows which writes after the position the slot
- *   already has. A transaction of the source stays atomic within each slot.
+ * - In a sharded cluster, each slot's part of a batch advances a bookmark in that slot, and the position
+ *   advances when all parts are done. After a restart, a slot's bookmark shows which writes after the
+ *   position the slot already has. A transaction of the source stays atomic within each slot.
  * - A large command outside a transaction goes in parts, each of which records how much of it is applied.
  * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
  *   position is flagged as in doubt.
@@ -43,7 +43,7 @@ export interface ApplierWorld {
  *   `splitsTransactions`.
  */
 export class Applier {
-  /** Last known value of each slot's progress mark in the target, as `<offset> <replication id>`. */
+  /** Last known value of each slot's bookmark in the target, as `<offset> <replication id>`. */
   private readonly slotBookmarks = new Map<number, string>();
   private id: string;
 
@@ -83,7 +83,8 @@ export class Applier {
       first = i + 1;
     }
     await this.inBatches(units.slice(first));
-    // Pub/sub messages are not tracked by a mark. A fault may lose one, as between Redis and its subscribers.
+    // Pub/sub messages are not tracked by a bookmark. A fault may lose one, as between Redis and its
+    // subscribers.
     const messages = units.flatMap((unit) => unit.messages);
     if (messages.length > 0) await this.progress.target.send(0, messages);
   }

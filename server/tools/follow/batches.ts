@@ -2,7 +2,7 @@ import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import { PART_WEIGHT, type Write, weightOf } from '../import/index.js';
 
 /**
- * Most keys that one transaction writes to a cluster. One more key is needed for the mark that stores the
+ * Most keys that one transaction writes to a cluster. One more key is needed for the bookmark that stores the
  * position.
  */
 export const MOST_KEYS = SMALL_STEP_KEYS - 1;

@@ -7,13 +7,13 @@ import type { Shard } from './source.js';
 
 const TRY_AGAIN_AFTER_MS = 100;
 /**
- * Name of the mark (a progress key in the target) that holds the number of the newest full copy. Positions
- * that belong to another copy are ignored.
+ * Name of the bookmark (a progress key in the target) that holds the number of the newest full copy.
+ * Positions that belong to another copy are ignored.
  */
 export const COPY_BOOKMARK = 'follow copy';
-/** Name of the mark that holds the node ids of the RingKV that was copied last. It is empty for a Redis. */
+/** Name of the bookmark with the node ids of the RingKV that was copied last. It is empty for a Redis. */
 export const NODES_BOOKMARK = 'follow nodes';
-/** Name of the mark that holds the run which `ringkv switch` has decided to end. */
+/** Name of the bookmark that holds the run which `ringkv switch` has decided to end. */
 export const PROMOTED_BOOKMARK = 'follow promoted';
 
 /** How far the target has applied a source shard's replication stream. It is stored in the target as JSON. */
@@ -22,8 +22,8 @@ export interface Position extends StreamPlace {
   /** The database that the stream has selected at this position. */
   readonly db: number;
   /**
-   * Set if the target is or was sharded. Each slot then has its own progress mark, which may be ahead of this
-   * position.
+   * Set if the target is or was sharded. Each slot then has its own bookmark, which may be ahead of
+   * this position.
    */
   readonly bySlot?: true;
   /**
@@ -41,12 +41,13 @@ export interface Position extends StreamPlace {
 export const positionBookmark = ({ name }: Pick<Shard, 'name'>): string => `follow position ${name}`;
 
 /**
- * Name of the mark that records one slot's progress in a shard's stream. Its hash tag places it in that slot.
+ * Name of the bookmark that records one slot's progress in a shard's stream. Its hash tag places it in that
+ * slot.
  */
 export const slotBookmark = (slot: number, copy: number, shard: number): string =>
   `${tagOf(slot)}follow ${copy} ${shard}`;
 
-/** Thrown when a mark (a progress key in the target) holds neither its expected old value nor the new one. */
+/** Thrown when a bookmark holds neither its expected old value nor the new one. */
 export class BookmarkMoved extends Error {
   constructor(readonly found: string) {
     super('the import position stored in the target is not the expected one');
@@ -72,7 +73,7 @@ export function joinImport(address: NodeAddress, run: number): Promise<Target> {
   return Target.open(address, [['KV.FOLLOW', 'JOIN', String(run)]]);
 }
 
-/** Runs `work` on the marks, over a connection of its own. */
+/** Runs `work` on the bookmarks, over a connection of its own. */
 export async function withBookmarks<T>(
   address: NodeAddress,
   run: number,
@@ -84,7 +85,7 @@ export async function withBookmarks<T>(
 }
 
 /**
- * Reads and updates marks: internal keys of the target in which the importer stores its progress
+ * Reads and updates bookmarks: internal keys of the target in which the importer stores its progress
  * (`commands/ringkv/follow.ts`). While the target is unavailable, calls retry without a time limit.
  */
 export class ImportProgress {
@@ -94,7 +95,7 @@ export class ImportProgress {
     private readonly notice: (text: string) => void,
   ) {}
 
-  /** Returns the mark's value, or the empty string if the mark does not exist. */
+  /** Returns the bookmark's value, or the empty string if the bookmark does not exist. */
   async read(name: string): Promise<string> {
     const outcome = await this.run([name], []);
     if (outcome instanceof Error) throw outcome;
@@ -102,8 +103,8 @@ export class ImportProgress {
   }
 
   /**
-   * Atomically applies the writes and changes the mark from `from` to `to`. The writes take effect only once,
-   * however often the transaction has to be resent.
+   * Atomically applies the writes and changes the bookmark from `from` to `to`. The writes take effect only
+   * once, however often the transaction has to be resent.
    */
   async move(name: string, from: string, to: string, writes: readonly Write[] = []): Promise<void> {
     const outcome = await this.run([name, from, to], writes);

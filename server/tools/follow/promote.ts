@@ -49,7 +49,8 @@ async function mustBeDead(address: SourceAddress): Promise<void> {
 
 /**
  * Forbids the importer another copy, and returns null, if the position is whole and stands still. Otherwise
- * it returns the objection. A copy needs a new run, which disconnects `marks` and then reads the mark.
+ * it returns the objection. A copy needs a new run, which disconnects `bookmarks` and then reads the
+ * bookmark.
  */
 async function claim(bookmarks: ImportProgress, run: number): Promise<string | null> {
   const [before] = (await bookmarks.positions([{ name: WHOLE }])) ?? [];

@@ -35,11 +35,11 @@ async function copyOf(link: PsyncLink): Promise<string> {
   return text;
 }
 
-const COPY = `a copy\n${DELIMITER.slice(1)} that nearly holds the mark.`;
+const COPY = `a copy\n${DELIMITER.slice(1)} that nearly holds the delimiter.`;
 
 it.each([
   ['with its length', `$${COPY.length}\r\n${COPY}`],
-  ['between marks', `$EOF:${DELIMITER}\r\n${COPY}${DELIMITER}`],
+  ['between delimiters', `$EOF:${DELIMITER}\r\n${COPY}${DELIMITER}`],
 ])('takes a copy %s, whole or byte by byte, and leaves the stream behind it', async (_, transfer) => {
   for (const atOnce of [undefined, 1]) {
     const link = await linkTo(`${OPTIONS}\n\n+FULLRESYNC abc 70\r\n\n\n${transfer}*`, atOnce);

@@ -77,7 +77,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     advice: '`ringkv import --follow` is running with a small lag',
     places: () => progress.positions(shards).catch(explain),
     blame: (difference) => Evictions.ever(target).blame(difference),
-    // A copy needs a new run, which disconnects `progress` and then reads the mark.
+    // A copy needs a new run, which disconnects `progress` and then reads the bookmark.
     keepCopy: () => progress.overwrite(PROMOTED_BOOKMARK, String(run)).catch(explain),
     promote: () => target.ask(0, 'KV.FOLLOW', 'END'),
   });

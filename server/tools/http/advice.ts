@@ -91,7 +91,7 @@ const closed: Rule = ({ ring: { joinObjection } }) => {
   return { gravity: 'warning', title: 'No node can join', text: `The ${joinObjection}.`, commands: [] };
 };
 
-/** Matches the ring changes that only regroup the slots, and move none. */
+/** Matches the ring changes that only change the sharding, and move no slot. */
 const SHARDING_CHANGE = /^(sharding|unsharding|changing to \d+ shards)$/;
 
 const moving: Rule = ({ ring }) => {

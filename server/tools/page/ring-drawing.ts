@@ -46,7 +46,7 @@ export function ringDrawing(
   vnodes: number,
   picked: number,
   middle: readonly [number: string, unit: string],
-  marks: readonly Pin[] = [],
+  pins: readonly Pin[] = [],
 ): JSX.Element {
   const faded = (index: number): string => (picked >= 0 && picked !== index ? ' faded' : '');
   let at = 0;
@@ -76,7 +76,7 @@ export function ringDrawing(
         h('path', { class: `${colourOf(index)}${faded(index)}`, d }),
       ),
       ...shares,
-      ...marks.map(({ at, stands }) =>
+      ...pins.map(({ at, stands }) =>
         h('circle', { class: stands, cx: x(at, MARKED), cy: y(at, MARKED), r: stands === 'out' ? 6 : 4 }),
       ),
       h('text', { class: 'count', x: CENTRE, y: CENTRE - 4 }, middle[0]),

@@ -2,7 +2,7 @@ import { h, type JSX } from 'preact';
 import type { Advice, ClusterView, Gravity } from './cluster-view.js';
 import { ms, visible } from './words.js';
 
-const MARKS: Readonly<Record<Gravity, string>> = { ok: '✓', info: '✓', warning: '!', critical: '✕' };
+const SYMBOLS: Readonly<Record<Gravity, string>> = { ok: '✓', info: '✓', warning: '!', critical: '✕' };
 
 /** Draws the status summary: either "All is well", or the problems and the commands that fix them. */
 export function status(view: ClusterView): JSX.Element {
@@ -13,7 +13,7 @@ export function status(view: ClusterView): JSX.Element {
   return h('section', { class: `status ${isWell ? 'ok' : state}` }, [
     h('div', { role: 'status' }, [
       h('h1', {}, [
-        h('span', { class: 'mark', 'aria-hidden': true }, MARKS[state]),
+        h('span', { class: 'mark', 'aria-hidden': true }, SYMBOLS[state]),
         isWell ? 'All is well' : visible(first.title),
       ]),
       h('p', {}, isWell ? summary(view) : visible(first.text)),

@@ -1,4 +1,4 @@
-// A replica repeats the increments in the sketch's journal, if a model shows that they give the same
+// A replica repeats the increments in the sketch's log, if a model shows that they give the same
 // counters. After any other change it gets the whole sketch.
 
 import { Refusal } from '../../protocol/resp/index.js';

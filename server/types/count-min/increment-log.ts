@@ -7,7 +7,7 @@ import type { PatchedBytes } from '../../services/table/index.js';
 
 export type Increment = readonly [item: string, amount: number | bigint];
 
-/** A sketch with fewer bytes of counters has no journal, and is sent whole. */
+/** A sketch with fewer bytes of counters has no increment log, and is sent whole. */
 const LEAST_COUNTER_BYTES = 4096;
 /** With this share, increments that overflow the ring are at least an eighth as long as the whole sketch. */
 const SHARE = 1 / 8;

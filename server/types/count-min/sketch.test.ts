@@ -64,7 +64,7 @@ it('an increment writes a few chunks of a huge sketch, and is one command for a 
   expect(bench.editFrom('s', before)).toEqual([['CMS.INCRBY', 's', 'a', '3']]);
 });
 
-it('the journal goes round, and no dump shows its items', () => {
+it('the increment log goes round, and no dump shows its items', () => {
   const bench = benchWith('CMS.INITBYDIM s 400 3');
   for (let i = 0; i < 100; i++) {
     const [before, argv] = [bench.keys.get('s')!, ['CMS.INCRBY', 's', `secret${i}`, '1', 'b', `${i + 1}`]];
@@ -74,7 +74,7 @@ it('the journal goes round, and no dump shows its items', () => {
   expect(partsOf(countMin, bench.text('s')).join()).not.toContain('secret');
 });
 
-it('a replica gets the whole sketch if another one with a fitting journal has replaced it', () => {
+it('a replica gets the whole sketch if another one with a fitting increment log has replaced it', () => {
   const bench = benchWith(
     'CMS.INITBYDIM s 400 3',
     'CMS.INITBYDIM t 400 3',

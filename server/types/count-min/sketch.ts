@@ -1,8 +1,8 @@
 // The payload of a count-min sketch. Numbers are little-endian. Frozen:
 //
-//     u32 width | u32 depth | u64 total | u64 bytes ever journalled | u32 counters, row after row | journal
+//     u32 width | u32 depth | u64 total | u64 bytes ever logged | u32 counters, row after row | increment log
 //
-// increment-log.ts describes the journal.
+// increment-log.ts describes the last part.
 
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { murmur32 } from '../../protocol/formats/index.js';

@@ -1,7 +1,7 @@
 // The format of a row that is stored in parts. All keys begin with `PREFIX`, which sorts after every other
 // row but those of the commit log.
 //
-//     <the row's own key>        its reference: MARK id:u48 length:u32 partBytes:u32
+//     <the row's own key>        its reference: MAGIC id:u48 length:u32 partBytes:u32
 //     PREFIX 0 id:u48            its directory entry: the reference, then the key that refers to it
 //     PREFIX 1 id:u48 from:u32   the part that begins at this byte
 import type { Range } from '../engine.js';

@@ -7,7 +7,7 @@ import { SetView, type ViewedRecords } from './set-view.js';
 
 /** The memory of a kept record, beyond its key and values. */
 const RECORD_OVERHEAD = 250;
-/** Keys share this many marks. A shared mark costs only a needless read of the snapshot. */
+/** Keys share this many flags. A shared flag costs only a needless read of the snapshot. */
 const FLAGS = 1 << 16;
 
 /**

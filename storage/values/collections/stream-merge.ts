@@ -133,7 +133,7 @@ class StreamMerge {
   /**
    * Finds the entries up to the consumer group's merged `lastId` that none of the concurrent versions of the
    * stream has delivered or skipped, and marks them as missed, so that the group delivers them next. Removes
-   * marks that no longer apply. Returns the number of missed entries.
+   * such notes if they no longer apply. Returns the number of missed entries.
    */
   private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
     const prefix = ofGroup(MISSED, group);

@@ -39,7 +39,7 @@ it.each([3, 5])(
   },
 );
 
-it('a node with a disk backlog delays forwarded writes, and still answers reads', () => {
+it('a node whose disk is behind delays forwarded writes, and still answers reads', () => {
   const world = new SimWorld(1, 3);
   const coordinator = formed(world);
   const [key, other] = KEYS;

@@ -100,7 +100,7 @@ export class Forgetting {
   }
 }
 
-/** The copy is of the running process, so only its mark tells that it is old. */
+/** The copy is of the running process, so only its generation tells that it is old. */
 export function oldCopyReturns(seed: number, sharding: 'yes' | 'no' = 'yes'): readonly string[] {
   const scene = new Forgetting(seed, 3, { sharding });
   const [first, , third] = scene.world.nodes;

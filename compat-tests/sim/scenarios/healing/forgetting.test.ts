@@ -58,7 +58,7 @@ describe('with gc-grace auto', () => {
     expect(oldCopyReturns(1, 'no')).toEqual([]);
   });
 
-  it('a folder is not taken for old because its mark has risen while its greeting was on the way', () => {
+  it('a folder is not taken for old because its generation has risen while its greeting was on the way', () => {
     const scene = new Forgetting(1, 3, { sharding: 'no' });
     const { network, queue, nodes } = scene.world;
     const [coordinator, second, third] = scene.world.replicasOf('key');
@@ -75,7 +75,7 @@ describe('with gc-grace auto', () => {
     expect(scene.wrong).toEqual([]);
   });
 
-  it('a connection stays although a mark has risen while news was on the way', () => {
+  it('a connection stays although a generation has risen while news was on the way', () => {
     const scene = new Forgetting(1, 3, { sharding: 'no' });
     const [coordinator, second, third] = scene.world.replicasOf('key');
     const { members } = third.instance!.node;

@@ -164,7 +164,7 @@ export function crashedFork(seed: number): readonly string[] {
     const paged = pagedOn(last)!;
     const treePages = pageChanges(undefined, paged.saved!.tree.root, -1).fresh.length;
     const left = rows().length - treePages - (paged.pages.next - paged.pages.journal);
-    scene.expect('the rows and marks of the fork', `${left} ${rowsIn(forkRange()).length}`, '0 0');
+    scene.expect('the rows and intents of the fork', `${left} ${rowsIn(forkRange()).length}`, '0 0');
   });
 }
 

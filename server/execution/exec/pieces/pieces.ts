@@ -126,7 +126,7 @@ export abstract class CommandPieces extends Pieces {
 }
 
 /**
- * Splits a command with `width` arguments per key into one command for each group of keys. Without
+ * Splits a command with `width` arguments per key into one command for each part of the keys. Without
  * `partNameOf`, each key gets its own command.
  */
 export function splitKeys(argv: readonly string[], width: number, partNameOf?: (key: string) => number) {

@@ -13,7 +13,7 @@ import { type ReaderHost, ShardReader } from './shard-reader.js';
 /** The shards' units gather for so long, and then share one write to each mirror and replica. */
 const GATHER_MS = 20;
 const CONFIRM_MS = 500;
-/** `mark` gives up after so long. */
+/** `askOffset` gives up after so long. */
 const QUESTION_MS = 10_000;
 
 interface OffsetQuestion {

@@ -3,11 +3,12 @@ import { seenOf, UNKNOWN } from '../../../../storage/values/index.js';
 import { type ChangeSet, joinSets, type RecordChange } from '../change-set.js';
 
 /**
- * Prepares the groups with which a new leader continues a stream. None is dated earlier than `stampedMs`.
+ * Prepares the change sets with which a new leader continues a stream. None is dated earlier than
+ * `stampedMs`.
  *
  * The last leader's rounds stay apart as far as this node has missed none. So do its own steps behind the
- * last change from elsewhere. In between, its data may have lacked a part of a step, so those groups become
- * one transaction.
+ * last change from elsewhere. In between, its data may have lacked a part of a step, so those change sets
+ * become one transaction.
  */
 export function joinBridge(sets: readonly ChangeSet[], stampedMs: number, { names, store }: Assembly): void {
   const [corrections] = sets;
@@ -41,7 +42,7 @@ function isNextRound({ changes, followsMiss }: ChangeSet): boolean {
   );
 }
 
-/** Whether each write among the groups is a step of this node, and came whole, with its proposal. */
+/** Whether each write among the change sets is a step of this node, and came whole, with its proposal. */
 export function areOwnSteps(sets: readonly ChangeSet[], { names }: Assembly): boolean {
   const isOwn = (one: RecordChange): boolean =>
     newDots(one).every(([writer]) => one.isOfProposal && writer === names.of(one.db, one.key));

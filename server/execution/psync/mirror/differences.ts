@@ -26,7 +26,7 @@ export class Differences {
   isComplete = false;
   bytes = 0;
   private readonly keys = new Map<string, Difference>();
-  /** The groups from the first with a change that the stream has not made. */
+  /** The change sets from the first with a change that the stream has not made. */
   private readonly sets: ChangeSet[] = [];
   private readonly pending = new Set<RecordChange | PlainCommand>();
   private streamedMarks: readonly number[] = [];
@@ -69,7 +69,7 @@ export class Differences {
     }
   }
 
-  /** Takes a group of this node's changes. */
+  /** Takes a change set of this node's changes. */
   changed(set: ChangeSet): void {
     this.sets.push(set);
     this.bytes += set.bytes;
@@ -163,7 +163,7 @@ export class Differences {
     return all;
   }
 
-  /** Gives away the groups, with only their pending changes. */
+  /** Gives away the change sets, with only their pending changes. */
   takeSets(): ChangeSet[] {
     for (const { changes } of this.sets)
       for (const change of changes.splice(0)) if (this.pending.has(change)) changes.push(change);

@@ -75,7 +75,7 @@ export class MirrorFeeds {
     }
   }
 
-  /** Passes on the bytes of these groups, which have just entered the backlog. */
+  /** Passes on the bytes of these change sets, which have just entered the backlog. */
   add(sets: readonly ChangeSet[], bytes: readonly Buffer[]): void {
     if (this.feeds.size === 0 && this.early === undefined) return;
     const { changed } = this;

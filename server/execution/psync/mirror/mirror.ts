@@ -50,7 +50,7 @@ export class Mirror extends BacklogMirror {
     this.failedCommits = store.counters.failedCommits;
   }
 
-  /** Makes a mirror of this node's own stream, which differs from the data by its unsent groups. */
+  /** Makes a mirror of this node's own stream, which differs from the data by its unsent change sets. */
   static of(host: PsyncHost, scope: Scope, own: Inheritance | undefined): Mirror | undefined {
     if (own === undefined) return undefined;
     const mirror = new Mirror(host, scope).adopt(own.state, own.backlog);

@@ -68,7 +68,7 @@ function formatOf(head: Buffer): Content['format'] {
   const start = isText
     ? `text that begins ${JSON.stringify(head.toString().slice(0, 20))}`
     : `binary data that begins ${head.subarray(0, 8).toString('hex')}`;
-  const guess = OTHERS.find(([mark]) => mark.test(text))?.[1] ?? start;
+  const guess = OTHERS.find(([pattern]) => pattern.test(text))?.[1] ?? start;
   throw new ReadError('foreign', undefined, `it is neither an RDB file nor an AOF; it seems to be ${guess}`);
 }
 

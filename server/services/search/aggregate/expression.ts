@@ -171,9 +171,9 @@ class ExpressionParser {
     this.at = SPACE.lastIndex;
   }
 
-  private skip(mark: string): boolean {
+  private skip(sign: string): boolean {
     this.skipSpace();
-    if (this.text[this.at] !== mark) return false;
+    if (this.text[this.at] !== sign) return false;
     this.at++;
     return true;
   }

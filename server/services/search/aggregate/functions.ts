@@ -71,9 +71,9 @@ function contains(arg: Argument, budget: RowBudget): number {
 
 function format(arg: Argument): string {
   let used = 0;
-  return text(arg(0)).replace(/%.?/gs, (mark) => {
-    if (mark === '%%') return '%';
-    if (mark !== '%s') throw new CommandError('ERR format() knows only %s and %%');
+  return text(arg(0)).replace(/%.?/gs, (directive) => {
+    if (directive === '%%') return '%';
+    if (directive !== '%s') throw new CommandError('ERR format() knows only %s and %%');
     const value = arg(++used);
     if (value === undefined) throw new CommandError('ERR format() has too few arguments');
     return textOf(value);

@@ -19,7 +19,7 @@ export class ReadPlaces {
   readonly trials = new Trials();
 }
 
-/** The newest read is tried first, so that a backlog of slow reads does not delay it. */
+/** The newest read is tried first, so that a queue of slow reads does not delay it. */
 class Trials {
   private readonly waiting: (() => void)[] = [];
   private readonly running = new Set<() => void>();

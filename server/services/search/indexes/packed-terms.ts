@@ -27,7 +27,7 @@ function fingerprintOf(hash: number): string {
 export function packed(rows: ReadonlyMap<string, string>): Map<string, string> {
   const result = new Map<string, string>();
   const beginnings = new Set<string>();
-  // Marks that are appended to strings one by one would take several times the memory.
+  // Fingerprints that are appended to strings one by one would take several times the memory.
   const hashes = new Map<string, number[]>();
   const add = (name: string): void => {
     const hash = fnv1a(name);

@@ -52,7 +52,7 @@ function fitsWildcard(parts: readonly WildcardPart[], term: ArrayLike<string>): 
   return part === parts.length;
 }
 
-/** Returns the pattern for the terms within at most 3 Levenshtein edits. A stem's mark is one edit. */
+/** Returns the pattern for the terms within at most 3 Levenshtein edits. A stem's prefix is one edit. */
 export function fuzzyPattern(word: string, edits: number): Pattern {
   const characters = charactersOf(word);
   return {

@@ -51,7 +51,7 @@ export class Excerpts {
     const finders = this.findersIn(query.root, document, true);
     for (const [name, field] of this.fields) {
       const text = content.get(name);
-      // Marks inside the JSON of a list could break its syntax.
+      // Tags inside the JSON of a list could break its syntax.
       if (!text || text !== document.values[field.id][0]) continue;
       const tags = excerpts.tags.get(field.name) ?? excerpts.tags.get(undefined);
       const summary = excerpts.summaries.get(field.name) ?? excerpts.summaries.get(undefined);
