@@ -109,6 +109,14 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
  */
 const MAY_RENAME = /\/(durable-names|build|build-binary|copy-binaries|history-folder)\.ts$/;
 
+/** Words that have one meaning, each with the files that may have it in their names. */
+const RESERVED_WORDS: readonly (readonly [word: RegExp, meaning: string, files: RegExp])[] = [
+  [/\bbacklogs?\b/, "Redis's replication backlog", /^server\/execution\/psync\//],
+  [/\bjournals?\b/, "a large value's journal", /^storage\/records\//],
+  [/\bmarks?\b/, 'flush marks', /flush/],
+  [/\bgroups?\b/, 'consumer groups, GROUPBY and group commits', /\/stream|\/time-series\/|\/group-commit/],
+];
+
 /** The formatter's width. It does not wrap comments itself. */
 const MAX_WIDTH = 110;
 /** The maximum number of source files directly in one folder. Tests and their fixtures do not count. */
@@ -126,6 +134,7 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...program.filter(hasWideComment).map(({ path }) => `${path}: a comment is over ${MAX_WIDTH} columns`),
     ...program.filter(renamesUnsynced).map(({ path }) => `${path}: must rename with durable-names.ts`),
     ...crowdedFolders(program),
+    ...files.flatMap(misusedWords),
   ];
 }
 
@@ -133,6 +142,12 @@ export function breaches(files: readonly SourceFile[]): string[] {
 function hasWideComment({ path, text }: SourceFile): boolean {
   const comments = text.match(/^ *(\/\/(?! biome-ignore)|\/\*\*| \*).*/gm) ?? [];
   return !path.startsWith('examples/') && comments.some((line) => line.length > MAX_WIDTH);
+}
+
+function misusedWords({ path }: SourceFile): string[] {
+  return RESERVED_WORDS.filter(([word, , files]) => word.test(path) && !files.test(path)).map(
+    ([, meaning]) => `${path}: its name has a word that is reserved for ${meaning}`,
+  );
 }
 
 function renamesUnsynced(file: SourceFile): boolean {

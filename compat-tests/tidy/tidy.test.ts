@@ -36,6 +36,8 @@ describe('each rule reports a file that breaks it', () => {
     ['server/types/cuckoo/bad.ts', "out.send('CMS.INCRBY');", 'names a data type'],
     ['server/tools/import/bad.ts', "if (name === 'bf.add') skip();", 'names a data type'],
     ['storage/values/bad.ts', "const NAMES = ['ReJSON-RL'];", 'names a data type'],
+    ['storage/engine/backlog.ts', '', 'a word that is reserved'],
+    ['cluster/ring/slot-groups.ts', '', 'a word that is reserved'],
     ['server/attic/bad.ts', '', 'has no place in COMPONENTS'],
     ['server/bad.ts', `// ${'wide '.repeat(25)}`, 'a comment is over'],
   ])('%s: %s', (path, text, expected) => {
