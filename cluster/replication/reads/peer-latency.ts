@@ -63,7 +63,7 @@ export class PeerLatency {
   private readonly replicas: (ReplicaLatency | undefined)[] = [];
   private readonly late: boolean[] = [];
 
-  /** Records that the replica answered after `ms`, and clears its late mark. */
+  /** Records that the replica answered after `ms`, and clears its late flag. */
   answered(replica: number, ms: number): void {
     let latency = this.replicas[replica];
     if (latency === undefined) {
@@ -85,7 +85,7 @@ export class PeerLatency {
     this.anyLate = true;
   }
 
-  /** Clears the replica's late mark, because it has answered, is down, or its requests have timed out. */
+  /** Clears the replica's late flag, because it has answered, is down, or its requests have timed out. */
   clearLate(replica: number): void {
     if (this.late[replica] !== true) return;
     this.late[replica] = false;
