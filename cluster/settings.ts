@@ -68,7 +68,7 @@ export interface ClusterSettings {
    * minimum. The simulator lowers it, since it creates few.
    */
   readonly hurryAt?: number;
-  /** The fewest keys that are dropped in bulk, or agreed by range. The simulator lowers it too. */
+  /** The fewest keys that are dropped in bulk when they expire. The simulator lowers it too. */
   readonly bulkAt?: number | undefined;
   /** The bandwidth limit for delivering hints, in bytes per second. */
   readonly hintThrottle: () => number;

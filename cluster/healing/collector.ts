@@ -2,19 +2,10 @@ import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord, TimeScale } from '../../storage/values/index.js';
 import type { Forgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, type FrameWriter, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
 import { digestA, digestB, highestHlc } from '../versions/index.js';
 import type { Grace } from './grace.js';
-import { PARTS, partOf, RangeClaim, type RowRange } from './ranges/range-claim.js';
-import {
-  BY_RANGE,
-  DROP,
-  isSettled,
-  type TombstoneVote,
-  type VoteOptions,
-  WITH_GENERATIONS,
-} from './tombstone-vote.js';
+import { DROP, isSettled, type TombstoneVote, type VoteOptions, WITH_GENERATIONS } from './tombstone-vote.js';
 
 export interface CollectorOptions extends VoteOptions {
   readonly grace: Pick<Grace, 'ms' | 'longMs' | 'isShort' | 'isHurried'>;
@@ -25,8 +16,6 @@ export interface CollectorOptions extends VoteOptions {
    * backup can bring the key back.
    */
   readonly isClockRight: () => boolean;
-  /** See `ClusterSettings`. */
-  readonly bulkAt?: number | undefined;
 }
 
 /**
@@ -39,13 +28,6 @@ const ALL_UP_MS = 10_000;
  * The last record may exceed it.
  */
 export const ROUND_BYTES = 4 << 20;
-/** A member gets a list of keys if it would read more rows of its index than this for each that it drops. */
-const MOST_ROWS_PER_KEY = 8;
-
-/** The range of the index in which a round's candidates were found, and the number of rows in it. */
-interface Source extends RowRange {
-  readonly rows: number;
-}
 
 /** A record to collect. This node coordinates its key, and has pinned its entry. */
 export class Candidate {
@@ -83,7 +65,7 @@ interface Round<One> {
   readonly candidates: readonly One[];
 }
 
-/** A request to one member. Its answer has a verdict for each candidate, or for each part of a claim. */
+/** A request to one member. Its answer has a verdict for each candidate. */
 interface Asked extends PeerCall {
   readonly candidates: readonly Candidate[];
 }
@@ -91,7 +73,7 @@ interface Asked extends PeerCall {
 /**
  * Has all members agree to forget records, a range of an index in each *round*. Rounds run only while all
  * members are up and no slot is moving, because a node that copies a slot must not receive what is being
- * forgotten. Given the range, members compare its sums (`RangeClaim`), and only parts that differ are listed.
+ * forgotten.
  *
  * Promise: a record is removed only if every replica holds the same record or nothing, and no other member
  * holds anything of the key. So no old value is left that could come back (the bug of riak_kv#1094). The
@@ -112,10 +94,6 @@ export abstract class Collector<One extends Candidate> {
   protected elapsedMs = 0;
   private readonly calls: PeerCalls<Asked>;
   private round: Round<One> | null = null;
-  /** The members that are asked by range in this round. */
-  private readonly claims = new Map<PeerId, RangeClaim>();
-  /** The candidates of parts that differ. They stay pinned, and are listed when the others are dropped. */
-  private readonly unproven: One[] = [];
   /**
    * The folder generations (see `FolderGenerations`) of this node and of the members that have answered in
    * this round, by node id. A copy of a data folder with a lower generation will count as old. It is null on
@@ -143,7 +121,7 @@ export abstract class Collector<One extends Candidate> {
   /** Whether nothing is left of the key once this record is collected. */
   protected abstract removesKey(record: KeyRecord): boolean;
   /** Drops or prunes this node's copy, which is the last one. */
-  protected abstract collect(candidate: One, isByRange: boolean): void;
+  protected abstract collect(candidate: One): void;
   protected abstract keep(candidate: One, setback: Setback): void;
   /** `isAnswered` is false if the round was abandoned. */
   protected abstract roundEnded(isAnswered: boolean): void;
@@ -153,7 +131,6 @@ export abstract class Collector<One extends Candidate> {
   }
 
   peerDown(): void {
-    this.judge.forgetClaims();
     this.abandon();
   }
 
@@ -200,10 +177,9 @@ export abstract class Collector<One extends Candidate> {
    * Syncs the local disk and then starts the round. This node's records must survive a power loss before
    * other replicas drop theirs.
    */
-  protected prepare(candidates: readonly One[], source?: Source): void {
+  protected prepare(candidates: readonly One[]): void {
     const { generations } = this.options;
     this.walking = true;
-    this.claims.clear();
     this.generations = null;
     if (this.context.topology().alone) {
       // Do not raise the folder's generation on a single node. The folder may be an old copy from before the
@@ -213,23 +189,8 @@ export abstract class Collector<One extends Candidate> {
     }
     generations.advance((error, generation) => {
       this.generations = { [generations.nodeId]: generation };
-      if (source !== undefined) this.makeClaims(candidates, source);
       this.begin(candidates, error);
     });
-  }
-
-  private makeClaims(candidates: readonly One[], source: Source): void {
-    const topology = this.context.topology();
-    const { trees, bulkAt = PARTS } = this.options;
-    if (topology.clusterLevel < ClusterLevel.RangeClaims || candidates.length < bulkAt) return;
-    const replicas = candidates.map(({ entry }) => topology.replicas(entry.slot));
-    for (const peer of topology.peers) {
-      const claim = new RangeClaim(source);
-      for (let i = 0; i < candidates.length; i++)
-        claim.add(trees, candidates[i].entry, candidates[i].record, replicas[i].includes(peer));
-      if (claim.records === 0 || claim.records * MOST_ROWS_PER_KEY >= source.rows)
-        this.claims.set(peer, claim);
-    }
   }
 
   private begin(candidates: readonly One[], error: Error | null): void {
@@ -295,20 +256,15 @@ export abstract class Collector<One extends Candidate> {
   private send(peer: PeerId, id: number, drop: boolean, candidates: readonly One[]): boolean {
     const out = this.context.transport.writer(peer);
     if (out === undefined) return false;
-    const claim = this.claims.get(peer);
     out.begin();
     out.u8(this.judge.askType);
     out.u32(id);
-    out.u8((drop ? DROP : 0) | (this.generations === null ? 0 : WITH_GENERATIONS) | (claim ? BY_RANGE : 0));
-    out.u16(claim ? PARTS : candidates.length);
-    if (claim === undefined) this.writeKeys(out, candidates);
-    else if (drop) for (const isGoing of partsOf(candidates)) out.u8(isGoing);
-    else claim.write(out);
+    out.u8((drop ? DROP : 0) | (this.generations === null ? 0 : WITH_GENERATIONS));
+    out.u16(candidates.length);
+    this.writeKeys(out, candidates);
     if (drop && this.generations !== null) {
-      // A member with equal sums has the records, and takes the dots from them.
-      const listed = claim ? [] : candidates;
-      out.u32(listed.reduce((sum, { dots }) => sum + (dots?.length ?? 0), 0));
-      for (const { dots = [] } of listed) for (const part of dots) out.f64(part);
+      out.u32(candidates.reduce((sum, { dots }) => sum + (dots?.length ?? 0), 0));
+      for (const { dots = [] } of candidates) for (const part of dots) out.f64(part);
       out.latin1(this.note);
     }
     this.writeTerms(out);
@@ -340,12 +296,11 @@ export abstract class Collector<One extends Candidate> {
     if (!body.finished) return false;
     const asked = this.calls.get(peer, id)?.candidates;
     if (asked === undefined) return true;
-    const isByRange = this.claims.has(peer);
-    if (count !== (isByRange ? PARTS : asked.length)) return false;
+    if (count !== asked.length) return false;
     if (folder !== undefined && this.generations !== null)
       this.generations[folder.nodeId] = folder.generation;
     asked.forEach((candidate, i) => {
-      if (verdicts[isByRange ? partOf(candidate.entry.hash) : i] !== 1) candidate.agreed = false;
+      if (verdicts[i] !== 1) candidate.agreed = false;
     });
     this.calls.take(peer, id);
     if (this.calls.size === 0) this.answered();
@@ -364,29 +319,15 @@ export abstract class Collector<One extends Candidate> {
       const isFree = drop || this.generations === null || entry.pins === 1;
       candidate.agreed &&= isFree && entry.record === record && isSettled(this.context.store, entry);
     }
-    const isByRange = this.claims.size > 0;
-    const decided = isByRange && !drop ? this.wholeParts(candidates) : candidates;
-    const going = decided.filter(({ agreed }) => agreed);
-    const refused = decided.filter(({ agreed }) => !agreed);
+    const going = candidates.filter(({ agreed }) => agreed);
+    const refused = candidates.filter(({ agreed }) => !agreed);
     this.giveUp(refused, { isRefused: true, mayBeDropped: drop });
     if (going.length > 0 && !drop) return this.dropElsewhere(going);
     for (const candidate of going) {
-      this.collect(candidate, isByRange);
+      this.collect(candidate);
       this.context.store.unpin(candidate.entry);
     }
-    if (this.unproven.length > 0) this.prepare(this.unproven.splice(0));
-    else this.roundEnded(true);
-  }
-
-  /** Members drop whole parts. So a part with a candidate that has to stay is left to the list. */
-  private wholeParts(candidates: readonly One[]): One[] {
-    const spoiled = partsOf(candidates.filter(({ agreed }) => !agreed));
-    const whole: One[] = [];
-    for (const candidate of candidates) {
-      candidate.agreed = true;
-      (spoiled[partOf(candidate.entry.hash)] === 1 ? this.unproven : whole).push(candidate);
-    }
-    return whole;
+    this.roundEnded(true);
   }
 
   private giveUp(candidates: readonly One[], setback: Setback): void {
@@ -402,14 +343,6 @@ export abstract class Collector<One extends Candidate> {
     this.round = null;
     this.calls.takeAll();
     this.giveUp(candidates, { isRefused: false, mayBeDropped: drop });
-    this.giveUp(this.unproven.splice(0), { isRefused: false, mayBeDropped: false });
     this.roundEnded(false);
   }
-}
-
-/** Returns a 1 for each part that has one of the candidates. */
-function partsOf(candidates: readonly Candidate[]): Uint8Array {
-  const parts = new Uint8Array(PARTS);
-  for (const { entry } of candidates) parts[partOf(entry.hash)] = 1;
-  return parts;
 }

@@ -1,9 +1,6 @@
-import { firstVersion, hlcToMs, type KeyRecord, type TimeScale } from '../../storage/values/index.js';
+import type { TimeScale } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import type { ClusterSettings } from '../settings.js';
-import { highestHlc } from '../versions/index.js';
-import { PARTS } from './ranges/range-claim.js';
-import { EXPIRY_GRACE_MS } from './sweeper.js';
 
 /** With `gc-grace auto`, long causal contexts are pruned after this many ms. */
 const LONG_MS = 72 * 3_600_000;
@@ -21,11 +18,6 @@ const HURRY_AT = 2000;
  */
 const PARTS_OF_GRACE = 8;
 const LONGEST_PART_MS = 3_600_000;
-/**
- * Replicas that store a tombstone within this many ms file it under the same time, so that a range of their
- * indexes has the same rows.
- */
-const SPREAD_MS = 1000;
 
 /**
  * Returns the time under which a new tombstone is indexed: `nowMs`, rounded up to a multiple of an eighth of
@@ -41,13 +33,11 @@ export class Grace {
   private indexed = 0;
   private secondEndsAt = 0;
   private hurriedUntil = 0;
-  /** Until then, tombstones are many enough to be collected by range. */
-  private manyUntil = 0;
 
   constructor(
     private readonly settings: Pick<
       ClusterSettings,
-      'gcGrace' | 'maxClockDrift' | 'requestTimeout' | 'hurryAt' | 'bulkAt'
+      'gcGrace' | 'maxClockDrift' | 'requestTimeout' | 'hurryAt'
     >,
     private readonly clock: Clock,
   ) {}
@@ -92,23 +82,13 @@ export class Grace {
    * Counts a new row of the tombstone index, and returns the time under which to file it. That is the time of
    * the hybrid clock, so rows that were filed while the wall clock was ahead stay in order with later ones.
    */
-  index(record: KeyRecord, timeScale: TimeScale): number {
+  index(timeScale: TimeScale): number {
     const elapsed = this.clock.elapsed();
     if (elapsed >= this.secondEndsAt) {
       this.secondEndsAt = elapsed + 1000;
       this.indexed = 0;
     }
     if (++this.indexed >= (this.settings.hurryAt ?? HURRY_AT)) this.hurriedUntil = elapsed + USUAL_GRACE_MS;
-    if (this.indexed >= (this.settings.bulkAt ?? PARTS)) this.manyUntil = elapsed + USUAL_GRACE_MS;
-    const common = elapsed < this.manyUntil ? this.commonTime(record, timeScale) : 0;
-    return tombstoneSince(Math.max(common, timeScale.hybridMs(this.clock.now())), this.leastMs);
-  }
-
-  /** A time by which all replicas should have stored the tombstone, and which each finds from the record. */
-  private commonTime(record: KeyRecord, timeScale: TimeScale): number {
-    const expireAt = firstVersion(record)?.expireAt ?? 0;
-    const isSwept = expireAt > 0 && expireAt < this.clock.now();
-    const sweptAt = isSwept ? timeScale.hybridMs(expireAt + EXPIRY_GRACE_MS) : 0;
-    return Math.max(hlcToMs(highestHlc(record)), sweptAt) + SPREAD_MS;
+    return tombstoneSince(timeScale.hybridMs(this.clock.now()), this.leastMs);
   }
 }

@@ -21,7 +21,6 @@ export { OldFolder } from './old-folder.js';
 export { OldFolderWitness } from './old-folder-witness.js';
 export { LatencyLimit } from './pace/latency-limit.js';
 export { LatencyMeter } from './pace/latency-meter.js';
-export { OtherSlots } from './ranges/other-slots.js';
 export { StreamPace, servedBy } from './stream-pace.js';
 export { SweepWrites } from './sweep-writes.js';
 export { Sweeper } from './sweeper.js';

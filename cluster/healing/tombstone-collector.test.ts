@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { SlotTrees } from '../../storage/indexes/slot-trees.js';
 import { dataKeyFrom, parseTombstoneKey, SLOTS, tombstoneRange } from '../../storage/records/key-layout.js';
 import { afterCollecting } from '../../storage/values/collectable.js';
 import type { KeyRecord } from '../../storage/values/record.js';
@@ -22,7 +21,6 @@ import { hlcFromMs } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { tombstoneSince } from './grace.js';
-import { OtherSlots } from './ranges/other-slots.js';
 import { TombstoneCollector } from './tombstone-collector.js';
 import { DROP, KEYS_PER_ASK, WITH_GENERATIONS } from './tombstone-vote.js';
 
@@ -67,12 +65,7 @@ class CollectorBench {
     this.disk.now = tombstoneSince(START, GRACE);
     const topology = (): Topology => this.topology;
     const context = testContext({ store: this.store, topology, transport });
-    const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
     this.tombstoneCollector = new TombstoneCollector(context, {
-      // These tests are of lists. Ranges need real peers, which the simulator has.
-      bulkAt: Number.POSITIVE_INFINITY,
-      trees,
-      otherSlots: new OtherSlots({ trees, areTreesExact: () => false, busyKeys: () => [] }),
       grace: this.grace,
       generations: new FolderGenerations('a'.repeat(32), this.store, context.clock, undefined),
       keysInUse: () => (key) => this.inUse.has(key),
@@ -463,6 +456,13 @@ describe('a context that lists many writers without a version', () => {
     expect(afterCollecting(record)).toMatchObject({ context: [...context.slice(0, 2), ...b.context] });
     expect(afterCollecting(record)!.siblings).toEqual(record.siblings);
   });
+});
+
+it('a replica agrees to a tombstone that it first has to read from the disk', () => {
+  const tombstone = bench.record(null, 10);
+  bench.put('cold', tombstone, bench.second);
+  bench.disk.evict();
+  expect(bench.asked('cold', bench.second, tombstone)).toBe(true);
 });
 
 it('many tombstones are collected in batches, and refused ones stay', () => {

@@ -41,8 +41,6 @@ const LOOK_BACK_MS = 10_000;
  * coordinator handles it first.
  */
 const COORDINATOR_FIRST_MS = 2000;
-/** After a drop by range, a replica leaves the later rows to the coordinators for this many ms. */
-const NEXT_CLAIM_MS = 5000;
 
 /**
  * A tombstone to forget, or a record whose long context is to be pruned. This node coordinates its key, its
@@ -68,7 +66,7 @@ class Indexed extends Candidate {
  * versions (riak_core#613). If only some replicas prune it, merging restores the entry.
  */
 export class TombstoneCollector extends Collector<Indexed> {
-  readonly counters = { reaped: 0, byRange: 0, pruned: 0, refused: 0, staleRows: 0 };
+  readonly counters = { reaped: 0, pruned: 0, refused: 0, staleRows: 0 };
   /** The index row at which the current pass continues; null between passes. */
   private cursor: Buffer | null = null;
   /**
@@ -117,10 +115,6 @@ export class TombstoneCollector extends Collector<Indexed> {
     if (isWhole) this.wholeWalkAt = this.elapsedMs + USUAL_GRACE_MS;
     this.from = isWhole ? 0 : Math.max(this.firstLeft, this.until - LOOK_BACK_MS);
     this.until = Math.max(0, this.timeScale.hybridMs(this.nowMs - grace.ms));
-    const { firstLive, self } = this.context.topology();
-    // A node that coordinates nothing need not read rows only to skip them.
-    if (!firstLive.includes(self)) this.until = Math.min(this.until, this.claimedFrom - 1);
-    this.from = Math.min(this.from, this.until);
     this.firstLeft = this.until;
   }
 
@@ -152,10 +146,7 @@ export class TombstoneCollector extends Collector<Indexed> {
     const visited = (count: number): void => {
       if (count < due.length) this.visitedUpTo(due[count - 1].key);
       else this.visitedUpTo(areLast ? null : rows[rows.length - 1].key);
-      if (candidates.size > 0) {
-        const source = { from: due[0].key, to: behindRow(due[count - 1].key), rows: rows.length };
-        return this.prepare([...candidates.values()], source);
-      }
+      if (candidates.size > 0) return this.prepare([...candidates.values()]);
       this.walking = false;
       this.goOn();
     };
@@ -163,16 +154,10 @@ export class TombstoneCollector extends Collector<Indexed> {
     visitRecords(store, keys, visit, visited, false, LOADS_AT_ONCE);
   }
 
-  /** The index time from which on further claims are expected to take the rows. It may be infinite. */
-  private get claimedFrom(): number {
-    const { since, at } = this.judge.lastDrop;
-    return this.elapsedMs < at + NEXT_CLAIM_MS ? since : Number.POSITIVE_INFINITY;
-  }
-
   private isLeftToCoordinator(slot: number, since: number): boolean {
     const { firstLive, self } = this.context.topology();
     const isEarly = this.options.grace.isHurried && since > this.until - COORDINATOR_FIRST_MS;
-    if (firstLive[slot] === self || !(isEarly || since >= this.claimedFrom)) return false;
+    if (firstLive[slot] === self || !isEarly) return false;
     this.leave(since);
     return true;
   }
@@ -221,8 +206,7 @@ export class TombstoneCollector extends Collector<Indexed> {
     return isGone(record);
   }
 
-  protected collect({ entry, record, row }: Indexed, isByRange: boolean): void {
-    if (isByRange) this.counters.byRange++;
+  protected collect({ entry, record, row }: Indexed): void {
     this.counters[isGone(record) ? 'reaped' : 'pruned']++;
     this.context.store.put(entry, afterCollecting(record));
     this.context.store.putRow(row, null);

@@ -9,10 +9,6 @@ export class WatchedKeys {
     return this.counts.size > 0 && this.counts.has(key);
   }
 
-  get all(): Iterable<string> {
-    return this.counts.keys();
-  }
-
   add(keys: readonly string[]): void {
     for (const key of keys) this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
   }

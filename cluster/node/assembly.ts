@@ -393,7 +393,7 @@ export class Assembly {
 
   private makeForgetting(): ForgettingParts {
     return new ForgettingParts(this.inputs, this.context, {
-      ...{ node: this.node, records: this.records, sweeper: this.sweeper, registers: this.registers },
+      ...{ node: this.node, records: this.records, sweeper: this.sweeper },
       isClockRight: () => this.ownClock.isRight,
       filling: this.filling,
     });

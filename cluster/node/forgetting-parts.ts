@@ -1,10 +1,8 @@
-import type { Registers } from '../consensus/index.js';
 import {
   ExpiryCollector,
   type Filling,
   OldFolder,
   OldFolderWitness,
-  OtherSlots,
   type Sweeper,
   SweepWrites,
   TombstoneCollector,
@@ -23,7 +21,6 @@ interface OtherParts {
   readonly isClockRight: () => boolean;
   readonly filling: Filling;
   readonly sweeper: Sweeper;
-  readonly registers: Registers;
 }
 
 /**
@@ -42,15 +39,9 @@ export class ForgettingParts {
   ) {
     const { settings, clock, saved } = inputs;
     const { node, records, isClockRight, filling, sweeper } = others;
-    const { grace, folderGenerations: generations, hlc, counts, trees } = records;
-    const otherSlots = new OtherSlots({
-      trees,
-      areTreesExact: () =>
-        records.recounter.isRight && records.isUnharmed && node.replica.fallbackLoads === 0,
-      busyKeys: () => this.busyKeys(),
-    });
+    const { grace, folderGenerations: generations, hlc, counts } = records;
     const options = {
-      ...{ grace, generations, isClockRight, trees, otherSlots },
+      ...{ grace, generations, isClockRight },
       bulkAt: settings.bulkAt,
       requestTimeout: settings.requestTimeout,
       keysInUse: () => {
@@ -75,15 +66,6 @@ export class ForgettingParts {
     });
     node.addPart(witness);
     filling.onAllLost = () => witness.allLost();
-  }
-
-  private busyKeys(): string[] {
-    const { node, registers } = this.others;
-    const keys = [...node.watched.all, ...node.coordinator.reads.keysRead()];
-    registers.held.forEach(({ entries }) => {
-      for (const { key, slot } of entries) if (node.topology.isReplica[slot] === 0) keys.push(key);
-    });
-    return keys;
   }
 
   /**

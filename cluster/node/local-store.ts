@@ -105,7 +105,7 @@ export class LocalStore {
       newBody: newNumber,
       admit: (db, record) => this.admit(db, record),
       flushedUpTo: (db) => this.marks.all[db] ?? 0,
-      tombstoneSince: (record) => this.grace.index(record, this.writers.timeScale),
+      tombstoneSince: () => this.grace.index(this.writers.timeScale),
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       isOnlyReplica: events.isOnlyReplica,
       expires: events.expires,

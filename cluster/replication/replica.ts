@@ -48,8 +48,6 @@ export class Replica {
   written = 0;
   /** True while copied table files may replace the records. Senders then keep their writes as hints. */
   isProvisional = false;
-  /** The writes for other nodes' slots that wait for a disk read, and so are in no tree yet. */
-  fallbackLoads = 0;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
   readonly borrowed: BorrowedRecords;
@@ -350,12 +348,9 @@ export class Replica {
     }
     if (shipment !== undefined) shipment.loading++;
     const { length } = bytes;
-    const isFallback = topology.isReplica[slot] === 0;
-    this.fallbackLoads += Number(isFallback);
     this.backpressure.loadingBytes += length;
     const waiter: LoadWaiter = {
       loaded: () => {
-        this.fallbackLoads -= Number(isFallback);
         this.backpressure.loadingBytes -= length;
         // Do not overwrite a local record that could not be read: it may hold newer versions.
         const isRead = entry.record !== undefined;

@@ -51,8 +51,6 @@ export const ClusterLevel = {
   Slowdowns: 21,
   /** From this level, a stream compares the sums of slots before their leaves (`Depth.Present`). */
   SlotSums: 22,
-  /** From this level, members agree to forget a range of records by its sums (`healing/ranges/`). */
-  RangeClaims: 22,
   /** From this level, each shard has a stream of changes, and a followed cluster may shard itself. */
   ShardStreams: 22,
   /** From this level, an unsharded cluster flushes in a step, and every proposal names the flush marks. */

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
+import { leaderFirst } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
@@ -158,4 +159,17 @@ it.runIf(OLDER)('an upgrade gives no error and no stale read', { timeout: 300_00
     );
   const infos = () => Promise.all(nodes.map((node) => node.command('INFO', 'everything')));
   await during(nodes, () => until(async () => /coordinator_leased_reads:[1-9]/.test(String(await infos()))));
+});
+
+it.runIf(OLDER)('an older leader, which first asks by range, collects its tombstones', async () => {
+  const cluster = await RingCluster.start(3, { sharding: 'no', 'gc-grace': '2' }, undefined, mainOf(OLDER!));
+  onTestFinished(() => cluster.stop());
+  const [leader, , follower] = await leaderFirst(cluster.nodes);
+  await restart(follower, MAIN);
+  for (const node of cluster.nodes) await becomes(node, ['KV.NODES'], ALL_UP);
+  const keys = MEMBERS.slice(0, 500);
+  await leader.command('MSET', ...keys.flatMap((key) => [key, 'value']));
+  expect(await leader.command('DEL', ...keys)).toBe(':500\r\n');
+  await becomes(leader, ['INFO', 'everything'], /^tombstones_reaped:500\r$/m);
+  expect(follower.process.output).not.toContain('garbled');
 });

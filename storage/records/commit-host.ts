@@ -1,5 +1,4 @@
 import type { Done, WriteBatch } from '../engine/index.js';
-import type { KeyRecord } from '../values/index.js';
 import type { DerivedRows } from './derived/derived-rows.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
@@ -27,7 +26,7 @@ export interface GroupCommitOptions {
    * Returns the time (Unix ms) under which a tombstone, or a record with a long context, is filed in the
    * tombstone index. See `tombstone-collector.ts`.
    */
-  readonly tombstoneSince: (record: KeyRecord) => number;
+  readonly tombstoneSince: () => number;
   /**
    * Whether the deleted key needs no tombstone, as on a node without peers. If so, its row is removed from
    * disk, and neither the tombstone nor its index row is written.

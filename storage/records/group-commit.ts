@@ -480,7 +480,7 @@ export class GroupCommit {
       for (const version of record.siblings) this.putExpiry(batch, key, version);
     if (isCollectable(record)) {
       this.newest.writeDoubleBE(newestOf(record));
-      batch.put(tombstoneKey(this.options.tombstoneSince(record), key), this.newest);
+      batch.put(tombstoneKey(this.options.tombstoneSince(), key), this.newest);
     }
   }
 

@@ -26,6 +26,8 @@ interface ExpiryCollectorOptions extends CollectorOptions {
   readonly sweeper: Sweeper;
   readonly unfinished: UnfinishedDrops;
   readonly counts: LiveCounts;
+  /** See `ClusterSettings`. */
+  readonly bulkAt?: number | undefined;
 }
 
 /**

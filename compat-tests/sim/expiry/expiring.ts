@@ -65,8 +65,8 @@ export class Expiring extends Forgetting {
     return this.sum(({ expiryCollector }) => expiryCollector.counters.dropped);
   }
 
-  get byRange(): number {
-    return this.sum(({ tombstoneCollector }) => tombstoneCollector.counters.byRange);
+  get reaped(): number {
+    return this.sum(({ tombstoneCollector }) => tombstoneCollector.counters.reaped);
   }
 
   heal(): void {

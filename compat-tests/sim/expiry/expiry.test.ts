@@ -89,7 +89,7 @@ it('a gc-grace that is set counts from the expiry, however old the write is', ()
   scene.world.runFor(CALM_MS + gcGraceMs);
   expect(scene.rows(KEYS)).toBe(3 * KEYS.length);
   scene.world.runFor(gcGraceMs);
-  expect([scene.rows(KEYS), scene.byRange]).toEqual([0, KEYS.length]);
+  expect([scene.rows(KEYS), scene.reaped]).toEqual([0, KEYS.length]);
 });
 
 it.each(MOMENTS)('no key expires twice or comes back if the leader dies when it %s', (moment) => {

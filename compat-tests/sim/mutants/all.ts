@@ -1,7 +1,7 @@
 import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { expiryMutants } from '../expiry/mutants.js';
-import { rangeMutants } from '../expiry/range-mutants.js';
+import { tombstoneMutants } from '../expiry/tombstone-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
@@ -59,7 +59,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     pageTroubleMutants,
     forgettingMutants,
     expiryMutants,
-    rangeMutants,
+    tombstoneMutants,
     healingMutants,
     registerMutants,
     ringMutants,

@@ -302,7 +302,7 @@ function ringkv({
   transport,
 }: InfoSources): InfoFields {
   const { coordinator, replica } = node;
-  const { pruned, ...tombstones } = tombstoneCollector.counters;
+  const { reaped, pruned, ...tombstones } = tombstoneCollector.counters;
   const members = node.ready ? node.topology.peers.length + 1 : 0;
   const up = node.ready ? node.topology.alive.reduce((sum, one) => sum + one, 0) : 0;
   return {
@@ -340,7 +340,8 @@ function ringkv({
     registers_unsettled: registers.held.size,
     registers_memory_complete: voteRecovery.complete ? 1 : 0,
     contexts_pruned: pruned,
-    ...prefixed('tombstones', tombstones),
+    // `tombstones_by_range` is a released field, so it stays, although nothing is collected by range.
+    ...prefixed('tombstones', { reaped, byRange: 0, ...tombstones }),
     ...prefixed('bulk_expiry', expiryCollector.counters),
     ...(node.ready ? prefixed('repair', repair.totals()) : {}),
     ...prefixed('bus', transport),

@@ -1,4 +1,4 @@
-// Scenes in which tombstones are collected by range. Each returns the violations that it found.
+// Scenes in which tombstones are collected. Each returns the violations that it found.
 import { ClientLink } from '../commands/client-link.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { lateCopy } from '../scenarios/healing/forgetting-scenes.js';
@@ -7,9 +7,9 @@ import { CALM_MS, DOTS_MS, Expiring, type Layout } from './expiring.js';
 import { expectLive, KEYS, LONG_MS, NO_HEALING, staleFallback } from './scenes.js';
 
 const [KEY] = KEYS;
-export const MANY = Array.from({ length: 300 }, (_, i) => `key${i}`);
+const MANY = Array.from({ length: 300 }, (_, i) => `key${i}`);
 
-export function filled(
+function filled(
   seed: number,
   layout: Layout,
   keys: readonly string[],
@@ -22,7 +22,7 @@ export function filled(
 }
 
 /** Deletes span several passes of the collector, and replicas store the tombstones at different times. */
-export function manyDeleted(seed: number, layout: Layout = 'unsharded'): readonly string[] {
+export function manyDeleted(seed: number, layout: Layout): readonly string[] {
   const scene = filled(seed, layout, MANY);
   const { world } = scene;
   world.network.delay = () => 40;
@@ -30,16 +30,6 @@ export function manyDeleted(seed: number, layout: Layout = 'unsharded'): readonl
     scene.sendEach(world.nodes[0], MANY.slice(at, at + 30), 'DEL $');
   world.runFor(CALM_MS);
   scene.expect('the number of rows', scene.rows(MANY), 0);
-  const { byRange } = scene;
-  // With shards, a member that shares few keys of a round gets a list.
-  if (byRange < (layout === 'unsharded' ? 1 : 0.9) * MANY.length)
-    scene.wrong.push(`only ${byRange} went by range`);
-  if (layout === 'unsharded')
-    scene.expect(
-      'the number of stale rows',
-      scene.sum(({ tombstoneCollector }) => tombstoneCollector.counters.staleRows),
-      0,
-    );
   return scene.violations;
 }
 
@@ -54,10 +44,7 @@ export function deleteMissed(seed: number, isBack = true): readonly string[] {
   scene.world.runFor(LONG_MS);
   if (isBack) scene.heal();
   scene.world.runFor(2 * CALM_MS);
-  if (isBack) {
-    scene.expect('the number of rows of the other keys', scene.rows(others), 0);
-    scene.expect('that most went by range', scene.byRange > 0.9 * others.length, true);
-  }
+  if (isBack) scene.expect('the number of rows of the other keys', scene.rows(others), 0);
   scene.heal();
   return expectLive(scene, third, 0);
 }
@@ -68,7 +55,7 @@ export function doomstone(seed: number): readonly string[] {
 }
 
 /** A hint's or a repair's value reaches a follower that has dropped the tombstone. */
-export function valueFollowsRange(seed: number): readonly string[] {
+export function valueFollowsDrop(seed: number): readonly string[] {
   const scene = filled(seed, 'unsharded', KEYS);
   const [first, , third] = scene.world.replicasOf(KEY);
   const deliver = lateCopy(first, KEY);
@@ -139,7 +126,7 @@ export function nodeJoins(seed: number): readonly string[] {
   scene.sendEach(first, MANY, 'DEL $');
   world.runFor(8000);
   scene.expect('that slots move', isMoving(), true);
-  scene.expect('the number of tombstones collected meanwhile', scene.byRange, 0);
+  scene.expect('the number of tombstones collected meanwhile', scene.reaped, 0);
   newcomer.disk.delay = () => 1;
   scene.until('the ring has six', () => world.settled, DOTS_MS);
   scene.until('the tombstones go', () => scene.rows(MANY) === 0, DOTS_MS);
