@@ -52,11 +52,6 @@ export interface NodePart {
    * get through yet; the failure detector checks that.
    */
   linkUp?(peer: PeerId): void;
-  /**
-   * Called before any part's `linkUp`, to send what the member must know before it gets a vote or a record of
-   * this node.
-   */
-  sendFirst?(peer: PeerId): void;
   linkDown?(peer: PeerId): void;
   /**
    * Called every `TICK_MS`, or later under load, and every `BEAT_MS` while the node rests. `nowMs` is Unix

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { Summaries } from '../../storage/indexes/summaries.js';
 import type { Clock } from '../environment.js';
+import { WriteAheadFacts } from '../facts/write-ahead-facts.js';
 import type { Peers } from '../rpc/peers.js';
 import { FlushMarks, parseMarks } from '../versions/flush-marks.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
@@ -15,9 +16,10 @@ function benchOf(saved: readonly number[] = [], leadMs = 0) {
   const disk = new ReplicaStoreBench((db, record) => marks.admit(db, record));
   const hlc = new HybridClock(0, () => 1000);
   const summaries = new Summaries(disk.counts, undefined as never);
+  const node = { ready: false } as Peers;
   const kept = new KeptMarks({
-    ...{ marks, hlc, summaries, store: disk.store },
-    node: { ready: false } as Peers,
+    ...{ node, marks, hlc, summaries, store: disk.store },
+    writeAhead: new WriteAheadFacts(node, disk.store),
     clock: { now: () => NOW } as Clock,
     leadMs: () => leadMs,
     flushed: () => {},

@@ -1,7 +1,7 @@
 import type { Summaries } from '../../storage/indexes/index.js';
-import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
+import { metaKey, type RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import { Spreader } from '../facts/index.js';
+import type { WriteAheadFact, WriteAheadFacts } from '../facts/index.js';
 import type { NodePart } from '../node-part.js';
 import { ClusterLevel } from '../ring/index.js';
 import type { PeerId, Peers } from '../rpc/index.js';
@@ -17,6 +17,7 @@ interface MarksWorld {
   readonly summaries: Summaries;
   readonly marks: FlushMarks;
   readonly hlc: HybridClock;
+  readonly writeAhead: WriteAheadFacts;
   /** How far another member's clock is known to be ahead, in ms. */
   leadMs(): number;
   /** Called with the flushed databases, so that their records get deleted and their readers are told. */
@@ -27,33 +28,30 @@ interface MarksWorld {
  * Applies, stores and spreads this node's flush marks.
  *
  * Promise: the marks go ahead of every later vote and record of this node, to its disk and to each peer. So
- * nobody takes a flushed key for one that was never written.
+ * nobody takes a flushed key for one that was never written. If the disk kept only the later votes, this node
+ * would judge proposals without the marks after a restart, and could drop a chosen one.
  */
-export class KeptMarks implements MarkKeeper, NodePart {
-  readonly rests = true;
+export class KeptMarks implements MarkKeeper, WriteAheadFact, NodePart {
+  readonly row = FLUSH_ROW;
   readonly own: FlushMarks;
   private readonly heard: FlushMarks;
   /** The marks of peers that were too far ahead of this node's clock. The peers keep sending them. */
   private readonly refused = new Map<PeerId, readonly number[]>();
   /** For each database, its mark if no write that lacked the mark is known to lie above it, and else 0. */
   private readonly unbroken: number[] = [];
-  private readonly spreader: Spreader;
-  /** Why the marks are not on disk. Several peers send the same marks, and each must hear of a failure. */
-  private saveError: Error | null = null;
 
   constructor(private readonly world: MarksWorld) {
-    const { node, marks, hlc } = world;
+    const { marks, hlc, writeAhead } = world;
     this.own = marks;
     this.heard = new FlushMarks(marks.all.length, marks.all);
     // Start the clock above the stored marks. They can be ahead of it if the clock was set back or is slower
     // than the flushing node's.
     hlc.startAbove(Math.max(...marks.all));
-    this.spreader = new Spreader(
-      node,
-      () => marks.text || null,
-      (peer, done) =>
-        node.query(peer, FlushQuery.Marks, JSON.stringify(marks.all), (answer) => done(answer === STORED)),
-    );
+    writeAhead.add(this);
+  }
+
+  get value(): readonly number[] | undefined {
+    return this.own.text === '' ? undefined : this.own.all;
   }
 
   /** Reading them does not advance the hybrid clock, so a wrong wall clock has no lasting effect. */
@@ -70,7 +68,7 @@ export class KeptMarks implements MarkKeeper, NodePart {
   }
 
   adopt(marks: readonly number[]): void {
-    const { node, store, summaries, hlc } = this.world;
+    const { store, summaries, hlc, writeAhead } = this.world;
     const raised = this.own.raise(marks);
     if (raised.length === 0) return;
     this.heard.raise(marks);
@@ -83,10 +81,8 @@ export class KeptMarks implements MarkKeeper, NodePart {
       if ((Number.isFinite(newest) ? newest : summaries.newest[db]) > mark) this.unbroken[db] = 0;
     }
     store.tap?.flushed(raised);
-    this.save();
+    writeAhead.grew(this);
     this.world.flushed(raised);
-    if (node.ready) this.spreader.tellAll();
-    else this.spreader.hurry();
   }
 
   /**
@@ -94,15 +90,14 @@ export class KeptMarks implements MarkKeeper, NodePart {
    * fails or they are too far ahead of this node's clock.
    */
   receive(from: PeerId, marks: readonly number[], done: (isStored: boolean) => void): void {
-    const { hlc, clock, store } = this.world;
+    const { hlc, clock, writeAhead } = this.world;
     if (!marks.every((mark) => hlc.observe(mark, clock.now()))) {
       this.heard.raise(marks);
       this.refused.set(from, marks);
       return done(false);
     }
     this.adopt(marks);
-    if (this.saveError !== null) this.save();
-    store.whenSettled((error) => done((error ?? this.saveError) === null));
+    writeAhead.whenSaved(this, done);
   }
 
   /** Whether this process has applied the marks, and knows of no write above them that lacked them. */
@@ -126,25 +121,13 @@ export class KeptMarks implements MarkKeeper, NodePart {
     );
   }
 
-  sendFirst(peer: PeerId): void {
-    this.spreader.peerUp(peer);
+  tell(peer: PeerId, done: (isKept: boolean) => void): void {
+    this.world.node.query(peer, FlushQuery.Marks, JSON.stringify(this.own.all), (answer) =>
+      done(answer === STORED),
+    );
   }
 
   linkDown(peer: PeerId): void {
     this.refused.delete(peer);
-  }
-
-  tick(_: number, elapsedMs: number): void {
-    this.spreader.tick(elapsedMs);
-  }
-
-  private save(): void {
-    const { store } = this.world;
-    // Later votes and records rest on the marks. If the disk kept those alone, this node would judge
-    // proposals without the marks after a restart, and could drop a chosen one.
-    store.putUntilLogged(FLUSH_ROW, jsonRow(this.own.all));
-    store.whenSettled((error) => {
-      this.saveError = error;
-    });
   }
 }

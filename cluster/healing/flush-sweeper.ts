@@ -145,8 +145,8 @@ export class FlushSweeper {
       return slots.length > MOST_SAVED_SLOTS ? [] : [{ db, mark: store.flushedUpTo(db), slots }];
     });
     // If the disk got the marks without these rows, a restart would leave the flushed records there for good.
-    store.putUntilLogged(FLUSHING_ROW, jsonRow(dbs));
-    store.putUntilLogged(FLUSHED_SLOTS_ROW, jsonRow(listed));
+    store.owed.put(FLUSHING_ROW, jsonRow(dbs));
+    store.owed.put(FLUSHED_SLOTS_ROW, jsonRow(listed));
   }
 
   /** Takes the next pass one step further, unless a step is under way. */

@@ -546,7 +546,7 @@ export class Members implements RingHost {
   /** No write may reach the disk without this row, or the next start would copy table files over it. */
   private noteFirstUse(): void {
     this.membership.isUnused = false;
-    this.context.store.putUntilLogged(MEMBERS_ROW, this.rowOf(this.kept ?? this.ring!));
+    this.context.store.owed.put(MEMBERS_ROW, this.rowOf(this.kept ?? this.ring!));
   }
 
   private formed(): void {

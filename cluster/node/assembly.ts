@@ -11,7 +11,7 @@ import {
   VoteRecovery,
 } from '../consensus/index.js';
 import { Eviction } from '../eviction/index.js';
-import type { VotedFact } from '../facts/index.js';
+import { type VotedFact, WriteAheadFacts } from '../facts/index.js';
 import { Flushing, type KeptMarks } from '../flush/index.js';
 import { FollowTraffic } from '../handover/index.js';
 import {
@@ -93,6 +93,7 @@ export class Assembly {
   readonly pace: StreamPace;
   readonly repair: AntiEntropy;
   readonly keyspace: ClusterKeyspace;
+  readonly writeAhead: WriteAheadFacts;
   readonly keptMarks: KeptMarks;
   readonly flushing: Flushing;
   readonly deliveries: Deliveries;
@@ -149,6 +150,8 @@ export class Assembly {
     const membership = ownMembership(inputs, this.records.folderGenerations);
     this.node = this.makeNode(membership);
 
+    // This part comes first, so that it is the first to send on a new link.
+    this.writeAhead = this.add(new WriteAheadFacts(this.node, store));
     this.add(new ProgressReports(this.context, inputs.vitals, settings, this.node.members));
     this.add(new CopySource(this.context));
     const ring = new RingParts(inputs, this.context, this.node, membership, () => this.gossip);

@@ -2,6 +2,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { ChangeFeed } from '../change-feed/index.js';
 import { isOfReplyLog, type Registers, replyLogLifeMs, type SerialNames } from '../consensus/index.js';
+import type { WriteAheadFacts } from '../facts/index.js';
 import { KeptMarks } from '../flush/index.js';
 import { EarlySweeps, type FieldSweeper, renews, Sweeper, type SweepWrites } from '../healing/index.js';
 import type { ClockGuard, GossipPart } from '../membership/index.js';
@@ -15,6 +16,7 @@ import type { NodeInputs } from './node-inputs.js';
 interface OtherParts {
   readonly node: Node;
   readonly records: LocalStore;
+  readonly writeAhead: WriteAheadFacts;
   readonly gossip: GossipPart;
   readonly names: SerialNames;
   /** Is built later, so only the callbacks may use it. */
@@ -27,9 +29,9 @@ export function addClockParts(
   guard: ClockGuard,
   maxDriftMs: () => number,
 ): OwnClock {
-  const { node, records, gossip, names } = others;
+  const { node, records, gossip, names, writeAhead } = others;
   const { hlc } = records;
-  const slews = new ClockSlews(context, hlc, maxDriftMs, () => node.ready);
+  const slews = new ClockSlews(context, hlc, maxDriftMs, writeAhead);
   const ownClock = new OwnClock({
     ...{ clock: context.clock, hlc, guard, maxDriftMs },
     topology: () => (node.ready ? node.topology : undefined),
@@ -72,12 +74,15 @@ export function makeSweeper(
 /** Adds the keeper of the flush marks, which are readings that must cover the clocks of all members. */
 export function addKeptMarks(
   { clock, store }: NodeContext,
-  parts: Pick<OtherParts, 'node' | 'records'> & { readonly sweeper: Sweeper; readonly changes: ChangeFeed },
+  parts: Pick<OtherParts, 'node' | 'records' | 'writeAhead'> & {
+    readonly sweeper: Sweeper;
+    readonly changes: ChangeFeed;
+  },
   guard: ClockGuard,
 ): KeptMarks {
-  const { node, records, sweeper, changes } = parts;
+  const { node, records, sweeper, changes, writeAhead } = parts;
   const keptMarks = new KeptMarks({
-    ...{ ...records, node, clock },
+    ...{ ...records, node, clock, writeAhead },
     leadMs: () => guard.leadMs,
     flushed: (dbs) => {
       sweeper.flushes.flushed(records.recounter.takeCleared());

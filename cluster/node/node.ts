@@ -458,7 +458,6 @@ export class Node {
   private memberUp(peer: PeerId): void {
     this.ticker.wake();
     this.calls.linkUp(peer);
-    for (const part of this.parts) part.sendFirst?.(peer);
     for (const part of this.parts) part.linkUp?.(peer);
   }
 

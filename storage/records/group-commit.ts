@@ -100,7 +100,7 @@ export class GroupCommit {
   private format = 0;
 
   readonly express: ExpressRows;
-  readonly owed = new OwedRows();
+  readonly owed = new OwedRows((key, value) => this.putRow(key, value));
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;

@@ -11,6 +11,7 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
+import type { OwedRows } from './commit/owed-rows.js';
 import { RawRows, type UnloggedRecord } from './commit/raw-rows.js';
 import type { CommitHost } from './commit-host.js';
 import { DerivedRows } from './derived/derived-rows.js';
@@ -71,6 +72,7 @@ export class RecordStore implements CommitHost {
   readonly upkeep: BodyUpkeep;
   readonly derived: DerivedRows;
   readonly raw: RawRows;
+  readonly owed: OwedRows;
   readonly loads: RecordLoads;
   private flushPlanned = false;
   /**
@@ -101,6 +103,7 @@ export class RecordStore implements CommitHost {
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
     this.derived = new DerivedRows(this, options.newBody);
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
+    this.owed = this.commits.owed;
     this.raw = new RawRows(this, this.commits, observer);
     this.loads = new RecordLoads(engine, this.bodies, {
       raw: this.raw,
@@ -337,16 +340,6 @@ export class RecordStore implements CommitHost {
    */
   putSynced(key: Buffer, value: Buffer, isGiven = false): number {
     return this.commits.putRow(key, value, true, isGiven);
-  }
-
-  /**
-   * Writes a row on which later writes rest. If its commit fails, the row goes with each further one, so the
-   * log gets nothing later without it. A newer value must come with the same `key` object.
-   */
-  putUntilLogged(key: Buffer, value: Buffer): void {
-    this.commits.owed.add(key, value);
-    // Owed rows go first in a batch, so this put keeps the order with an earlier deletion.
-    this.putRow(key, value);
   }
 
   /** Like `putSynced`, for a row that may reach the disk before the puts that were made `quietly`. */

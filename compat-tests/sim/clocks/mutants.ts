@@ -13,7 +13,7 @@ export const clockMutants: readonly Mutant[] = [
     replace(ClockSlews.prototype, 'begin', () => () => {}),
   ),
   inScene('slew kept secret', 'a node does not tell the others its slew', scenes.absentNodeReturns, () =>
-    replace(ClockSlews.prototype, 'sendFirst', () => () => {}),
+    replace(ClockSlews.prototype, 'tell', () => () => {}),
   ),
   inScene(
     'grace by the wrong clock',

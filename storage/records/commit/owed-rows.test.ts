@@ -10,7 +10,7 @@ const markIn = (bench: StoreBench) => bench.engine.getManyNow([MARK])[0]?.toStri
 function afterRefusedMark() {
   const bench = new StoreBench();
   bench.writeFailure = new Error('the disk is full');
-  bench.store.putUntilLogged(MARK, Buffer.from('1'));
+  bench.store.owed.put(MARK, Buffer.from('1'));
   bench.settle();
   bench.writeFailure = null;
   return bench;
@@ -42,9 +42,9 @@ it('a later deletion wins over a refused row', () => {
 
 it('a value that comes while the last one is being written is not lost', () => {
   const bench = new StoreBench();
-  bench.store.putUntilLogged(MARK, Buffer.from('1'));
+  bench.store.owed.put(MARK, Buffer.from('1'));
   bench.endTurn();
-  bench.store.putUntilLogged(MARK, Buffer.from('2'));
+  bench.store.owed.put(MARK, Buffer.from('2'));
   bench.settle();
   expect(markIn(bench)).toBe('2');
 });
@@ -52,7 +52,7 @@ it('a value that comes while the last one is being written is not lost', () => {
 it('a row wins over an earlier deletion in the same commit', () => {
   const bench = new StoreBench();
   bench.store.putRow(MARK, null);
-  bench.store.putUntilLogged(MARK, Buffer.from('1'));
+  bench.store.owed.put(MARK, Buffer.from('1'));
   bench.settle();
   expect(markIn(bench)).toBe('1');
 });
