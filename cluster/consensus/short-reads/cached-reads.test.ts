@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { type Level, QUORUM, SERIAL } from '../../ring/index.js';
+import { QUORUM } from '../../ring/index.js';
 import { SELF } from '../../rpc/index.js';
 import { CachedReads } from './cached-reads.js';
 
@@ -17,9 +17,8 @@ beforeEach(() => {
     firstLive: [SELF, SELF],
     ring: { phase: 'stable' },
   };
-  const store = { pinForRead: () => ({ record: null }), unpin: () => {}, prefetch: () => {} };
-  const leaseAt = (shard: number, level: Level) =>
-    level === SERIAL ? undefined : { isHeld: () => ++checks > 0 && held[shard] };
+  const store = { pinForRead: () => ({ record: null }), unpin: () => {} };
+  const leaseAt = (shard: number) => ({ isHeld: () => ++checks > 0 && held[shard] });
   const context = { store, topology: () => topology };
   cached = new CachedReads(
     context as never,
@@ -30,25 +29,17 @@ beforeEach(() => {
   );
 });
 
-function isServed(shard = 0, level: Level = QUORUM): boolean {
-  cached.begin(level, 0, 0);
-  return cached.find(0, shard, 'key') !== undefined;
-}
+const isServed = (shard = 0): boolean => cached.find(0, shard, 'key') !== undefined;
 
-it('the reads of a burst share the check of a lease, and a later read does not', () => {
-  cached.together([], () => expect([isServed(), isServed(), checks]).toEqual([true, true, 1]));
+it('the reads of a pipeline share the check of a lease, and a later read does not', () => {
+  cached.begin(QUORUM, 0, 0);
+  expect([isServed(), isServed(), checks]).toEqual([true, true, 1]);
   held[0] = false;
+  cached.begin(QUORUM, 0, 0);
   expect(isServed()).toBe(false);
 });
 
-it('a burst does not rely on a check from before it', () => {
-  expect(isServed()).toBe(true);
-  held[0] = false;
-  cached.together([], () => expect(isServed()).toBe(false));
-});
-
-it('in a burst, another shard or level has a check of its own', () => {
-  cached.together([], () =>
-    expect([isServed(), isServed(1), isServed(), isServed(0, SERIAL)]).toEqual([true, false, true, false]),
-  );
+it('in a pipeline, another shard has a check of its own', () => {
+  cached.begin(QUORUM, 0, 0);
+  expect([isServed(), isServed(1), isServed()]).toEqual([true, false, true]);
 });

@@ -32,7 +32,6 @@ export class CachedReads {
   private level: Level = DEFAULT;
   private now = 0;
   private elapsedMs = 0;
-  private areTogether = false;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology'>,
@@ -47,25 +46,10 @@ export class CachedReads {
    * checked once for them all.
    */
   begin(level: Level, now: number, elapsedMs: number): void {
-    if (!this.areTogether || level !== this.level) this.shard = -1;
+    this.shard = -1;
     this.level = level;
     this.now = now;
     this.elapsedMs = elapsedMs;
-  }
-
-  /**
-   * Runs several connections' reads of these keys. They have all arrived, and no message comes between them,
-   * so they share the check of a lease as the reads of one pipeline do.
-   */
-  together(keys: readonly string[], run: () => void): void {
-    this.prefetch(keys);
-    this.shard = -1;
-    this.areTogether = true;
-    try {
-      run();
-    } finally {
-      this.areTogether = false;
-    }
   }
 
   /** Announces keys that `find` will be asked for next. */

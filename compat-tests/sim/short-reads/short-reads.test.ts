@@ -75,19 +75,3 @@ it('a follower sends reads before a write along with it, and asks no older leade
   const older = new ShortScene(1, {}, ClusterLevel.ReadChecks - 1);
   expect([older.short(older.first, 'GET k'), older.short(older.second, 'GET k')]).toEqual([1, 0]);
 });
-
-it.each([0, 2])('lone reads of several clients run together, before a later command of client %i', (i) => {
-  const { first, world } = new ShortScene(1);
-  const [a, b, c] = Array.from({ length: 3 }, () => new ClientLink(first));
-  for (const link of [a, b, c]) link.send([['PING']], () => {});
-  world.runFor(10);
-  const { counters } = first.instance!.node.coordinator;
-  const before = counters.shortReads;
-  const replies: unknown[] = [];
-  for (const link of [a, b]) link.send([['GET', 'k']], (all) => replies.push(...all));
-  expect(counters.shortReads - before).toBe(0);
-  [a, b, c][i].send([['CLIENT', 'PAUSE', '1000']], () => {});
-  expect(counters.shortReads - before).toBe(2);
-  world.runFor(10);
-  expect(replies).toEqual(['old', 'old']);
-});

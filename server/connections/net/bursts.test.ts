@@ -4,14 +4,8 @@ import { BURST, Bursts } from './bursts.js';
 function rig() {
   const deferred: (() => void)[] = [];
   const written: number[] = [];
-  const bursts = new Bursts(
-    (run) => deferred.push(run),
-    (_keys, run) => run(),
-  );
-  const add = (id: number) => {
-    bursts.heard(id);
-    bursts.add({ runRead() {}, writeReadyReplies: () => written.push(id) });
-  };
+  const bursts = new Bursts((run) => deferred.push(run));
+  const add = (id: number) => bursts.add({ writeReadyReplies: () => written.push(id) }, id);
   return { written, add, endTurn: () => deferred.splice(0).map((run) => run()) };
 }
 

@@ -53,10 +53,7 @@ beforeEach(() => {
     get: () => ({ normal: limit, slave: NO_LIMIT, pubsub: NO_LIMIT }),
   });
   Object.assign(server, { census: { touch: () => {} } });
-  const bursts = new Bursts(
-    (run) => run(),
-    (_keys, run) => run(),
-  );
+  const bursts = new Bursts((run) => run());
   buffers = new ClientBuffers(admission.ledger);
   connection = new Connection(socket, session, server, buffers, setImmediate, bursts);
   bench.client.closeIfGone = () => connection.closeIfGone();

@@ -98,32 +98,14 @@ export class Connection {
     this.client.bytesIn += chunk.length;
     this.server.stats.netIn += chunk.length;
     this.server.stats.socketReads++;
-    const { bursts, session } = this;
-    // This chunk must not run along with a waiting read of this connection, ahead of the other reads.
-    if (session.decoder.buffered > 0) bursts.runReads();
-    bursts.heard(this.client.id);
-    session.decoder.push(chunk);
-    const key = bursts.isAlone || this.watcher !== null ? undefined : session.keyOfLoneRead();
-    if (key !== undefined) bursts.addRead(this, key);
-    else {
-      bursts.runReads();
-      this.runInput(chunk.length);
-    }
-    this.server.census.touch(this.client);
-  }
-
-  runRead(): void {
-    if (!this.ended && !this.socket.destroyed) this.runInput(0);
-  }
-
-  private runInput(chunkBytes: number): void {
+    this.session.decoder.push(chunk);
     this.session.pump();
     this.session.decoder.keep();
     this.answer();
     this.session.tidy();
     const { blocked, decoder } = this.session;
     // Pause until the end of the turn, so that other clients are served. Node.js would keep reading.
-    if (chunkBytes >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) {
+    if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) {
       this.pause();
       this.wake();
     }
@@ -132,6 +114,7 @@ export class Connection {
     // While the next command cannot start, the input is decoded only this far.
     const ahead = this.buffers.ledger.input.overdraft > 0 ? COUNTED_INPUT_BYTES : WHOLE_CHUNK_BYTES;
     if (blocked ? decoder.buffered > ahead : !this.buffers.mayRead(this.input)) this.pause();
+    this.server.census.touch(this.client);
   }
 
   private noteInput(): void {
@@ -222,7 +205,7 @@ export class Connection {
     const { session } = this;
     if (this.client.closeAfterReply) session.wake();
     else if (session.out.empty) return;
-    else if (this.mayWriteEarly) this.bursts.add(this);
+    else if (this.mayWriteEarly) this.bursts.add(this, this.client.id);
     else session.wake();
   }
 

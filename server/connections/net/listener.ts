@@ -66,7 +66,7 @@ export class Listener {
     const isHeldUp = (): boolean =>
       admission.lags || ledger.isBackedUp || host.holdUp(false) || host.paused(true) || host.holdsKeys();
     const shortWay = new ShortWay({ executor: host.executor, reads: host.reads, isHeldUp });
-    this.bursts = new Bursts(host.executor.defer, (keys, run) => shortWay.together(keys, run));
+    this.bursts = new Bursts(host.executor.defer);
     this.host = { ...host, admission, shortWay, wake: (session) => this.wake(session) };
     this.buffers = new ClientBuffers(ledger);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
@@ -184,7 +184,6 @@ export class Listener {
     const { server } = this.host;
     const { timeout } = server.settings.values;
     if (timeout === 0) return;
-    this.bursts.runReads();
     const limit = server.nowMs() - timeout * 1000;
     for (const [session, connection] of this.connections) {
       const { client } = connection;

@@ -109,7 +109,7 @@ export class SessionBench {
       executor,
       admission: this.admission,
       holdUp: () => this.paused || this.diskLags,
-      shortWay: { take: (_, argv) => argv, keyOfLoneRead: () => undefined },
+      shortWay: { take: (_, argv) => argv },
       holdsKeys: () => false,
       paused: () => this.paused,
       wake: () => this.woken++,

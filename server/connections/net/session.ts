@@ -29,7 +29,7 @@ export interface SessionHost {
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly admission: Admission;
-  readonly shortWay: Pick<ShortWay, 'take' | 'keyOfLoneRead'>;
+  readonly shortWay: Pick<ShortWay, 'take'>;
   /**
    * Whether a new write (if `isWrite`) or any other new command must wait, for example during DEBUG SLEEP or
    * while storage lags. The session is woken when that ends.
@@ -268,11 +268,6 @@ export class Session implements Pipeline, Applicant, Reader {
     this.pumping = true;
     while (this.startNext()) {}
     this.pumping = false;
-  }
-
-  /** If the session has nothing to do but one read that may take the short way, returns its first key. */
-  keyOfLoneRead(): string | undefined {
-    return this.idle && !this.pumping ? this.host.shortWay.keyOfLoneRead(this) : undefined;
   }
 
   retry(): void {

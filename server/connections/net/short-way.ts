@@ -22,8 +22,6 @@ const MOST_ARGUMENT_BYTES = 16 * 1024;
 const MOST_WAITING = 512;
 /** This many commands of a pipeline are decoded together, so that their keys can be prefetched. */
 const MOST_AHEAD = 16;
-/** A longer input is not decoded to see whether it is a lone read. */
-const MOST_LONE_BYTES = 512;
 
 /** The part of a session that the short way uses. */
 export interface Reader {
@@ -70,8 +68,6 @@ export class ShortWay implements CallOwner {
   private ahead: Decoded[] = [];
   /** When the last answered read ended. The next one of a pipeline starts then. */
   private endedAt = 0;
-  /** The Unix time of the burst that is running, in ms. */
-  private burstNow: number | undefined;
 
   constructor(private readonly host: ShortWayHost) {
     this.call = host.executor.newCall();
@@ -87,7 +83,7 @@ export class ShortWay implements CallOwner {
     if (row === undefined || !this.isPlain(client)) return first;
     const startedAt = server.preciseNow();
     if (!this.isOpen(startedAt)) return first;
-    const now = this.burstNow ?? server.nowMs();
+    const now = server.nowMs();
     const mayBeRedirected = redirects.concerns(client);
     const { cached } = this.host.reads;
     cached.begin(levelOf(client), now, startedAt);
@@ -103,25 +99,6 @@ export class ShortWay implements CallOwner {
       if (row === undefined) return this.leave(reader, next);
       argv = next as string[];
     }
-  }
-
-  /** Runs a burst of lone reads. All have arrived, so they share a reading of the clock, as in a pipeline. */
-  together(keys: readonly string[], run: () => void): void {
-    this.burstNow = this.host.executor.server.nowMs();
-    try {
-      this.host.reads.cached.together(keys, run);
-    } finally {
-      this.burstNow = undefined;
-    }
-  }
-
-  /** Returns the first key if the reader's whole input is one short read. The read stays in the input. */
-  keyOfLoneRead({ decoder }: Reader): string | undefined {
-    const argv = decoder.buffered <= MOST_LONE_BYTES ? decoder.next() : null;
-    if (argv === null) return undefined;
-    const isLone = decoder.buffered === 0;
-    decoder.giveBack(argv);
-    return isLone && Array.isArray(argv) && this.rowOf(argv)?.hasKeys ? argv[1] : undefined;
   }
 
   private next(decoder: RequestDecoder): Decoded | null {
