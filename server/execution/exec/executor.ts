@@ -1,19 +1,17 @@
-import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import { ExecHost } from './exec-host.js';
 import { measure } from './measure.js';
-import { canBeCut, Fanout, isLong, LongCommand } from './pieces/long-command.js';
+import { canBeCut, Fanout, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { prepareCommand } from './prepare.js';
-import { becomesStep, goesToFallbacks, suitsOneSlot } from './promotion.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
 import { startFlush, startScript } from './transactions/start-run.js';
-import { wayOfCommand } from './ways.js';
-import { WorkingSet } from './working-set.js';
+import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, wayOfCommand } from './ways.js';
 
 /**
  * A command whose keys and values need more bytes than this is split into pieces if possible, because a
@@ -74,7 +72,9 @@ export class Executor extends ExecHost {
   startAdmitted(call: CommandCall): void {
     prepareCommand(this, call);
     const way = wayOfCommand(this, call);
-    if (call.keys.count > 0 && this.announce(call)) return;
+    if (!call.isWrite) this.countReads(call);
+    if (mayUseHotCache(this, call) && this.answerFromHotCache(call)) return;
+    if (call.keys.count > 0 && !this.node.topology.alone) this.announce(call);
     switch (way) {
       case 'whole':
         return route(this, call, call.lanes);
@@ -91,24 +91,15 @@ export class Executor extends ExecHost {
     }
   }
 
-  /**
-   * Shows the call's keys to the hot-key cache and to CLIENT TRACKING. Returns true if the cache has answered
-   * the call.
-   */
-  private announce(call: CommandCall): boolean {
-    const { keys, isWrite } = call;
-    const { db } = call.command;
-    if (!isWrite) for (let i = 0; i < keys.count; i++) this.server.hotKeys.counts.read(db, keys.at(i).key);
-    if (this.node.topology.alone) return false;
-    if (isWrite) this.server.hotReads.written(keys);
-    else if (keys.count === 1 && !call.serial) {
-      if (this.server.hotReads.on && !call.followsLinks && this.answerFromHotCache(call)) return true;
-      const { topology } = this.node;
-      const hasLeader = topology.unsharded || !goesToFallbacks(topology, keys.slot);
-      if (becomesStep(this.node, call, true) && hasLeader) call.askLeader = this.askLeader;
-    }
+  private countReads({ keys, command }: CommandCall): void {
+    for (let i = 0; i < keys.count; i++) this.server.hotKeys.counts.read(command.db, keys.at(i).key);
+  }
+
+  /** Shows the call's keys to the hot-key cache and to CLIENT TRACKING. */
+  private announce(call: CommandCall): void {
+    if (call.isWrite) this.server.hotReads.written(call.keys);
+    else if (mustAskLeaderAboutExpiry(this, call)) call.askLeader = this.askLeader;
     track(call);
-    return false;
   }
 
   /**
@@ -127,24 +118,8 @@ export class Executor extends ExecHost {
     });
   }
 
-  /** Whether the call goes through the register of a shard. This works before the call's keys are added. */
   isStep(call: CommandCall): boolean {
-    const { row, argv, db, client } = call.command;
-    if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
-    if (!this.node.topology.allowsCrossSlot && !suitsOneSlot(this.node.topology, call)) return false;
-    if (call.serial) return true;
-    if (!call.isWrite && client.acceptsStaleReads && call.readLevel === DEFAULT) return false;
-    // A command with too many keys for one step is split into pieces instead, if it can be.
-    if (isLong(call) && new WorkingSet(this.server).keysRefusal((argv.length - 1) / row.spec.keys.step))
-      return false;
-    // A read can become a step only if it is pipelined, is a script or SORT, or may have several keys.
-    // Being pipelined counts only if the level is exactly a majority: a read at ALL must ask every replica.
-    const isTogether =
-      (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||
-      row.reaches ||
-      call.followsLinks ||
-      (!call.isWrite && !row.oneKey && row.keysOf(argv, db).length > 1);
-    return becomesStep(this.node, call, isTogether);
+    return mustBeStep(this, call);
   }
 
   private split(call: CommandCall): void {
@@ -153,17 +128,10 @@ export class Executor extends ExecHost {
     else new LongCommand(this, call).start();
   }
 
-  /**
-   * Answers a read from the hot-key cache, and returns whether it did. The cache serves single-key reads at
-   * ONE of hot keys that this node is not a replica of.
-   */
+  /** Returns false if the cache lacks the record. The read then fills the cache when it ends. */
   private answerFromHotCache(call: CommandCall): boolean {
-    const { hotKeys, hotReads, settings } = this.server;
+    const { hotReads } = this.server;
     const place = call.keys.at(0);
-    if (!hotKeys.isHot(call.command.db, place.key)) return false;
-    if (call.command.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
-    if ((call.readLevel === DEFAULT ? parseLevel(settings.values.readQuorum) : call.readLevel) !== ONE)
-      return false;
     const record = hotReads.find(place.db, place.key);
     if (record === undefined) {
       const [stamp, sinceMs] = [hotReads.stampOf(place.slot), hotReads.nowMs];

@@ -51,7 +51,7 @@ export function becomesStep({ topology, coordinator }: Node, request: Leveled, i
 
 /**
  * Sends a write with keys of one slot through that slot's register, if the cluster has serial writes. With
- * shards only the parts of a long command need this, since `Executor.isStep` covers other calls. It works
+ * shards only the parts of a long command need this, since `mustBeStep` covers other calls. It works
  * before the call's keys are added.
  */
 export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {

@@ -23,16 +23,14 @@ import { NEEDS_MEMORY } from './working-set.js';
 export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   const { topology, forwarder, coordinator } = host.node;
   const { keys, serial } = request;
-  if (topology.alone || !(request.isWrite || serial)) coordinator.begin(request);
-  else if (!topology.allowsCrossSlot && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
+  if (topology.alone || !(request.isWrite || serial)) return coordinator.begin(request);
+  if (!topology.allowsCrossSlot && !keys.inOneSlot) return request.finish(Failure.of(Errors.crossSlot));
   // Linearizable requests always use the forwarder, which can retry on another leader.
-  else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
-  else if (
-    request.isWrite ||
-    lanes?.hasSteps(topology.shardOf(keys.slot)) ||
-    !coordinator.readLeased(request)
-  )
-    forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+  if (!serial && forwarder.runsHere(keys.slot)) return coordinator.begin(request);
+  // A leased read needs no step, but it must not overtake the steps of its connection.
+  const mayUseLease = !request.isWrite && !lanes?.hasSteps(topology.shardOf(keys.slot));
+  if (mayUseLease && coordinator.readLeased(request)) return;
+  forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
 }
 
 /**

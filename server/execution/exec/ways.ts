@@ -1,7 +1,8 @@
 // Chooses how a request runs. These functions change no request: `prepare.ts` adds its keys and settles its
 // level, and `Executor.startAdmitted` and `transactions/start-run.ts` carry the choice out.
+// ARCHITECTURE.md has the table of a read's ways.
 
-import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { DEFAULT, ONE, parseLevel, SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
@@ -12,8 +13,9 @@ import { erases, NO_FLUSH_STEP } from './flush.js';
 import { needsMeasuring } from './measure.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
-import { isJoint } from './promotion.js';
+import { becomesStep, goesToFallbacks, isJoint, suitsOneSlot } from './promotion.js';
 import type { ExecRun } from './transactions/exec-run.js';
+import { WorkingSet } from './working-set.js';
 
 /**
  * A transaction with more commands than this is processed in pieces where possible, so that other clients are
@@ -41,7 +43,7 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   if (row.reaches) return 'as a run';
   if (keys.count === 0) return hasTooManyKeys(host, call) ? 'in pieces' : 'without keys';
   if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
-  if (mustForwardRead(host, call)) return 'at a replica';
+  if (isForOtherLeader(host, call) || mayLackLargeValue(host, call)) return 'at a replica';
   if (!needsMeasuring(host, call)) return 'whole';
   // This node can measure only its own copies. A read in pieces measures the values as they arrive.
   return !call.serial && canBeCut(call.command) && !isReplicaOfAll(host, call) ? 'in pieces' : 'measured';
@@ -141,21 +143,60 @@ function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
   return argv.every((key, i) => i === 0 || (i - 1) % width !== 0 || slotOf(key) === slot);
 }
 
+/** Whether the call goes through the register of a shard. This works before the call's keys are added. */
+export function mustBeStep({ node, server }: ExecHost, call: CommandCall): boolean {
+  const { row, argv, db, client } = call.command;
+  if (!row.fetchesKeys || !node.ready || !node.topology.hasSteps) return false;
+  if (!node.topology.allowsCrossSlot && !suitsOneSlot(node.topology, call)) return false;
+  if (call.serial) return true;
+  if (!call.isWrite && client.acceptsStaleReads && call.readLevel === DEFAULT) return false;
+  // A command with too many keys for one step is split into pieces instead, if it can be.
+  if (isLong(call) && new WorkingSet(server).keysRefusal((argv.length - 1) / row.spec.keys.step))
+    return false;
+  // A read can become a step only if it is pipelined, is a script or SORT, or may have several keys.
+  // Being pipelined counts only if the level is exactly a majority: a read at ALL must ask every replica.
+  const isTogether =
+    (call.isPipelined && !call.isWrite && node.coordinator.aboveMajority(call) === 0) ||
+    row.reaches ||
+    call.followsLinks ||
+    (!call.isWrite && !row.oneKey && row.keysOf(argv, db).length > 1);
+  return becomesStep(node, call, isTogether);
+}
+
+/** Whether the call reads one hot key at ONE, and this node is no replica of that key. */
+export function mayUseHotCache({ node, server }: ExecHost, call: CommandCall): boolean {
+  const { keys, command, readLevel } = call;
+  if (!server.hotReads.on || keys.count !== 1 || call.isWrite || call.serial) return false;
+  if (call.followsLinks || command.remembered || node.topology.isReplica[keys.slot] === 1) return false;
+  const level = readLevel === DEFAULT ? parseLevel(server.settings.values.readQuorum) : readLevel;
+  return level === ONE && server.hotKeys.isHot(command.db, keys.at(0).key);
+}
+
+/** Whether this is a quorum read in a shard that this node does not hold. Its leader can answer alone. */
+function isForOtherLeader({ node }: ExecHost, call: CommandCall): boolean {
+  const { keys } = call;
+  const { topology, coordinator } = node;
+  if (topology.shards <= 1 || keys.count !== 1 || call.serial || call.isWrite) return false;
+  return topology.isReplica[keys.slot] === 0 && coordinator.aboveMajority(call, keys.slot) === 0;
+}
+
 /**
- * Whether a plain read that may need only a part of a large value must be forwarded, because this node is
- * no replica of the key or is still catching up. Reading here would transfer the whole value. A quorum read
- * of another node's shard is forwarded too, because its leader can answer alone.
+ * Whether a plain read may need only a part of a large value, while this node is no replica of the key or is
+ * still catching up. Reading here would transfer the whole value.
  */
-function mustForwardRead({ node, server }: ExecHost, call: CommandCall): boolean {
-  const { keys, serial, isWrite } = call;
-  const { row } = call.command;
-  const { topology, replica, coordinator } = node;
-  const isOfOthers = topology.shards > 1 && keys.count === 1 && topology.isReplica[keys.slot] === 0;
-  if (isOfOthers && !serial && !isWrite && coordinator.aboveMajority(call, keys.slot) === 0) return true;
+function mayLackLargeValue({ node, server }: ExecHost, { keys, serial, command }: CommandCall): boolean {
+  const { row } = command;
   // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
   const needsReplica = row.readsParts || (server.memory.uses.areCounted && row.spec.name === 'object|freq');
   if (!needsReplica || serial || !keys.inOneSlot) return false;
-  return !topology.answersAlone(keys.slot) || replica.bases.copies.isBehind(keys.at(0).key);
+  return !node.topology.answersAlone(keys.slot) || node.replica.bases.copies.isBehind(keys.at(0).key);
+}
+
+/** Whether a read that is no step must become one if it finds its key expired (`expired-read.ts`). */
+export function mustAskLeaderAboutExpiry({ node }: ExecHost, call: CommandCall): boolean {
+  const { keys } = call;
+  if (keys.count !== 1 || call.serial || !becomesStep(node, call, true)) return false;
+  return node.topology.unsharded || !goesToFallbacks(node.topology, keys.slot);
 }
 
 function isReplicaOfAll({ node }: ExecHost, { keys }: CommandCall): boolean {
