@@ -222,11 +222,9 @@ export const LINEAR: readonly string[] = lines(`
  */
 export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'the value': lines(each('SELECT 1; DEL =KEY; SELECT 0; MOVE !KEY 1', ['long', 'hash'])),
-  'a stream, or a string or JSON document of up to 512 KB; in Dynamo mode any collection': lines(
-    'RENAME @whole ~out | RENAMENX !doc ~out | RENAME @tasks ~out; RENAME ~out @tasks',
-  ),
-  'a string or JSON document of up to 512 KB, in the first edits or expiry changes after it was written whole':
-    lines(`
+  'the value, if it is a stream, a string or JSON document of up to 512 KB, or in Dynamo mode any collection':
+    lines('RENAME @whole ~out | RENAMENX !doc ~out | RENAME @tasks ~out; RENAME ~out @tasks'),
+  'a string or JSON document of up to 512 KB, but only for the first such commands after it was set': lines(`
       APPEND @whole a | SETRANGE @whole 9 a | SETBIT @whole 0 1 | BITFIELD @whole SET u8 0 1
       {EXPIRE,PEXPIRE,EXPIREAT,PEXPIREAT} @whole 4000000000000 | EXPIRE @doc 90000
       EXPIRE @doc 90000; JSON.TOGGLE @doc $.b; PERSIST @doc`),
@@ -243,7 +241,7 @@ export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
     'XADD @tasks ACKED MAXLEN 9 * f v | XTRIM @tasks MAXLEN 9 ACKED',
   ),
   'the idempotent producers that the stream remembers': lines('XINFO STREAM @producers'),
-  'the members of the vector set, whose codes are scanned': lines(`
+  'the members of the vector set, which are all scanned': lines(`
     VSIM @vectors {ELE e7,FP32 abcdefghijkl,VALUES 3 1 2 3} WITHSCORES WITHATTRIBS COUNT 3 EPSILON 0.5 EF 9 TRUTH NOTHREAD
     VSIM @vectors ELE e7 FILTER .n<0 FILTER-EF 9 | VLINKS @vectors e7 WITHSCORES`),
   "the consumer's pending entries": lines('XGROUP DELCONSUMER !tasks team ann'),

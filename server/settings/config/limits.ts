@@ -38,16 +38,20 @@ export const LIMITS = {
       'this part is set aside, and not measured',
     ],
     [
-      '`cache-size`: records, up to a quarter for parsed JSON, and up to a third for the names that `KEYS` and `SCAN` list (`name_cache_bytes` in `INFO memory`)',
+      '`cache-size`: cached keys and values; up to a quarter may hold parsed JSON, and up to a third the key names that `KEYS` and `SCAN` list (`name_cache_bytes` in `INFO memory`)',
       ({ cacheSize }) => cacheSize,
-      'unused ones go',
+      'unused entries are dropped',
     ],
-    ['`row-cache-size`', rowCacheBytes, 'the oldest rows go'],
-    ['the cache of search indexes', searchBytes, 'broad searches load each match'],
+    [
+      '`row-cache-size`: more cached values, in their disk format',
+      rowCacheBytes,
+      'the oldest entries are dropped',
+    ],
+    ['the cache of search indexes', searchBytes, 'searches with many matches must load each one'],
     [
       'all requests: `ledger_bytes`',
       share('capacity'),
-      'input, commands and reads keep an eighth of their shares',
+      '`input`, `commands` and `reads` (below) shrink to an eighth of their shares',
     ],
   ],
   /** These share the node's memory for requests. */
@@ -55,27 +59,39 @@ export const LIMITS = {
     [
       '`input`: commands that have not started (`max-pending-write-bytes`)',
       (values) => values.maxPendingWriteBytes,
-      'one long command at a time is read on, as a large request',
+      'clients wait; only one long command at a time is received further, and counts under `large`',
     ],
     [
       '`commands`: ordinary commands in progress (the same setting)',
       (values) => values.maxPendingWriteBytes,
-      'connections take turns; short commands pass',
+      'connections take turns, but short commands do not wait',
     ],
-    ['`reads`: room for the values of short reads', share('reads'), 'reads take turns; pipelines get half'],
-    ['`large`: long requests, those with very many keys, and `KEYS`', share('large'), 'they take turns'],
-    ['`replies`: long ones that are built whole', share('replies'), 'the next such reply waits'],
     [
-      '`backlog`: unread replies, commands whose rest does not come, and pipelines behind a blocked or paused command',
+      '`reads`: room reserved for the values that reads of a few keys may return',
+      share('reads'),
+      'reads take turns; pipelined reads may use only half of this share',
+    ],
+    [
+      '`large`: long requests, those with very many keys, and `KEYS`',
+      share('large'),
+      'these requests take turns',
+    ],
+    [
+      '`replies`: long replies that are built in memory before they are sent',
+      share('replies'),
+      'the next such reply waits',
+    ],
+    [
+      '`backlog`: replies that clients have not read, half-received commands that have stalled, and pipelines behind a blocked or paused command',
       share('backlog'),
-      'only short commands start; the client that is furthest behind does not count',
+      'only short commands start; the client with the largest backlog is left out of this sum',
     ],
   ],
   request: [
     ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],
     ['the value of a `SET` outside transactions and scripts', ofString(ofRequest(COPIES.staged)), 'an error'],
     [
-      'the values that it loads; those that a script writes; replies that are built whole',
+      'each of these: the values that a request loads, the values that a script writes, a reply that is built in memory',
       ofRequest(COPIES.value),
       'an error',
     ],
@@ -86,20 +102,20 @@ export const LIMITS = {
       (values) => values.clientOutputBufferLimit.normal.hard,
       'the connection is closed',
     ],
-    ['a string in a file that is loaded at the start', ofString(loadedStringBytes), 'the start fails'],
+    ['a string in an RDB file or AOF that a new node loads', ofString(loadedStringBytes), 'the start fails'],
   ],
   vectors: [
     [
-      'the codes of all vector fields and vector sets: `vector_cache_bytes`',
+      'the compressed vectors of all vector fields and vector sets: `vector_cache_bytes`',
       (values) => vectorShares(values).own + vectorShares(values).borrowed,
-      'those that were searched longest ago go; the rest of a larger one is read from disk for each search',
+      'the field or set that was searched longest ago is dropped; vectors that still do not fit are read from disk by each search',
     ],
   ],
   hints: [
     [
-      '`max-hints-bytes`',
+      '`max-hints-bytes`: writes that are kept for the absent node',
       ({ maxHintsBytes }) => maxHintsBytes,
-      'repair brings the writes that a node has missed',
+      'the absent node later gets the missed writes by comparing its data with the other replicas',
     ],
   ],
 } as const satisfies Record<string, readonly LimitRow[]>;

@@ -5,11 +5,11 @@ const SHOWN = ['512mb', '1gb', '2gb', '8gb'];
 const SECTIONS: Readonly<Record<keyof typeof LIMITS, string>> = {
   node: '## A node\n\nThese parts add up to `memory-limit`.',
   accounts:
-    '## All requests\n\nA ledger counts their memory in six accounts, which `INFO memory` shows as `ledger_NAME_bytes`. The last request\nmay exceed a share. `ledger_waiting` counts those that wait for their turn.',
+    '## All requests\n\nA node counts the memory of requests in six accounts, which `INFO memory` shows as `ledger_NAME_bytes`. An account\nadmits requests until its share is used up, so the last one admitted may exceed the share. Further requests wait, and\n`ledger_waiting` counts them.',
   request:
-    '## One request\n\nKeys and elements [count too](deploying.md#large-requests). No single string can exceed 512 MB less 24 bytes.\nIn a cluster, no atomic request can write more than 512 MB.',
+    '## One request\n\nEach key and element [counts up to 1,500 extra bytes](deploying.md#large-requests) towards these limits. No single\nstring can exceed 512 MB less 24 bytes. In a cluster, no atomic request can write more than 512 MB.',
   vectors:
-    '## Vectors\n\nA vector that is searched takes 1.2 bytes for each dimension, and about 130 more. The memory is taken from that of the\nrequests while they do not need it, and then from the cache of search indexes, which keeps at least half.',
+    '## Vectors\n\nSearches use a compressed copy of each vector, which takes 1.2 bytes for each dimension, plus about 130 bytes. These\ncopies borrow memory that requests do not need at the moment, and then up to two thirds of the cache of search indexes.',
   hints: '## While a node is down',
 };
 
