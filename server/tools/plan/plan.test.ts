@@ -79,8 +79,7 @@ describe('the plan', () => {
       return Number(row.split('|')[column + 1].replaceAll(',', ''));
     };
     const [six, twelve] = [6, 12].map((nodes) => costUs({ valueBytes: 100, replicas: 3 }, nodes));
-    // Later runs differ a little, and need not change the plan. docs/planning.md tells the costs that differ
-    // more.
+    // Later runs differ a little, and need not change the plan. README.md tells the costs that differ more.
     for (const [assumed, measured] of [
       [MEASURED.readUs, cell('GET', 3)],
       [MEASURED.writeUs, cell('SET', 3)],
