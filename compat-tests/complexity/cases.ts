@@ -222,9 +222,9 @@ export const LINEAR: readonly string[] = lines(`
  */
 export const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'the value': lines(each('SELECT 1; DEL =KEY; SELECT 0; MOVE !KEY 1', ['long', 'hash'])),
-  'the value, if it is a stream, a string or JSON document of up to 512 KB, or in Dynamo mode any collection':
+  'the value, if it is a stream, or a string or JSON document of up to 512 KB; in Dynamo mode, every collection too':
     lines('RENAME @whole ~out | RENAMENX !doc ~out | RENAME @tasks ~out; RENAME ~out @tasks'),
-  'a string or JSON document of up to 512 KB, but only for the first such commands after it was set': lines(`
+  'a string or JSON document of up to 512 KB, but only in the first calls after the value was set': lines(`
       APPEND @whole a | SETRANGE @whole 9 a | SETBIT @whole 0 1 | BITFIELD @whole SET u8 0 1
       {EXPIRE,PEXPIRE,EXPIREAT,PEXPIREAT} @whole 4000000000000 | EXPIRE @doc 90000
       EXPIRE @doc 90000; JSON.TOGGLE @doc $.b; PERSIST @doc`),

@@ -2,17 +2,17 @@
 export const PROMISES: Readonly<Record<string, string>> = {
   'survive a dead machine without losing an acknowledged write': 'faults/crash faults/lost-disk',
   'connect to any node': 'faults/clients libraries/programs workload/housekeeping',
-  'the way without Node.js': 'packaging/image',
-  'It has strings, hashes, lists, sets, sorted sets, streams': 'cases/cases differential/differential',
-  'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs and eviction':
+  'With Docker you need no Node.js': 'packaging/image',
+  'RingKV has strings, hashes, lists, sets, sorted sets, streams': 'cases/cases differential/differential',
+  'Lua scripts, Pub/Sub, databases, RESP3, TLS, ACLs, eviction':
     'limits/long-scripts pubsub/pubsub commands/databases security/tls security/acl commands/eviction',
-  'JSON, search and Bloom filters': 'types/json search/search-cluster search/aggregate types/bloom',
+  'JSON and search, Bloom filters': 'types/json search/search-cluster search/aggregate types/bloom',
   'collection may be larger than memory': 'faults/huge-collection',
-  "loads Redis's files or follows a running Redis": 'importing/from-redis saved/saved-files following/follow',
+  "imports Redis's files or live data": 'importing/from-redis saved/saved-files following/follow',
   'are RDB files': 'backups/backup',
-  'Redis can follow it': 'following/psync importing/back-to-redis following/follow-shards',
+  'it can replicate to Redis': 'following/psync importing/back-to-redis following/follow-shards',
   'second site': 'following/second-site',
-  'undoes a mistake': 'backups/undo backups/undo-shards',
+  'undo a mistake': 'backups/undo backups/undo-shards',
   'starts three processes on one machine': 'discovery/launched-cluster',
   'Every node shows the cluster in a browser': 'http/http http/page',
   'a script or `MULTI` takes any keys': 'faults/unsharded',
@@ -22,7 +22,7 @@ export const PROMISES: Readonly<Record<string, string>> = {
   'what each fault can lose': 'faults/grown-cluster',
   'both sides of a partition take writes': 'consistency/siblings faults/merges',
   'what is linearizable': 'consistency/cas faults/serial faults/serial-faults faults/serial-lock',
-  'is not taken for a dead one': 'faults/heavy-commands',
+  'is not mistaken for a dead one': 'faults/heavy-commands',
   'keep their Sentinel config': 'discovery/sentinel faults/failover',
 };
 
