@@ -19,8 +19,7 @@ export const AHEAD_BYTES = 256 * 1024;
 /**
  * Flags of a `TombstoneAsk`. `DROP` means that all members have agreed, so the receiver drops the tombstones.
  * `WITH_GENERATIONS` means that the sender can recognise old data folders (see `FolderGenerations`); a
- * message without it is rejected. Versions up to 0.35.0 may set `BY_RANGE`, and then send sums in place of
- * keys.
+ * message without it is rejected. An older version may set `BY_RANGE`, and then sends sums in place of keys.
  */
 export const DROP = 1;
 export const WITH_GENERATIONS = 2;

@@ -127,12 +127,12 @@ export const Message = {
    * request:u32 drop:u8 count:u16, then for each key db:u8 slot:u16 key a:u32 b:u32 -- Lists tombstones, with
    * digests, that their coordinator wants to purge. With `drop` 2 it asks whether the receiver agrees. With 3
    * the receiver purges them, and the message continues with count:u32, that many f64 for `ForgottenDots`,
-   * and the JSON of `Forgotten`. In place of the keys, 6 has a `RangeClaim`, and 7 purge:u8 for each part.
+   * and the JSON of `Forgotten`. An older version sends 6 or 7 with sums in place of keys, which are refused.
    */
   TombstoneAsk: 30,
   /**
-   * request:u32 count:u16, then for each key or part yes:u8 -- Answers a `TombstoneAsk`. The answer to `drop`
-   * 2 or 6 ends with nodeId generation:f64.
+   * request:u32 count:u16, then for each key yes:u8 -- Answers a `TombstoneAsk`. The answer to `drop` 2 ends
+   * with nodeId generation:f64.
    */
   TombstoneAnswer: 31,
   /** As `TombstoneAsk`, then from:f64 until:f64 -- Lists keys that have expired between these times. */
