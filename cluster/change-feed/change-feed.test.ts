@@ -259,7 +259,7 @@ describe('the feed of changes', () => {
     expect(isTaken(Message.Follow, ...session, 1, 0, 1, 0, 5, 0, 4)).toBe(false);
     expect(isTaken(Message.Follow, ...session, 1, 0, 1, 0, 5, 64, 0)).toBe(false);
     expect(isTaken(Message.Follow, ...session, 3, 0, 1, 0, 4, 0, 5)).toBe(false);
-    expect(isTaken(Message.Changed, ...session, ...session, 0, 9)).toBe(false);
+    expect(isTaken(Message.ChangedTo, ...session, ...session, 0, 9)).toBe(false);
     expect(isTaken(Message.FeedPulse, ...session)).toBe(false);
   });
 });

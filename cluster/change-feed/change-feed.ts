@@ -1,7 +1,7 @@
 import { INTERNAL_DB, type RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel, SLOTS, slotOf, type Topology } from '../ring/index.js';
+import { SLOTS, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { Followers } from './followers.js';
 import { Following } from './following.js';
@@ -54,7 +54,6 @@ const FLUSH_WAIT_MS = 500;
 export class ChangeFeed {
   readonly messages = [
     Message.Follow,
-    Message.Changed,
     Message.ChangedTo,
     Message.Flushed,
     Message.ChangesLost,
@@ -79,7 +78,7 @@ export class ChangeFeed {
     plan: () => void,
   ) {
     const { transport, requests } = context;
-    this.followers = new Followers(transport, plan, () => this.namesVersions);
+    this.followers = new Followers(transport, plan);
     const events = {
       changed: (key: string, state: KeyState) => this.listener?.changed(key, slotOf(key), 'peer', state),
       flushed: (peer: PeerId, mark: number) => this.flushedOn(peer, mark),
@@ -126,7 +125,7 @@ export class ChangeFeed {
 
   /** Tells the listener and the followers that these databases were flushed on this node. */
   flushed(mark: number, dbs: readonly number[]): void {
-    if (this.followed > 0 && this.namesVersions) this.flushedOn(this.context.topology().self, mark);
+    if (this.followed > 0) this.flushedOn(this.context.topology().self, mark);
     else this.listener?.flushed();
     this.followers.flushed(mark);
     for (const tell of this.onFlushed) tell(dbs);
@@ -183,10 +182,6 @@ export class ChangeFeed {
     this.letGoAt = elapsedMs + LET_GO_EVERY_MS;
     const { listener } = this;
     this.unfollowUnneeded((slot) => listener?.needs(slot) === true);
-  }
-
-  private get namesVersions(): boolean {
-    return this.context.topology().clusterLevel >= ClusterLevel.TrackedVersions;
   }
 
   /** Reports a flush once, when no live member can answer a read with flushed data any more. */

@@ -55,8 +55,6 @@ export class Followers {
     private readonly transport: Transport,
     /** Schedules a call of `flush` at the end of this turn. */
     private readonly plan: () => void,
-    /** Whether the cluster is at `ClusterLevel.TrackedVersions` or above. */
-    private readonly namesVersions: () => boolean,
   ) {}
 
   get size(): number {
@@ -107,7 +105,7 @@ export class Followers {
   flushed(mark: number): void {
     this.flush();
     for (const [peer, follower] of this.followers)
-      this.lose(peer, follower, this.namesVersions() && !follower.lost ? mark : undefined);
+      this.lose(peer, follower, follower.lost ? undefined : mark);
   }
 
   flush(): void {
@@ -155,15 +153,13 @@ export class Followers {
       follower.lost = true;
       return;
     }
-    const namesVersions = this.namesVersions();
     out.begin();
-    out.u8(namesVersions ? Message.ChangedTo : Message.Changed);
+    out.u8(Message.ChangedTo);
     out.u32(follower.session);
     out.u32(++follower.number);
     out.u16(keys.length);
     for (const { key, state } of keys) {
       out.latin1(key);
-      if (!namesVersions) continue;
       out.u8(state.db);
       out.f64(state.hlc);
       out.u8(state.flags);

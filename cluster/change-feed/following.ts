@@ -1,7 +1,7 @@
 import { SLOTS } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type RequestNumbers, type Transport } from '../rpc/index.js';
 import { How } from './followers.js';
-import { type KeyState, UNKNOWN_STATE } from './key-state.js';
+import type { KeyState } from './key-state.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 
 /**
@@ -94,9 +94,8 @@ export class Following {
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const session = body.u32();
     const number = body.u32();
-    if (type === Message.Changed || type === Message.ChangedTo) {
-      const readState = (): KeyState =>
-        type === Message.Changed ? UNKNOWN_STATE : { db: body.u8(), hlc: body.f64(), flags: body.u8() };
+    if (type === Message.ChangedTo) {
+      const readState = (): KeyState => ({ db: body.u8(), hlc: body.f64(), flags: body.u8() });
       const keys = Array.from({ length: body.u16() }, () => [body.latin1(), readState()] as const);
       if (!body.finished) return false;
       const followed = this.heard(peer, session);

@@ -9,7 +9,7 @@ import {
   SweepWaits,
   type WritePause,
 } from '../replication/index.js';
-import { ClusterLevel, ONLY_SHARD, type Topology } from '../ring/index.js';
+import { ONLY_SHARD, type Topology } from '../ring/index.js';
 import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
@@ -107,13 +107,8 @@ export class Registers implements SerialOperations {
     });
     const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
     this.startedMs = clock.elapsed();
-    this.acceptor = new Acceptor(
-      store,
-      this.held,
-      mayVote,
-      options.fetchFrom,
-      (slot, proposer, send) => (this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send()),
-      () => options.topology().clusterLevel >= ClusterLevel.BareVotes,
+    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom, (slot, proposer, send) =>
+      this.hasShards ? this.grantsOf(slot).beforePromise(proposer, send) : send(),
     );
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) =>
       admitsStamps(options, [proposal]),

@@ -1,6 +1,6 @@
 import { LAST_CURSOR } from '../../storage/records/index.js';
 import { SLOTS, type VersionType } from '../../storage/values/index.js';
-import { ClusterLevel, NOBODY, ONLY_SHARD } from '../ring/index.js';
+import { NOBODY, ONLY_SHARD } from '../ring/index.js';
 import { type Peers, SELF } from '../rpc/index.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
 import type { ScanRequest } from './listed-scan.js';
@@ -32,8 +32,7 @@ export class CoordinatorWalks {
     done: (found: [next: number, keys: string[]] | undefined) => void,
   ): void {
     const question = JSON.stringify([db, from, count, type].filter((one) => one !== undefined));
-    const hasTexts = texts.length > 0 && this.node.topology.clusterLevel >= ClusterLevel.ScanTexts;
-    const payload = hasTexts ? `${question}\n${JSON.stringify(texts)}` : question;
+    const payload = texts.length > 0 ? `${question}\n${JSON.stringify(texts)}` : question;
     this.node.query(this.coordinator, Query.CoordinatorScan, payload, (answer) => done(parseFound(answer)));
   }
 

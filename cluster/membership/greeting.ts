@@ -73,7 +73,7 @@ export interface Greeting {
   readonly priority?: number | undefined;
   /** True if the sender's data folder is new, and has Redis files that have yet to be loaded. */
   readonly loads?: boolean | undefined;
-  /** True if replicas follow the sender by PSYNC, or did so a moment ago. */
+  /** True if the sender has the stream of changes of an unsharded cluster, which replicas follow. */
   readonly isFollowed?: boolean | undefined;
   /** With shards: the streams of changes that the sender has, each with its generation. */
   readonly streams?: Readonly<Record<string, number>> | undefined;

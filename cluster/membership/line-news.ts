@@ -1,4 +1,4 @@
-import { ClusterLevel, isNewerLine, type Line, NO_LINE, Priorities, type Topology } from '../ring/index.js';
+import { isNewerLine, type Line, NO_LINE, Priorities, type Topology } from '../ring/index.js';
 import { type PeerId, SELF } from '../rpc/index.js';
 import type { Greeting } from './greeting.js';
 import type { Membership } from './membership.js';
@@ -51,9 +51,7 @@ export class LineNews {
     );
   }
 
-  /** Priorities count only once all members obey them, or the members would disagree on the coordinators. */
   private priorities(): Priorities {
-    if (this.membership.clusterLevel < ClusterLevel.Priorities) return Priorities.EQUAL;
     const byMember = this.greetings.map((greeting) => greeting?.priority);
     byMember[SELF] = this.membership.priority;
     return new Priorities(byMember);

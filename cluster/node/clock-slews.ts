@@ -2,7 +2,6 @@ import { metaKey } from '../../storage/records/index.js';
 import { isSlew, type Slew } from '../../storage/values/index.js';
 import type { WriteAheadFact, WriteAheadFacts } from '../facts/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
 
@@ -34,9 +33,8 @@ export class ClockSlews implements WriteAheadFact, NodePart {
     return this.hlc.timeScale.slew;
   }
 
-  /** Begins a slew above all of this node's readings, unless they are absurd or a member is too old. */
+  /** Begins a slew above all of this node's readings, unless they are absurd. */
   begin(nowMs: number): void {
-    if (this.context.topology().clusterLevel < ClusterLevel.Slews) return;
     // The slowest clock that still counts as right must be past the start too.
     const slew = this.hlc.timeScale.slewFrom(this.hlc.highest, Math.floor(nowMs - this.maxDriftMs()));
     if (slew !== undefined) this.adopt(slew);

@@ -6,7 +6,7 @@ import type { CallDone, PeerId } from '../rpc/index.js';
 /** The kind of query for turns. The number and the words below are part of the wire format. */
 export const TURN_QUERY = 41;
 const [WANT, DONE] = ['want', 'done'];
-/** Any other answer, or none, lets the node go on: an older leader knows no turns. */
+/** A node that gets no answer goes on as well. */
 const [WAIT, GO, GO_AND_YIELD] = ['wait', 'go', 'go and yield'];
 /** A node loses its place if it has not asked for so many ticks. Its last word may have been lost. */
 const SILENT_TICKS = 200;

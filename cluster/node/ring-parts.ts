@@ -111,7 +111,6 @@ export class RingParts {
       control: this.control,
       uses: this.uses,
       applicants: () => members.applicants,
-      isFollowed: () => membership.members.some(({ name }) => membership.greetingOf(name)?.isFollowed),
       awaitsMirrors: () => membership.members.some(({ name }) => membership.greetingOf(name)?.awaitsMirrors),
       whoWants: (sharding) => {
         const names = [...membership.members, ...members.applicants].map(({ name }) => name);

@@ -1,6 +1,5 @@
 import type { Clock, Log } from '../environment.js';
 import {
-  ClusterLevel,
   fittingShards,
   type Member,
   membersToBe,
@@ -44,9 +43,7 @@ export interface AutoShardingWorld {
   readonly log: Log;
   readonly control: Pick<RingControl, 'changeMode' | 'cutIntoShards' | 'shardingObjection'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
-  /** Whether replicas follow the cluster by PSYNC. */
-  readonly isFollowed: () => boolean;
-  /** Whether a split would cost those replicas a new copy, which a short wait avoids. */
+  /** Whether a split would cost the replicas that follow by PSYNC a new copy, which a short wait avoids. */
   readonly awaitsMirrors: () => boolean;
   /** Returns the connected nodes that are asking to join. */
   readonly applicants: () => readonly Member[];
@@ -95,8 +92,6 @@ export class AutoSharding {
       const more = all.length > NAMED_USES ? '; and more' : '';
       return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them by slot: ${waysOn}, but first see ringkv shard --check`;
     }
-    if (this.world.topology().clusterLevel < ClusterLevel.ShardStreams && this.world.isFollowed())
-      return `a Redis replica, a second site or a continuous backup follows the cluster, and ${rule}, which ends that until all nodes are upgraded: ${waysOn}, which does so anyway`;
     const against = whoWants('no');
     if (against.length === 0) return null;
     return `setting sharding is no on ${against.join(', ')}, and ${rule}: ${waysOn}, which overrules the setting`;

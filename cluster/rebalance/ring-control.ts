@@ -1,6 +1,5 @@
 import type { MemberFacts, State } from '../membership/index.js';
 import {
-  ClusterLevel,
   MAX_REPLICAS,
   type Member,
   membersToBe,
@@ -36,8 +35,6 @@ export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in ti
 
 const BY_SETTING =
   'a single node cannot change its sharding while it runs: change the setting sharding, and restart the node';
-
-const NO_SHARDS_YET = 'a member runs a version before 0.26.0, which knows no shards: upgrade all nodes first';
 
 const HAS_INDEXES =
   'the cluster has search indexes, and a sharded cluster cannot search: see FT._LIST and FT.DROPINDEX';
@@ -141,8 +138,7 @@ export class RingControl {
    * completes the change afterwards.
    */
   cutIntoShards(count: number, done: RingControlDone): void {
-    const { clusterLevel, epoch } = this.world.topology();
-    if (clusterLevel < ClusterLevel.Shards) return done(NO_SHARDS_YET, null);
+    const { epoch } = this.world.topology();
     // The count was chosen for the members of this epoch.
     this.changeSharding(
       (ring) =>

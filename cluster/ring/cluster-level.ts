@@ -7,52 +7,6 @@
  * reached its level. The numbers must not change.
  */
 export const ClusterLevel = {
-  /** From this level, `replica-priority` has a say in which member coordinates (`priorities.ts`). */
-  Priorities: 16,
-  /** From this level, members tell which replicas have their writes (`node/deliveries.ts`). */
-  Deliveries: 16,
-  /** From this level, change reports and answers to tracking clients name versions (`change-feed/`). */
-  TrackedVersions: 16,
-  /** From this level, a cluster that has sharded itself sends overwrites through its registers too. */
-  SerialOverwrites: 16,
-  /** From this level, the ring may have a table of shards, each with one register (`shard-table.ts`). */
-  Shards: 16,
-  /** From this level, a vote is the proposal's row alone, which implies the promise (`register-rows.ts`). */
-  BareVotes: 17,
-  /** From this level, a search index may have a `FILTER`, a `LANGUAGE` or `SKIPINITIALSCAN`. */
-  IndexOptions: 17,
-  /** From this level, a scan tells the coordinator which texts its keys must contain. */
-  ScanTexts: 17,
-  /** From this level, the leader feeds the replicas that follow any node by PSYNC. */
-  Replicas: 17,
-  /** From this level, a script that declares no key is sent to a shard with its first key, as a step. */
-  FirstKeys: 18,
-  /**
-   * From this level, hybrid clocks go on from timestamps of clocks that were ahead (`node/clock-slews.ts`).
-   */
-  Slews: 19,
-  /** From this level, such a script takes along the time and chance that led to its first key (`Draws`). */
-  Draws: 19,
-  /** From this level, every member records its own clients' writes that shards would split by slot. */
-  SplitUses: 19,
-  /** From this level, a keyspace event tells its receiver whether the key has another master. */
-  ForeignEvents: 20,
-  /** From this level, a follower has its leader check the cached records of a turn's reads. */
-  ReadChecks: 20,
-  /** Followers mirror the stream of changes, so that the next leader can continue it. */
-  Mirrors: 21,
-  /** From this level, a new disk of an unsharded cluster is filled with table files (`table-copy/`). */
-  TableFiles: 21,
-  /** From this level, members agree to drop expired keys without tombstones (`healing/expiry/`). */
-  BulkExpiry: 21,
-  /** From this level, repair answers with batches of rows as they are stored (`Message.RepairRows`). */
-  RawRows: 21,
-  /** From this level, a node that copies asks the members how slow their clients are (`healing/pace/`). */
-  Slowdowns: 21,
-  /** From this level, a stream compares the sums of slots before their leaves (`Depth.Present`). */
-  SlotSums: 22,
-  /** From this level, each shard has a stream of changes, and a followed cluster may shard itself. */
-  ShardStreams: 22,
   /** From this level, an unsharded cluster flushes in a step, and every proposal names the flush marks. */
   FlushSteps: 23,
   /** From this level, a change may hold only the edited bytes of a payload (`large/payload-edit.ts`). */
@@ -85,10 +39,10 @@ export function flushesInStep(topology: {
 }
 
 /**
- * The cluster level of releases 0.24.0 and 0.25.0. This build never works below it, whatever its folder says,
+ * The cluster level of releases 0.32.0 to 0.32.10. This build never works below it, whatever its folder says,
  * and refuses peers that do not support it. So the features up to this level need no test.
  */
-export const OLDEST_CLUSTER_LEVEL = 15;
+export const OLDEST_CLUSTER_LEVEL = 22;
 
 /**
  * The level that is assumed when a peer's greeting or a saved ring names none. Builds of this level cannot
@@ -117,7 +71,7 @@ export function areClusterLevels(value: unknown): value is ClusterLevels {
 
 /** For the operator of a cluster whose nodes are too old for this build. */
 const UPGRADE_ADVICE =
-  'upgrade all nodes to 0.25.0 first, or stop all nodes and start them with the new version';
+  'upgrade all nodes to 0.32.10 first, or stop all nodes and start them with the new version';
 
 /**
  * Returns an error text if the node `name`, whose build supports levels up to `supported`, cannot belong to a
@@ -126,6 +80,6 @@ const UPGRADE_ADVICE =
 export function clusterLevelObjection(level: number, name: string, supported: number): string | null {
   if (supported >= level) return null;
   if (supported < OLDEST_CLUSTER_LEVEL)
-    return `${name} runs a version of RingKV before 0.25.0: ${UPGRADE_ADVICE}`;
+    return `${name} runs a version of RingKV before 0.32.0: ${UPGRADE_ADVICE}`;
   return `the cluster is at level ${level}, and ${name} runs a version of RingKV that supports level ${supported} at most: upgrade it`;
 }

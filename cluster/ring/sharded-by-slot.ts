@@ -4,10 +4,8 @@
 //
 // Releases 0.23 to 0.25 made such a ring when a cluster sharded itself. This version only keeps one.
 // `ringkv shard --consensus` converts it, but no node may do so unasked: most slots move, so each disk needs
-// room for up to twice its data. The rules would be needed even then, until all members are upgraded and the
-// slots have moved.
+// room for up to twice its data. The rules would be needed even then, until the slots have moved.
 
-import { ClusterLevel } from './cluster-level.js';
 import type { Topology } from './topology.js';
 
 function isShardedBySlot({ hasSerialWrites, shards }: Topology): boolean {
@@ -21,11 +19,10 @@ export function writesThroughRegisters(topology: Topology): boolean {
 
 /**
  * Whether no write at a majority level passes a slot's register by. An overwrite does if fallbacks may take
- * it, or if it comes through a node of 0.25.0.
+ * it.
  */
 export function slotRegistersSeeAllWrites(topology: Topology): boolean {
-  const { hasSloppyMajorities, clusterLevel } = topology;
-  return isShardedBySlot(topology) && !hasSloppyMajorities && clusterLevel >= ClusterLevel.SerialOverwrites;
+  return isShardedBySlot(topology) && !topology.hasSloppyMajorities;
 }
 
 /** Whether plain reads must stand in, because a slot's register cannot be read while disks are full. */

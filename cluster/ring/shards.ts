@@ -1,4 +1,3 @@
-import { ClusterLevel, type ClusterLevels } from './cluster-level.js';
 import { slotOf } from './slot.js';
 
 /**
@@ -32,7 +31,6 @@ export type Sharding = 'auto' | 'no' | 'yes' | 'consensus';
 interface Founder {
   readonly busAddress: string;
   readonly sharding?: Sharding | undefined;
-  readonly levels?: ClusterLevels;
 }
 
 /** Returns whether a new cluster starts unsharded, or an error text if the founders' settings conflict. */
@@ -43,9 +41,6 @@ export function beginsUnsharded(founders: readonly Founder[], replicas: number):
   const withDynamo = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
   if (withShards !== undefined && withDynamo !== undefined)
     return `sharding is consensus on ${withShards.busAddress}, but ${withDynamo.busAddress} wants Dynamo mode`;
-  const older = founders.find(({ levels }) => levels !== undefined && levels.supported < ClusterLevel.Shards);
-  if (withShards !== undefined && older !== undefined)
-    return `sharding is consensus on ${withShards.busAddress}, but ${older.busAddress} runs a version before 0.26.0`;
   if (against === undefined) return sharded === undefined && founders.length <= replicas;
   const no = `sharding is no on ${against.busAddress}`;
   if (sharded !== undefined) return `${no}, but ${sharded.busAddress} wants a sharded cluster`;

@@ -3,7 +3,7 @@
  * gives the fields and then the meaning. Encoders and decoders are beside the handlers. Strings are latin1
  * with a u32 length, and numbers are big endian.
  *
- * Reserved, because released versions have used them: 55, 56, 58, 62, 65, 67, 68 and 70.
+ * Reserved, because released versions have used them: 51, 55, 56, 58, 62, 65, 67, 68 and 70.
  */
 export const Message = {
   /**
@@ -212,18 +212,13 @@ export const Message = {
    */
   Follow: 50,
   /**
-   * session:u32 number:u32 count:u16, then keys -- Tells a subscriber that these keys have changed on the
-   * sender.
-   */
-  Changed: 51,
-  /**
    * session:u32 number:u32 -- Tells a subscriber that changes were lost, so any key in the slots it follows
    * may have changed.
    */
   ChangesLost: 52,
   /**
    * session:u32 number:u32 slots:u32 -- The change feed's heartbeat. It gives the number of the sender's last
-   * `Changed` message, and how many slots the receiver follows.
+   * `ChangedTo` message, and how many slots the receiver follows.
    */
   FeedPulse: 53,
   /**
@@ -345,7 +340,10 @@ export const Message = {
   LeaseGrant: 106,
   /** The same fields -- Says that the proposer does not use the grants for its requests up to `number`. */
   LeaseReturn: 107,
-  /** As `Changed`, with db:u8 hlc:f64 flags:u8 behind each key (`change-feed/key-state.ts`). */
+  /**
+   * session:u32 number:u32 count:u16, then for each key db:u8 hlc:f64 flags:u8 -- Tells a subscriber that
+   * these keys have changed on the sender, and to which versions (`change-feed/key-state.ts`).
+   */
   ChangedTo: 108,
   /** session:u32 number:u32 mark:f64 -- Tells a subscriber that the sender has applied a flush. */
   Flushed: 109,

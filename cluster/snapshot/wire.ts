@@ -35,10 +35,7 @@ export const LONG_PAUSE_MS = 1000;
  * the reason for the refusal.
  */
 export const YES = '+';
-/**
- * The answer to `awaited` if the attempt is still running. It differs from `YES`, which an older node answers
- * to any question about a view that it has.
- */
+/** The answer to `awaited` if the attempt is still running. */
 export const AWAITED = `${YES}awaited`;
 /**
  * The answer of a member that wrote, or whose ring changed, after it took its view of the rows. It does not

@@ -1,7 +1,7 @@
 import { metaKey } from '../../storage/records/index.js';
 import type { CopyProgress } from '../membership/index.js';
 import type { NodePart } from '../node-part.js';
-import { ClusterLevel, ONLY_SHARD } from '../ring/index.js';
+import { ONLY_SHARD } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { Download, type DownloadFailure, type DownloadWorld } from './download.js';
 
@@ -127,8 +127,8 @@ export class TableCopy implements NodePart {
   /** Makes replicas give up their copies if the others are too few to confirm the write that follows. */
   claimReplicas(needed: number): void {
     const topology = this.world.topology();
-    const { unsharded, clusterLevel, alive, voteless, filling } = topology;
-    if (!unsharded || needed === 1 || clusterLevel < ClusterLevel.TableFiles) return;
+    const { unsharded, alive, voteless, filling } = topology;
+    if (!unsharded || needed === 1) return;
     const copying = this.otherSources().filter(
       (one) => alive[one] === 1 && (voteless.has(one) || filling[one] === 1),
     );
@@ -170,8 +170,8 @@ export class TableCopy implements NodePart {
 
   private suitsRing(): boolean {
     const topology = this.world.topology();
-    const { unsharded, clusterLevel, ring, self, isReplica } = topology;
-    if (!unsharded || clusterLevel < ClusterLevel.TableFiles || ring.regrouping) return false;
+    const { unsharded, ring, self, isReplica } = topology;
+    if (!unsharded || ring.regrouping) return false;
     if (!topology.targets(ONLY_SHARD).includes(self)) return false;
     return isReplica[ONLY_SHARD] === 0 || !this.world.isNeeded();
   }

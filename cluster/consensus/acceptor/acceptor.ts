@@ -103,8 +103,6 @@ export class Acceptor {
     fetchFrom: FetchFrom,
     /** Calls `send` when a promise to this proposer may leave the acceptor (`read-lease/grants.ts`). */
     private readonly beforePromise = (_slot: number, _proposer: string, send: () => void): void => send(),
-    /** Whether a vote may be written without its promise, which older releases would then not find. */
-    private readonly allowsBareVotes = (): boolean => true,
   ) {
     held.beforeDeletion = (slot) => this.savePromise(slot);
     this.bases = new ProposalBases(store, held, fetchFrom);
@@ -233,7 +231,7 @@ export class Acceptor {
       });
     // Write the row first, because `hold` may decide the proposal and delete its row before it returns. A
     // rebased row builds on records that may still be waiting, so it must not pass them.
-    if (isSafe && value.length <= LONG_BYTES && this.allowsBareVotes())
+    if (isSafe && value.length <= LONG_BYTES)
       this.store.putExpress(proposalRow(proposal), value, promised.whenSynced(logged));
     else {
       this.store.putSynced(proposalRow(proposal), value, true);

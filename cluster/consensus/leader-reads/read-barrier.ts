@@ -113,8 +113,7 @@ export class ReadBarrier {
 
   answer(question: string): string {
     const proposer = question.slice(question.indexOf(' ') + 1);
-    // Releases up to 0.31.0 name no shard, and read only the epoch.
-    const [epoch, shard = ONLY_SHARD] = question.slice(0, question.indexOf(' ')).split(':').map(Number);
+    const [epoch, shard] = question.slice(0, question.indexOf(' ')).split(':').map(Number);
     return epoch === this.node.topology.epoch && this.registers.follows(shard, proposer) ? YES : '';
   }
 

@@ -11,8 +11,8 @@ export const LEADER_READ_QUERY = 33;
 
 /**
  * The first character of a question. The read's name, a space and the request follow. `AsFormerLeader` runs
- * the read at once, without a barrier. Unless it leads, 0.24.0 answers that with `NotBegun`. The question for
- * a further piece has an empty request. The name of a read of some slots begins with them and an `@`.
+ * the read at once, without a barrier. The question for a further piece has an empty request. The name of a
+ * read of some slots begins with them and an `@`.
  *
  * A capital letter adds that the client may be gone. 0.34.0 and earlier take it for `ThroughPeer`.
  */
@@ -193,8 +193,7 @@ export class ReadJobs {
     // A node that has stopped being a replica may have dropped rows during the read.
     const { topology } = this.world.node;
     const isWhole = job.slots?.areHeld(topology) ?? topology.isReplica[ONLY_SHARD] === 1;
-    const mayCut = job.slots === undefined && job.name.endsWith(TAKES_PIECES);
-    if (isWhole && mayCut && lengthOfParts(result) > PIECE_BYTES) {
+    if (isWhole && job.slots === undefined && lengthOfParts(result) > PIECE_BYTES) {
       job.rest = [result].flat();
       job.freed = freed;
       return this.offer(job, Told.Piece);

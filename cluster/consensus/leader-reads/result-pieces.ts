@@ -3,10 +3,7 @@
 
 /** A longer result travels in pieces of this size. */
 export const PIECE_BYTES = 2 << 20;
-/**
- * The end of a read's name if its sender can fetch pieces. 0.24.0 cannot. It has the cluster level of 0.25.0,
- * so no node can refuse it as a peer.
- */
+/** The end of every read's name. Without it, a leader of 0.35.0 or earlier sends a long result whole. */
 export const TAKES_PIECES = '+';
 
 /** Removes the next piece from the consecutive `parts` of a result. */

@@ -404,8 +404,7 @@ export abstract class Batch {
       return 'the command timed out while it was queued on the node that coordinates its key: try again';
     const now = world.now();
     for (const entry of entries) {
-      // `Registers.begin` has checked only the declared keys. A script may have added one since, for example
-      // if an older node sent it without any key while the cluster was getting shards.
+      // `Registers.begin` has checked only the declared keys. A script may have added one since.
       if (!this.isOwn(entry)) return 'the command needs a key of another shard: try again';
       const reason = keyRefusal(entry, world, now);
       if (reason !== null) return reason;

@@ -8,7 +8,7 @@ import {
 } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { type Coordinator, hasLargeValue, ifReadable } from '../../replication/index.js';
-import { ClusterLevel, DEFAULT, type Level, NOBODY, QUORUM } from '../../ring/index.js';
+import { DEFAULT, type Level, NOBODY, QUORUM } from '../../ring/index.js';
 import { type PeerId, SELF } from '../../rpc/index.js';
 import type { LeasedReads } from '../read-lease/leased-reads.js';
 
@@ -130,7 +130,7 @@ export class CachedReads {
     if (lease === undefined) return NOBODY;
     const leader = topology.firstLive[shard];
     if (leader === SELF) return lease.isHeld(this.elapsedMs, this.now) ? SELF : NOBODY;
-    return topology.clusterLevel >= ClusterLevel.ReadChecks && this.areAllWhole ? leader : NOBODY;
+    return this.areAllWhole ? leader : NOBODY;
   }
 }
 

@@ -2,7 +2,6 @@ import type { Summaries } from '../../../storage/indexes/index.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { Pace, Resume } from '../../replication/index.js';
-import { ClusterLevel } from '../../ring/index.js';
 import { type FrameReader, Message, type PeerId, PeerTime } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import { Intake } from './intake.js';
@@ -158,9 +157,7 @@ export class AntiEntropy {
       peerTime: this.peerTime,
       ready: options.ready,
       isIdle: () => options.pace.allowsLongBatches === true,
-      asksAhead: () => options.pace.isAutomatic === true && topology().clusterLevel >= ClusterLevel.RawRows,
-      sendsRows: () => topology().clusterLevel >= ClusterLevel.RawRows,
-      comparesSums: () => topology().clusterLevel >= ClusterLevel.SlotSums,
+      asksAhead: () => options.pace.isAutomatic === true,
       exact: (db: number, slot: number) =>
         options.ready() && options.exact() && options.hasFlushedValues?.(db, slot) !== true,
       past: new TreeSnapshots(summaries.trees, () => options.ready() && options.exact()),

@@ -116,10 +116,6 @@ export interface RepairContext {
   /** Whether an empty tree leaf proves that no record is stored there. */
   readonly exact: (db: number, slot: number) => boolean;
   readonly isIdle: () => boolean;
-  /** Whether all members understand `Message.RepairRows` and `End.Later`. */
-  readonly sendsRows: () => boolean;
-  /** Whether all members understand `Depth.Present`. */
-  readonly comparesSums: () => boolean;
   /**
    * Whether many empty ranges may be asked for at once. Their answers would overshoot an operator's throttle.
    */
@@ -234,7 +230,7 @@ export class Responder {
       this.answerRecords(peer, asked, null, (bytes, records, answered) => {
         for (const { request } of asked.slice(0, answered)) state.open.delete(request);
         whole.putBack(asked.slice(answered));
-        for (const { request } of this.ground.sendsRows() ? whole.takeExcess(bytes) : []) {
+        for (const { request } of whole.takeExcess(bytes)) {
           state.open.delete(request);
           this.ground.wire.sendEnd(peer, request, End.Later);
         }
@@ -454,10 +450,7 @@ export class Responder {
       const entries = unloaded.map(({ entry }) => entry);
       loadAll(store, entries, finish, true);
     };
-    walkHashes(store, ranges, wanted, visit, walked, {
-      expectedRows: most + 1,
-      isRaw: this.ground.sendsRows(),
-    });
+    walkHashes(store, ranges, wanted, visit, walked, { expectedRows: most + 1, isRaw: true });
   }
 
   private sendUnreadable(peer: PeerId, request: number): number {

@@ -128,8 +128,7 @@ export class RepairSession {
     if (slots === null) return this.askTree(Depth.Root, [], (body) => this.onRoot(readSums(body, 1)));
     this.progress.slotsCompared = slots.length;
     if (this.plan.way === 'push') this.skipAlreadyCopied(Depth.Past, slots, []);
-    else if (this.plan.isStream && this.ground.comparesSums())
-      this.skipAlreadyCopied(Depth.Present, slots, []);
+    else if (this.plan.isStream) this.skipAlreadyCopied(Depth.Present, slots, []);
     else this.repairSlots(slots);
   }
 

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { fnv1a } from '../../../storage/values/writers.js';
 import { membersOf } from '../../kit.test-support.js';
-import { ClusterLevel } from '../../ring/cluster-level.js';
 import { Topology } from '../../ring/topology.js';
 import { Message } from '../../rpc/messages.js';
 import type { StreamEnd } from './anti-entropy.js';
@@ -39,20 +38,14 @@ describe('a stream', () => {
     expect(ring.nodes[0].repair.streamed.sent).toBeGreaterThan(200 * 100);
   });
 
-  it.each([
-    [ClusterLevel.SlotSums, false],
-    [ClusterLevel.SlotSums - 1, true],
-  ])('finds the one slot that differs; at level %i it gets the leaves of all: %s', (level, getsAll) => {
+  it('finds the one slot that differs without getting the leaves of all', () => {
     const some = slots.slice(0, 200);
-    for (const node of ring.nodes) {
-      node.topology.clusterLevel = level;
-      node.putAll(some, 'key', 'x', 1);
-    }
+    for (const node of ring.nodes) node.putAll(some, 'key', 'x', 1);
     ring.nodes[0].put(some[150], 'late', 'y', 2);
     stream(2, 0, some);
     ring.pass(500);
     expect(ring.nodes[2].get(some[150], 'late')).toBe('y');
-    expect(ring.nodes[2].repair.totals()['bytesReceived'] > 20 * some.length).toBe(getsAll);
+    expect(ring.nodes[2].repair.totals()['bytesReceived']).toBeLessThanOrEqual(20 * some.length);
   });
 
   it('counts new keys and changed keys separately', () => {

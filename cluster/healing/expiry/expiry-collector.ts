@@ -10,7 +10,6 @@ import {
   visitRecords,
 } from '../../../storage/records/index.js';
 import type { NodeContext } from '../../node-part.js';
-import { ClusterLevel } from '../../ring/index.js';
 import type { FrameWriter } from '../../rpc/index.js';
 import { Candidate, Collector, type CollectorOptions, ROUND_BYTES, type Setback } from '../collector.js';
 import type { Grace } from '../grace.js';
@@ -87,12 +86,12 @@ export class ExpiryCollector extends Collector<Candidate> {
   }
 
   private get mayDrop(): boolean {
-    const { alone, clusterLevel, firstLive, self } = this.context.topology();
+    const { alone, firstLive, self } = this.context.topology();
     const { sweeper, unfinished, grace } = this.options;
     // A `gc-grace` that is set promises to remember a key for so long after its end, which takes a tombstone.
     if (!grace.isShort) return false;
     // A single node needs no agreement to leave out tombstones.
-    if (alone || clusterLevel < ClusterLevel.BulkExpiry || !firstLive.includes(self)) return false;
+    if (alone || !firstLive.includes(self)) return false;
     if (this.stopped || this.context.store.writeError !== null) return false;
     return this.mayCollect && sweeper.mayExpire && !unfinished.isFull;
   }

@@ -1,5 +1,4 @@
 import { type NodeContext, TICK_MS } from '../../node-part.js';
-import { ClusterLevel } from '../../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
 import { type LatencyMeter, UNMEASURED } from './latency-meter.js';
 
@@ -70,14 +69,12 @@ export class LatencyLimit {
     const mayDisturb = isCopying && this.rate > LEAST_RATE;
     this.meter.endWindow(!mayDisturb && elapsedMs >= this.unusualUntilMs);
     const slowdown = this.worstSlowdown(elapsedMs);
-    // Older members cannot tell how their clients fare.
-    const mayAsk = this.context.topology().clusterLevel >= ClusterLevel.Slowdowns;
-    this.isMeasured = mayAsk && slowdown !== UNMEASURED;
+    this.isMeasured = slowdown !== UNMEASURED;
     this.rate =
       isCopying && this.isMeasured ? this.nextRate(slowdown, (1000 * this.copiedBytes) / tookMs) : FIRST_RATE;
     this.copiedBytes = 0;
     this.windowFromMs = elapsedMs;
-    if (isCopying && mayAsk) this.askPeers();
+    if (isCopying) this.askPeers();
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {

@@ -197,8 +197,7 @@ function holding({ name, hash, writer, hlc, type, expireAt, stamps }: Element, p
 
 /**
  * Encodes a change that builds on one version of `base`, so a replica can apply it whatever other siblings it
- * has. If `next` only has a longer context, the change builds on all of `base`. Older builds treat such a
- * change as one whose base they lack.
+ * has. If `next` only has a longer context, the change builds on all of `base`.
  */
 export function encodeOnVersion(
   base: KeyRecord,

@@ -84,12 +84,9 @@ export class ReadAnswer {
     return this.dots !== undefined && !this.isCompleted;
   }
 
-  /**
-   * Whether it is worth asking the replica for its versions (again). It is not if the replica answered such a
-   * request with a digest, as builds without `Want.Dots` do.
-   */
+  /** Whether it is worth asking the replica for its versions (again). */
   get maySayMore(): boolean {
-    return this.want === Want.Digest || (this.dots !== undefined && this.asked < ASKS_BEFORE_FETCH);
+    return this.want === Want.Digest || this.asked < ASKS_BEFORE_FETCH;
   }
 
   /** Whether the replica's digest or versions show that it has nothing which `record` lacks. */

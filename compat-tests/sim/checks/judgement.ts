@@ -1,6 +1,4 @@
-import { ClusterLevel } from '../../../cluster/ring/cluster-level.js';
 import { ALL, DEFAULT, type Level } from '../../../cluster/ring/levels.js';
-import { hlcToMs } from '../../../cluster/versions/hlc.js';
 import { SEARCHED_PREFIX } from '../search/search-workload.js';
 import type { Outcome } from '../world/sim-call.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
@@ -8,7 +6,7 @@ import { SLOWEST_WIRE_MS } from '../world/sim-network.js';
 import { LITTLE_OFF_MS, type SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { brokenBodies } from './bodies.js';
-import { DAMAGED, holdings, misfiled, replicasDiffer, together } from './replicas.js';
+import { holdings, misfiled, replicasDiffer, together } from './replicas.js';
 import { ringText } from './ring-watch.js';
 import { join, type Sight } from './sight.js';
 import { strayRegisters } from './stray-registers.js';
@@ -41,7 +39,6 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
     return;
   }
   checkClocks(world);
-  outwaitClocks(world);
   if (!settles(world, () => votersLack(world).length === 0))
     for (const text of votersLack(world)) checker.violation(text);
   if (!settles(world, () => hintsLeft(world) === 0)) checker.violation(`${hintsLeft(world)} hints are left`);
@@ -88,21 +85,6 @@ function unsettled({ operator, nodes }: SimWorld): string[] {
 }
 
 const NOTHING: Sight = { context: {}, siblings: [] };
-
-/**
- * Advances simulated time to the newest hybrid clock reading, in a cluster with older builds. Without slews,
- * replicas refuse versions from a clock that was ahead until their own clocks catch up.
- */
-function outwaitClocks(world: SimWorld): void {
-  if (world.nodes.every(({ instance }) => instance!.node.topology.clusterLevel >= ClusterLevel.Slews)) return;
-  let latest = Math.max(...world.nodes.map(({ instance }) => instance?.latestMs ?? 0));
-  for (const { held } of holdings(world.nodes).values())
-    for (const { sight } of held.values())
-      if (sight !== DAMAGED)
-        for (const hlc of Object.values(sight.context)) latest = Math.max(latest, hlcToMs(hlc));
-  const ahead = latest - (WORLD_BEGINS + world.queue.now);
-  if (ahead > 0) world.runFor(ahead);
-}
 
 function settles(world: SimWorld, holds: () => boolean, withinMs = SETTLE_WITHIN_MS): boolean {
   for (let waited = 0; waited < withinMs; waited += STEP_MS) {

@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { LocalStore } from '../../../cluster/node/local-store.js';
-import { ClusterLevel } from '../../../cluster/ring/cluster-level.js';
 import type { FlushMarks } from '../../../cluster/versions/flush-marks.js';
 import { andIfLong } from '../../harness/long.js';
 import { judge } from '../checks/judgement.js';
@@ -225,18 +224,6 @@ it('a single node flushes the keys of a clock that was ahead, also after a crash
   expect(world.ask(node, { kind: 'get', keys: ['k'] }).sights[0].siblings).toEqual([]);
   judge(world);
   expect(world.checker.violations).toEqual([]);
-});
-
-it('older builds begin no slew, and their cluster takes writes once it is upgraded', () => {
-  const scene = new WrongClocks(1, {}, ClusterLevel.Slews - 1);
-  const { world, first } = scene;
-  scene.whileAhead('SET n 1');
-  world.runFor(NOTICED_MS);
-  expect(scene.ask(first, 'INCR n')).toMatch(/^NOQUORUM .*not applied/);
-  for (const node of world.nodes) node.setup = { ...node.setup, supportedLevel: undefined };
-  scene.loseAllPower();
-  world.runFor(NOTICED_MS);
-  expect(scene.ask(first, 'INCR n')).toBe('2');
 });
 
 it.each(andIfLong([1, 2], [3, 4, 5, 6, 7, 8]))('seed %i: clocks jump together while nodes die', (seed) => {

@@ -1,6 +1,5 @@
 import { setImmediate as realTurn } from 'node:timers/promises';
-import { expect, it, onTestFinished } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { expect, it } from 'vitest';
 import { hunt } from '../mutants/hunt.js';
 import type { SimNode } from '../world/sim-node.js';
 import { CALM_MS, Expiring } from './expiring.js';
@@ -51,7 +50,7 @@ function connect(node: SimNode, ...lines: string[]): { text: string; send(line: 
   return link;
 }
 
-function expireKeys(scene: Expiring): void {
+function _expireKeys(scene: Expiring): void {
   scene.sendEach(scene.world.nodes[0], KEYS, `SET $ value PX ${CALM_MS}`);
   scene.world.runFor(CALM_MS + 2000);
 }
@@ -71,15 +70,6 @@ it('the stream of changes and a tracking client each hear of a dropped key once'
   expect(scene.dropped).toBe(KEYS.length);
   expect(replica.text.match(/(?<=(DEL|UNLINK)\r\n\$\d+\r\n)\S+/g)?.sort()).toEqual(KEYS.toSorted());
   expect(tracker.text.match(/\{k\}\d+/g)?.sort()).toEqual(KEYS.toSorted());
-});
-
-it('expired keys get tombstones while a member may run an older version', () => {
-  const { BulkExpiry } = ClusterLevel;
-  Object.assign(ClusterLevel, { BulkExpiry: Number.POSITIVE_INFINITY });
-  onTestFinished(() => void Object.assign(ClusterLevel, { BulkExpiry }));
-  const scene = new Expiring(1);
-  expireKeys(scene);
-  expect([scene.dropped, scene.rows(KEYS)]).toEqual([0, 3 * KEYS.length]);
 });
 
 it('a gc-grace that is set counts from the expiry, however old the write is', () => {

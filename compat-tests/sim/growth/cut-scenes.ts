@@ -6,9 +6,9 @@ import type { SimWorld } from '../world/sim-world.js';
 const JOINS_WITHIN_MS = 60_000;
 
 /** Lets so many nodes join at once. */
-export function grow(world: SimWorld, count: number, supportedLevel?: number): void {
+export function grow(world: SimWorld, count: number): void {
   const seeds = world.nodes.map(({ address }) => address);
-  for (let i = 0; i < count; i++) world.addNode({ seeds, supportedLevel }).start();
+  for (let i = 0; i < count; i++) world.addNode({ seeds }).start();
   if (!world.runUntil(() => world.settled, JOINS_WITHIN_MS)) throw new Error('the new nodes do not join');
 }
 

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { simulate } from '../simulation.js';
@@ -196,19 +195,4 @@ it('a cluster that an operator has sharded writes without a register', () => {
   const byOperator = new ThreeNodes(1);
   byOperator.ask(byOperator.first, 'KV.SHARD');
   expect(roundsOf(grown(byOperator), 'INCR a')).toBe(0);
-});
-
-it('a fourth node waits until all members know shards', () => {
-  const { world, first, second, third } = new ThreeNodes(1, {}, ClusterLevel.Shards - 1);
-  world.addNode({ seeds: world.someMembers() }).start();
-  world.runFor(NOTICED_MS);
-  expect(world.rings.latest).toMatchObject({ epoch: 1, unsharded: true });
-  expect(first.instance!.assembly.autoSharding.makeRoom('n4:1')).toContain('upgrade all nodes first');
-  for (const node of [first, second, third]) {
-    node.crash();
-    node.setup = { ...node.setup, supportedLevel: undefined };
-    node.start();
-  }
-  expect(world.runUntil(() => world.settled, 60_000)).toBe(true);
-  expect(world.rings.latest!.shards).toBe(4);
 });

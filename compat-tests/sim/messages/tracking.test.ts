@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { encode } from '../../harness/connection.js';
 import { scenes } from '../../tracking/scenes.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
@@ -126,23 +125,20 @@ describe('tracking on three nodes sends what one node sends', () => {
   });
 });
 
-it.each([undefined, ClusterLevel.TrackedVersions - 1])(
-  'a read that races with writes is never left stale, at level %s',
-  (level) => {
-    const scene = new ThreeNodes(1, {}, level);
-    const { world } = scene;
-    world.network.delay = () => 0.2 + world.random.below(4);
-    const reader = new Actor(world, scene.second);
-    reader.send('HELLO 3 ; CLIENT TRACKING ON NOLOOP ; SET k v0');
-    const reads = ['GET k', 'KV.AT ONE GET k', 'MULTI ; GET k ; EXEC', 'SET k v0 ; GET k', READS[4]];
-    for (let i = 1; i <= 100; i++) {
-      const written = scene.send(world.random.pick(world.nodes), `SET k v${i}`);
-      world.runFor(world.random.below(8));
-      reader.send(world.random.pick(reads));
-      written();
-      world.runFor(50);
-      const cached = reader.received.match(/v\d+|invalidate/g)!.at(-1);
-      expect(['invalidate', scene.ask(scene.first, 'GET k')]).toContain(cached);
-    }
-  },
-);
+it('a read that races with writes is never left stale', () => {
+  const scene = new ThreeNodes(1);
+  const { world } = scene;
+  world.network.delay = () => 0.2 + world.random.below(4);
+  const reader = new Actor(world, scene.second);
+  reader.send('HELLO 3 ; CLIENT TRACKING ON NOLOOP ; SET k v0');
+  const reads = ['GET k', 'KV.AT ONE GET k', 'MULTI ; GET k ; EXEC', 'SET k v0 ; GET k', READS[4]];
+  for (let i = 1; i <= 100; i++) {
+    const written = scene.send(world.random.pick(world.nodes), `SET k v${i}`);
+    world.runFor(world.random.below(8));
+    reader.send(world.random.pick(reads));
+    written();
+    world.runFor(50);
+    const cached = reader.received.match(/v\d+|invalidate/g)!.at(-1);
+    expect(['invalidate', scene.ask(scene.first, 'GET k')]).toContain(cached);
+  }
+});

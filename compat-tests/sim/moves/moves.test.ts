@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { clearingBesideWrite, promptClearing, walksOverDroppedRows } from './early-clearing.js';
@@ -85,9 +84,5 @@ describe('the throttle of a copy', () => {
     const { pace, handoff } = scene.first.instance!.assembly;
     expect(handoff.counters.sentBytes).toBeGreaterThan(10_000);
     expect(pace.hints.takenBytes).toBe(handoff.counters.sentBytes);
-  });
-
-  it('keeps its default value while a member is too old to tell its latency', () => {
-    expect(new PacedCopy(1, {}, ClusterLevel.Slowdowns - 1).rateAfter(3)).toBeCloseTo(10, 0);
   });
 });

@@ -18,8 +18,8 @@ export class PacedCopy extends ThreeNodes {
   throttle: 'repairs' | 'hints' = 'repairs';
   private recentRate = 0;
 
-  constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
-    super(seed, { hasDefaultThrottles: true, ...settings }, supportedLevel);
+  constructor(seed: number, settings: Partial<SimSettings> = {}) {
+    super(seed, { hasDefaultThrottles: true, ...settings });
     for (const { disk } of this.world.nodes)
       disk.delay = () => this.diskMs * Math.min(10, Math.max(1, this.recentRate / this.spareRate) ** 2);
     this.run(3, false);

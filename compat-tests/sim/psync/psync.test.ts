@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ReadBarrier } from '../../../cluster/consensus/leader-reads/read-barrier.js';
 import { PeerHealth } from '../../../cluster/membership/peer-health.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ChangeSetEncoder } from '../../../server/execution/psync/change-set.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { Mirroring } from '../../../server/execution/psync/mirror/mirroring.js';
 import { Recorder } from '../../../server/execution/psync/recorder.js';
 import { replace } from '../mutants/mutant.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -60,7 +60,8 @@ it('neither a broken link, a restarted follower nor the traffic of another node 
  * the other has not taken the stream over.
  */
 async function deposedForAMoment(): Promise<Scene> {
-  const scene = new Scene(1, { maxHintsBytes: 0 }, ClusterLevel.Mirrors - 1);
+  onTestFinished(replace(Mirroring.prototype, 'suits', () => () => false));
+  const scene = new Scene(1, { maxHintsBytes: 0 });
   const { first, second } = scene;
   await scene.run(500, () => first);
   // A second ends in the middle of the other leader's writes.
@@ -128,7 +129,7 @@ it('a node without replicas records nothing, also once the last one has gone', a
   expect(scene.second.instance!.store.tap).toBeNull();
 });
 
-it('Dynamo mode ends the stream, and refuses PSYNC by name, as an older cluster does', async () => {
+it('Dynamo mode ends the stream, and refuses PSYNC by name', async () => {
   const scene = new Scene(1);
   await scene.run(500);
   expect(scene.replica.copies).toBe(1);
@@ -136,21 +137,6 @@ it('Dynamo mode ends the stream, and refuses PSYNC by name, as an older cluster 
   await scene.run(NOTICED_MS);
   expect(scene.first.instance!.store.tap).toBeNull();
   expect(scene.ask(scene.second, ...PSYNC)).toContain('Dynamo mode refuses PSYNC');
-  const older = new Scene(1, {}, ClusterLevel.Replicas - 1);
-  expect(older.ask(older.first, ...PSYNC)).toContain('upgrade all nodes');
-});
-
-it('a followed cluster of an older level does not shard itself for a fourth node', async () => {
-  const scene = new Scene(1, {}, ClusterLevel.ShardStreams - 1);
-  const { world, third } = scene;
-  scene.putFirst(third);
-  await scene.run(NOTICED_MS);
-  const fourth = world.addNode({ seeds: [third.address] });
-  fourth.start();
-  await scene.run(NOTICED_MS);
-  expect(scene.ask(fourth, 'GET begun')).toMatch(/^CLUSTERDOWN .* follows the cluster/);
-  scene.ask(third, 'KV.SHARD');
-  expect(world.runUntil(() => fourth.instance!.node.ready, 60_000)).toBe(true);
 });
 
 it('a change that cannot be encoded costs a new copy, and nothing else', async () => {

@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
-import { promiseRow, promiseValue } from '../../../cluster/consensus/acceptor/register-rows.js';
 import { RoundDelay } from '../../../cluster/consensus/leader/round-delay.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { replace } from '../mutants/mutant.js';
 import { simulate } from '../simulation.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
@@ -14,13 +12,6 @@ it('a key that many rounds rewrite is committed once for 32 of them', () => {
   const before = commits();
   for (let i = 1; i <= 80; i++) expect(scene.ask(scene.first, 'INCR n')).toBe(String(i));
   expect(commits()).toEqual(before.map((count) => count + 2));
-});
-
-it('while a node may be downgraded, each vote is a commit with its promise', () => {
-  const scene = new ThreeNodes(1, {}, ClusterLevel.BareVotes - 1);
-  expect(scene.ask(scene.first, 'INCR n')).toBe('1');
-  const { store, registers } = scene.second.instance!.assembly;
-  expect(store.engine.getManyNow([promiseRow(0)])).toEqual([promiseValue(registers.acceptor.promised(0))]);
 });
 
 it('a disk that stalls during a vote holds no plain write up', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PIECE_BYTES, TAKES_PIECES } from '../../../cluster/consensus/leader-reads/result-pieces.js';
+import { PIECE_BYTES } from '../../../cluster/consensus/leader-reads/result-pieces.js';
 import type { SimNode } from '../world/sim-node.js';
 import { COUNT, SearchScene } from './scenes.js';
 
@@ -44,14 +44,6 @@ it('a client gets no piece of a leader that dies before its last one', () => {
     return answer;
   });
   expect(search(scene.third)).toBe('2');
-});
-
-it('a node of 0.24.0 gets a long result whole', () => {
-  const { scene, counts, search } = withLongResults();
-  const jobs = jobsOf(scene.third);
-  const name = jobs.newName().replace(TAKES_PIECES, '');
-  jobs.newName = () => name;
-  expect([search(scene.third), counts]).toEqual(['1', { runs: 1, freed: 1, pieces: 0 }]);
 });
 
 /** Every search outgrows the memory of a small one. */

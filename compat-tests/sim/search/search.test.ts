@@ -1,5 +1,4 @@
 import { expect, it, vi } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -210,12 +209,4 @@ it('a search that makes each leader answer late changes its node only once', () 
   const reply = scene.send(scene.third, COUNT);
   world.runFor(30_000);
   expect([reply(), runs]).toEqual(['[1]', 2]);
-});
-
-it('the options that an older member cannot parse wait for its upgrade', () => {
-  const scene = new SearchScene(1, {}, ClusterLevel.IndexOptions - 1);
-  const create = (option: string) => scene.ask(scene.second, `FT.CREATE i ${option} SCHEMA t TEXT`);
-  for (const option of ['FILTER @n>1', 'LANGUAGE german', 'SKIPINITIALSCAN'])
-    expect(create(option)).toContain('upgrade all nodes');
-  expect(create('LANGUAGE english')).toBe('OK');
 });

@@ -1,7 +1,5 @@
 import { beforeEach, describe, expect, it, type MockInstance, onTestFinished, vi } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ExecRun } from '../../../server/execution/exec/transactions/exec-run.js';
-import { unpackStrings } from '../../../storage/values/index.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 import {
   countIn,
@@ -130,19 +128,5 @@ describe('a script that declares no key', () => {
     const scene = new Shards(1);
     const script = `EVAL return{redis.call('SET','${LAST}',1),redis.pcall('INCR','b').err} 0`;
     for (const node of scene.world.nodes) expect(scene.ask(node, script)).toMatch(/^.OK .*non local key/);
-  });
-
-  it.each([
-    ['its first key', ClusterLevel.FirstKeys, 'x'],
-    ['its chance', ClusterLevel.Draws, 'k'],
-  ])('is sent without %s while a member has an older version', (_, level, type) => {
-    const scene = new ThreeNodes(1, { sharding: 'consensus' }, level - 1);
-    const [, sender] = scene.world.replicasOf(LAST);
-    const send = vi.spyOn(
-      sender.instance!.node.forwarder as unknown as { send(...args: unknown[]): void },
-      'send',
-    );
-    expect(scene.ask(sender, KEYLESS_INCR.replace('EVAL ', 'EVAL math.random()'))).toBe('1');
-    expect(send.mock.calls.map(([, , payload]) => unpackStrings(payload as string)![0])).toEqual([type]);
   });
 });

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { ClusterLevel, tagOf } from '../../../cluster/ring/index.js';
+import { OLDEST_CLUSTER_LEVEL, tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { grow, grown, shardBySlot } from '../growth/cut-scenes.js';
 import { startEmpty } from '../growth/refill.js';
@@ -254,12 +254,10 @@ it('shards merge when there are far too many', () => {
 });
 
 it('a cluster that sharded itself under an older version upgrades, and gets shards by one command', () => {
-  const older = ClusterLevel.Shards - 1;
-  const scene = new ThreeNodes(1, { sloppy: 'default' }, older);
+  const scene = new ThreeNodes(1, { sloppy: 'default' }, OLDEST_CLUSTER_LEVEL);
   const { world } = scene;
   shardBySlot(world);
-  grow(world, 1, older);
-  expect(scene.ask(scene.first, 'KV.SHARD CONSENSUS')).toContain('upgrade all nodes first');
+  grow(world, 1);
   for (const node of world.nodes) {
     node.crash();
     node.setup = { ...node.setup, supportedLevel: undefined };

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { grow } from '../growth/cut-scenes.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
@@ -69,9 +68,7 @@ it('the reads of a turn share one question, and a refused one costs the others n
   expect([questions, second.instance!.node.coordinator.counters.shortReads]).toEqual([1, 28]);
 });
 
-it('a follower sends reads before a write along with it, and asks no older leader', () => {
+it('a follower sends reads before a write along with it', () => {
   const scene = new ShortScene(1);
   expect(scene.short(scene.second, 'GET k; SET k new')).toBe(0);
-  const older = new ShortScene(1, {}, ClusterLevel.ReadChecks - 1);
-  expect([older.short(older.first, 'GET k'), older.short(older.second, 'GET k')]).toEqual([1, 0]);
 });

@@ -13,8 +13,8 @@ export class CopyScene extends ThreeNodes {
   readonly ofSource = new SimTables(this.second);
   readonly ofNewcomer = new SimTables(this.third);
 
-  constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
-    super(seed, { gcGraceMs: 2000, sloppy: 'default', ...settings }, supportedLevel);
+  constructor(seed: number, settings: Partial<SimSettings> = {}) {
+    super(seed, { gcGraceMs: 2000, sloppy: 'default', ...settings });
     const { world, first, third } = this;
     for (const node of world.nodes) node.crash();
     world.form();

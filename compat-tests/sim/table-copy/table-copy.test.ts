@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { ALL } from '../../../cluster/ring/levels.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import { CopyScene, refill } from './scenes.js';
@@ -73,7 +72,6 @@ it('a former leader leaves writes at ONE to the others from its first moment', (
 });
 
 it.each([
-  ['below its cluster level', () => new CopyScene(1, {}, ClusterLevel.TableFiles - 1)],
   ['if writes need all replicas', () => new CopyScene(1, { writeQuorum: ALL })],
   ['if reads write their results back', () => new CopyScene(1, { sloppy: false })],
   ['in a cluster with shards', () => new CopyScene(1, { sharding: 'consensus' })],

@@ -6,7 +6,7 @@ import type { Node } from '../../../cluster/node/node.js';
 import { readFacts, type SavedFacts } from '../../../cluster/node/saved-facts.js';
 import { isSplit } from '../../../cluster/rebalance/index.js';
 import { isUnwritten } from '../../../cluster/replication/unwritten.js';
-import { ClusterLevel, type Sharding, shardsFor } from '../../../cluster/ring/index.js';
+import { type Sharding, shardsFor } from '../../../cluster/ring/index.js';
 import { type Level, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
 import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
@@ -294,11 +294,9 @@ export class SimInstance {
   shardForNewcomer(): void {
     const { autoSharding, control, crossSlotUses, node } = this.assembly;
     if (!node.ready || !autoSharding['isFull']) return;
-    const { clusterLevel, ring } = node.topology;
-    const knowsShards = clusterLevel >= ClusterLevel.Shards;
-    if (knowsShards && autoSharding.objection === null) return;
+    if (autoSharding.objection === null) return;
     const isSplitOnly = crossSlotUses.all.length > 0 && crossSlotUses.all.every(isSplit);
-    if (isSplitOnly && knowsShards) control.cutIntoShards(shardsFor(ring.current), () => {});
+    if (isSplitOnly) control.cutIntoShards(shardsFor(node.topology.ring.current), () => {});
     else control.changeMode(false, () => {});
   }
 

@@ -89,7 +89,7 @@ function tellRoom(call: ServerCall, topology: Topology): void {
   for (let slot = 0; slot < SLOTS; slot++) for (const member of topology.replicas(slot)) held[member]++;
   call.server.reports((reports) => {
     const rows = reports.flatMap((report, member) =>
-      report?.room ? [[report.room.bound, report.room.used, held[member] ?? 0, SLOTS]] : [],
+      report ? [[report.room.bound, report.room.used, held[member] ?? 0, SLOTS]] : [],
     );
     reply.array(rows.length);
     for (const row of rows) {

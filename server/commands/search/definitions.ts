@@ -60,11 +60,9 @@ export function replicated<Row extends Pick<Change, 'name' | 'syntax'>>(row: Row
  * Returns why the cluster cannot have an index, or null. Each member looks for an index in the `sealed` phase
  * of sharding, so one that this node proposes before that phase makes it roll the sharding back.
  */
-export function creationObjection(server: ServerContext, argv: readonly string[]): string | null {
+export function creationObjection(server: ServerContext): string | null {
   const topology = server.topology();
   if (topology === null) return server.formingText();
-  if (topology.clusterLevel < ClusterLevel.IndexOptions && hasNewerOptions(argv))
-    return 'ERR a member runs a version of RingKV without FILTER, LANGUAGE and SKIPINITIALSCAN: upgrade all nodes';
   if (topology.ring.regrouping && topology.ring.phase === 'sealed')
     return 'TRYAGAIN the cluster is switching between sharded and unsharded mode';
   if (topology.unsharded) return null;
@@ -72,11 +70,6 @@ export function creationObjection(server: ServerContext, argv: readonly string[]
     ? 'start the node without sharding dynamo or consensus'
     : 'see ringkv unshard';
   return `ERR a sharded cluster cannot have search indexes: ${advice}`;
-}
-
-function hasNewerOptions(argv: readonly string[]): boolean {
-  const definition = unlessRefused(() => parseCreate(argv));
-  return (definition?.filter ?? definition?.language) !== undefined || skipsScan(argv);
 }
 
 export function skipsScan(argv: readonly string[]): boolean {
@@ -95,11 +88,11 @@ const create: Change = {
   summary: 'Creates a search index over the hashes or JSON documents with certain key prefixes',
   note: 'A sharded cluster refuses it. Searches wait until the existing keys are indexed',
   syntax: 'FT.CREATE index [option ...] SCHEMA field [AS name] type [argument ...]',
-  needsReading: ({ server, argv }) => skipsScan(argv) && creationObjection(server, argv) === null,
+  needsReading: ({ server, argv }) => skipsScan(argv) && creationObjection(server) === null,
   edit(catalog, call, skipsUpTo) {
     const { argv, db, server } = call;
     if (db !== 0) throw new CommandError('Cannot create index on db != 0');
-    const objection = creationObjection(server, argv);
+    const objection = creationObjection(server);
     if (objection !== null) throw new Refusal(objection);
     if (catalog.find(argv[1]) !== undefined) throw new CommandError(EXISTS);
     if (skipsUpTo === undefined && skipsScan(argv))

@@ -15,7 +15,7 @@ export function searchRefusalInMulti(
   argv: readonly string[],
 ): string | null {
   if (group !== 'search') return null;
-  if (creatingCommands.some((spec) => spec.name === name)) return creationObjection(server, argv);
+  if (creatingCommands.some((spec) => spec.name === name)) return creationObjection(server);
   return deletesDocuments(name, argv)
     ? 'ERR a transaction cannot drop an index with its documents: send that command separately'
     : null;

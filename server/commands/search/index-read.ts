@@ -21,7 +21,7 @@ import { checkRights, replyInOrder, SEARCH_ROW, statusReply } from './search-row
 
 /** A read with more bytes of arguments is refused, because it may be sent several times a second. */
 const MOST_REQUEST_BYTES = 16 << 20;
-/** A longer reply is refused, whatever `max-command-memory` allows. 0.24.0 gets it in one message. */
+/** A longer reply is refused, whatever `max-command-memory` allows. */
 const MOST_REPLY_BYTES = 256 << 20;
 /** A read that a dropped index or a failed disk write has interrupted runs again this often. */
 const MOST_RETRIES = 3;

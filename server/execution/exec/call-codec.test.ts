@@ -107,7 +107,7 @@ describe('an EXEC', () => {
       isOutOfMemory: true,
       lacksReplicas: true,
       isMonitored: true,
-      reads: 'reported',
+      reads: 'ignored',
     };
     const payload = encodeExec({ settings, watches: [], queued, caller }) as string;
     expect(decodeRequest(payload, table)).toEqual({ kind: 'exec', settings, watches: [], queued, caller });

@@ -68,9 +68,9 @@ export interface ScriptCaller {
   readonly isMonitored: boolean;
   /**
    * How CLIENT TRACKING learns which keys a script has read. A single node remembers them at once. In a
-   * cluster they are reported back to the client's node.
+   * cluster they come back in the request's trace, so this field is not forwarded.
    */
-  readonly reads: 'ignored' | 'remembered' | 'reported';
+  readonly reads: 'ignored' | 'remembered' | 'traced';
 }
 
 /** The commands of a transaction, or a single script or SORT. */
@@ -198,12 +198,8 @@ function takeFirstKey(parts: string[]): KeyRef {
 }
 
 function encodeCaller(caller: ScriptCaller): string {
-  const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads } = caller;
-  const flags =
-    (isOutOfMemory ? 'o' : '') +
-    (isMonitored ? 'm' : '') +
-    (reads === 'reported' ? 't' : '') +
-    (lacksReplicas ? 'r' : '');
+  const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored } = caller;
+  const flags = (isOutOfMemory ? 'o' : '') + (isMonitored ? 'm' : '') + (lacksReplicas ? 'r' : '');
   return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
@@ -212,11 +208,10 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   if (parts === undefined || parts.length < 3 || parts.length % 2 === 0) return undefined;
   const [flags, userName, rules, ...names] = parts;
   const renames = pairsOf(names);
-  const reads = flags.includes('t') ? 'reported' : 'ignored';
   const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
   try {
     const rights = rules === '' ? ALL_RIGHTS : rightsFrom(rules);
-    return { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
+    return { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads: 'ignored' };
   } catch {
     // This node cannot parse the ACL rules, so it must not run the request.
     return undefined;
@@ -247,7 +242,8 @@ export function encodeOutcome(
   const length = outcome.reduce((sum, reply) => sum + lengthOfParts(reply), 0);
   if (length > constants.MAX_STRING_LENGTH) return TOO_LONG;
   if (reports === undefined) return packStrings(['ok', ...outcome.map(encodeReply)]) ?? TOO_LONG;
-  const lists = reports.flatMap(({ shown, reads, denials }) => [shown, reads, denials.map(encodeDenial)]);
+  // Each report has three lists on the wire, of which the second is unused.
+  const lists = reports.flatMap(({ shown, denials }) => [shown, [], denials.map(encodeDenial)]);
   const texts = lists.map(packStrings);
   const packed = texts.every((text) => text !== undefined) ? packStrings(texts) : undefined;
   return (packed && packStrings(['reported', packed, ...outcome.map(encodeReply)])) ?? TOO_LONG;
@@ -257,7 +253,7 @@ function decodeReports(packed: string): ScriptReport[] {
   const lists = (unpackStrings(packed) ?? []).map((list) => unpackStrings(list) ?? []);
   const reports: ScriptReport[] = [];
   for (let at = 0; at + 3 <= lists.length; at += 3)
-    reports.push({ shown: lists[at], reads: lists[at + 1], denials: lists[at + 2].map(decodeDenial) });
+    reports.push({ shown: lists[at], denials: lists[at + 2].map(decodeDenial) });
   return reports;
 }
 

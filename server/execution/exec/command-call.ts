@@ -39,7 +39,7 @@ import {
 } from './held-value.js';
 import { Routable } from './routable.js';
 import { type HandlerEnd, runHandler } from './run-handler.js';
-import { modeToForward, takeUses } from './tracked-calls.js';
+import { takeUses } from './tracked-calls.js';
 import type { OwnCall } from './whole.js';
 import { NEEDS_MEMORY, WorkingSet } from './working-set.js';
 
@@ -183,10 +183,9 @@ export class CommandCall extends Routable implements OwnCall {
 
   /** The client settings to send with the call if it is forwarded. */
   get settings(): RemoteSettings {
-    const { readLevel, writeLevel, isReplayed } = this;
+    const { readLevel, writeLevel, isReplayed, traceMode } = this;
     const { db, reply, noTouch, isStaged } = this.command;
     const stage = this.isJoint ? 'joint' : undefined;
-    const traceMode = modeToForward(this.server, this.traceMode);
     return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isReplayed, isStaged, traceMode };
   }
 

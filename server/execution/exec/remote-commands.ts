@@ -1,4 +1,3 @@
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import { awaitedBy } from '../../services/call/index.js';
@@ -37,12 +36,9 @@ export class RemoteCommands implements CallOwner {
     incoming.payload = '';
     if (request === undefined) return reply('-ERR received a malformed command from another node\r\n');
     const { settings } = request;
-    // An older member does not record the writes of its clients that shards would split.
-    const judges = (server.topology()?.clusterLevel ?? 0) < ClusterLevel.SplitUses;
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
       if (call === undefined) return reply(UNKNOWN);
-      if (judges) server.crossSlot.command(call.command, call);
       if (settings.stage === 'joint') call.makeJoint(server.topology());
       else if (incoming.step !== undefined) call.promote();
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
@@ -55,7 +51,6 @@ export class RemoteCommands implements CallOwner {
         flushesInside: request.queued.some(erases),
         ...request,
       };
-      if (judges) server.crossSlot.transaction(input, input.client);
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;
       if (settings.stage === 'joint') run.makeJoint(server.topology());

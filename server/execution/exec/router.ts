@@ -1,6 +1,6 @@
 // Takes a request to the node on which it runs.
 
-import { ClusterLevel, slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
   Failure,
@@ -55,9 +55,7 @@ function staysInShard(topology: Topology, request: Routable): boolean {
   // A joint read, or a script that only reads, may go on in another slot.
   if (request.isJoint) return false;
   if (!request.isKeyless) return true;
-  return (
-    request.repeatable === 'no' && !request.hasStrayed && topology.clusterLevel >= ClusterLevel.FirstKeys
-  );
+  return request.repeatable === 'no' && !request.hasStrayed;
 }
 
 /** A request that the forwarder is taking to its coordinator. */

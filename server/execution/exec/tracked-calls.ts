@@ -1,9 +1,8 @@
 // What a command does for CLIENT TRACKING. `Tracking` explains the whole.
 
 import { isGoneState, keyStateOf } from '../../../cluster/change-feed/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
-import { hasPeers, type ServerContext } from '../../services/call/index.js';
+import { hasPeers } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import {
   splitUses,
@@ -59,11 +58,6 @@ export function runTracked(command: TrackableRun, run: () => void): void {
       server.tracking.remember(client, key, slot, state.hlc > 0 && isGoneState(state));
     }
   }
-}
-
-/** Returns the mode to send with a forwarded request. An older node would not understand one. */
-export function modeToForward(server: ServerContext, mode: TraceMode | undefined): TraceMode | undefined {
-  return mode && (server.topology()?.clusterLevel ?? 0) >= ClusterLevel.TrackedVersions ? mode : undefined;
 }
 
 /** Takes the uses out of the answer to a tracked call, and returns the reply. */

@@ -1,5 +1,5 @@
 import { shardingChangeMs } from '../../../cluster/rebalance/index.js';
-import { ClusterLevel, type Topology } from '../../../cluster/ring/index.js';
+import type { Topology } from '../../../cluster/ring/index.js';
 import { ChangeStream } from './change-stream.js';
 import type { Feeds } from './feeds.js';
 import type { PsyncHost } from './host.js';
@@ -102,9 +102,9 @@ export class MirrorWaits {
   }
 }
 
-function isAboutToSplit({ ring, shards, clusterLevel }: Topology): boolean {
+function isAboutToSplit({ ring, shards }: Topology): boolean {
   const isPaused = ring.regrouping === true && ring.phase === 'sealed';
-  return isPaused && (ring.shardsToBe ?? 0) > shards && clusterLevel >= ClusterLevel.ShardStreams;
+  return isPaused && (ring.shardsToBe ?? 0) > shards;
 }
 
 function isUnsealed({ stream }: Feeds): boolean {

@@ -1,6 +1,6 @@
 import { randomId } from '../../../cluster/membership/index.js';
 import type { NodePart } from '../../../cluster/node-part.js';
-import { ClusterLevel, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import {
   endpoint,
   type ListedReplica,
@@ -202,8 +202,6 @@ export class ReplicaLinks implements ReplicaCalls, NodePart {
     if (topology.alone) return undefined;
     if (topology.shards === 0)
       return 'ERR Dynamo mode refuses PSYNC and a plain SYNC, because its writes have no order. For a copy of one moment, use ringkv backup';
-    if (topology.clusterLevel < ClusterLevel.Replicas || streamWidth(topology) === 0)
-      return 'ERR PSYNC needs a newer release on some members: upgrade all nodes';
     return undefined;
   }
 

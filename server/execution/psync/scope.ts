@@ -1,4 +1,4 @@
-import { ClusterLevel, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import { SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import type { PeerId } from '../../../cluster/rpc/index.js';
 import type { PsyncHost } from './host.js';
 
@@ -30,9 +30,9 @@ export function hasSlot({ first, end }: SlotRange, slot: number): boolean {
 }
 
 /** Returns the number of slots that share one order of writes, or 0 if the cluster has no streams. */
-export function streamWidth({ alone, unsharded, shards, shardWidth, clusterLevel }: Topology): number {
+export function streamWidth({ alone, unsharded, shards, shardWidth }: Topology): number {
   if (alone || unsharded) return SLOTS;
-  return shards > 1 && clusterLevel >= ClusterLevel.ShardStreams ? shardWidth : 0;
+  return shards > 1 ? shardWidth : 0;
 }
 
 export function shardsIn({ first, end }: SlotRange, width: number): Scope[] {

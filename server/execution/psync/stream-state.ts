@@ -22,8 +22,7 @@ export interface StreamFacts {
 
 /** The state of a stream at its end, from which a successor goes on. */
 export interface StreamState extends StreamPlace, StreamFacts {
-  /** Release 0.31.0 sends none. */
-  readonly generation?: number;
+  readonly generation: number;
   /** The streams that this one continues, each with the offset at which it does, newest first. */
   readonly ancestors: readonly StreamPlace[];
   readonly stampedSecond: number;

@@ -72,7 +72,7 @@ export abstract class Stream {
     this.generation = Math.floor(host.clock.now());
     this.mirrors = new MirrorFeeds(host, this);
     if (inheritance === undefined) return;
-    const { id, offset, ancestors, generation = 0, needs, needed, keptMs, stampedSecond } = inheritance.state;
+    const { id, offset, ancestors, generation, needs, needed, keptMs, stampedSecond } = inheritance.state;
     // The id is new, because the last leader may have sent other bytes behind this offset.
     this.ancestors = [{ id, offset }, ...ancestors].slice(0, MOST_ANCESTORS);
     this.generation = generation + 1;

@@ -8,13 +8,9 @@ import { Mirror } from './mirror/mirror.js';
 import { ALL_SHARDS, LED_SHARDS, type Scope, scopeNamed, shardsIn, streamWidth, UNSHARDED } from './scope.js';
 import { type Ask, askPeer, type FeedQuestion, type FeedReply, NO_LEADER } from './wire.js';
 
-/** After a stream's end, older members do not shard the cluster for so long, since replicas may return. */
-const RETURN_MS = 30_000;
-
 /** This node's streams and mirrors, by their scopes. It carries them over when shards split. */
 export class Streams {
   private readonly byName = new Map<string, Feeds>();
-  private followedUntilMs = -Infinity;
 
   constructor(private readonly host: PsyncHost) {
     host.cluster.followTraffic.costsCopy = (peer) => this.of(UNSHARDED)?.costsCopy(peer) === true;
@@ -119,14 +115,12 @@ export class Streams {
 
   private tell(): void {
     const { membership, members } = this.host.cluster.node;
-    const now = this.host.clock.elapsed();
+    const isFollowed = this.of(UNSHARDED)?.stream !== undefined;
     let streams: Record<string, number> | undefined;
     for (const { scope, stream } of this.byName.values()) {
-      if (stream === undefined || scope === LED_SHARDS) continue;
-      if (scope === UNSHARDED) this.followedUntilMs = now + RETURN_MS;
-      else streams = Object.assign(streams ?? {}, { [scope.name]: stream.generation });
+      if (stream === undefined || scope === LED_SHARDS || scope === UNSHARDED) continue;
+      streams = Object.assign(streams ?? {}, { [scope.name]: stream.generation });
     }
-    const isFollowed = now < this.followedUntilMs;
     const isSame = JSON.stringify(streams) === JSON.stringify(membership.streams);
     if (isSame && isFollowed === membership.isFollowed) return;
     Object.assign(membership, { isFollowed, streams });

@@ -1,5 +1,4 @@
 import type { Ending } from '../../../cluster/blocking/index.js';
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { WriteSpan } from '../client/index.js';
 import type { LateReply, ServerCall } from './server-call.js';
@@ -45,9 +44,7 @@ export class CopiesWait {
   ) {
     this.copies = call.server.syncedCopies;
     this.late = call.later();
-    const { alone, clusterLevel } = this.copies.node.topology;
-    const canAsk = alone || clusterLevel >= ClusterLevel.Deliveries;
-    this.isBrief = !canAsk || (wish.timeoutMs === 0 && wish.copies > this.copies.replicas);
+    this.isBrief = wish.timeoutMs === 0 && wish.copies > this.copies.replicas;
     this.spans = call.client.writes.spans.filter(({ isOld }) => !(isOld && this.isBrief));
   }
 

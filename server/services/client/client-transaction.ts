@@ -31,8 +31,6 @@ export type ExecDone = (outcome: ExecOutcome, reports?: readonly ScriptReport[])
 export interface ScriptReport {
   /** The script's calls, formatted as lines for MONITOR. */
   readonly shown: readonly string[];
-  /** The keys that the script has read, for CLIENT TRACKING. */
-  readonly reads: readonly string[];
   /** The script's calls that ACL rules denied, for ACL LOG. */
   readonly denials: readonly Denial[];
 }

@@ -1,5 +1,5 @@
 import type { Assembly } from '../../../cluster/node/index.js';
-import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import { type CollectionType, SET, SORTED_SET, STREAM, TOMBSTONE } from '../../../storage/values/index.js';
 import { type EventClass, parseClasses, type Settings } from '../../settings/config/index.js';
 import { type CallWatcher, runCommand, type ServerCall, type SlotMasters } from '../call/index.js';
@@ -98,9 +98,7 @@ export class KeyEvents implements CallWatcher {
   ): KeyEvents {
     const events = new KeyEvents(subscribers, settings, (key) =>
       // Replicas report their master's events too, and a library may subscribe on any node.
-      node.ready && node.topology.clusterLevel >= ClusterLevel.ForeignEvents && masters.layout !== 'replicas'
-        ? masters.bySlot[slotOf(key)]
-        : undefined,
+      node.ready && masters.layout !== 'replicas' ? masters.bySlot[slotOf(key)] : undefined,
     );
     // Every replica removes expired keys, but only the slot's first live replica publishes the event.
     sweeper.onExpired = ({ db, slot, key }) => {

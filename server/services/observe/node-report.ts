@@ -41,15 +41,11 @@ const nodeReport = z.object({
     z.object({ member: z.string(), count, bytes: count, oldest: count, delivering: z.boolean() }),
   ),
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
-  /** The node's quorum settings. Versions up to 0.10 omit them. */
-  quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
-  /** The keys evicted since the start of the process with this `runId`. Versions up to 0.11 omit this. */
-  evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),
-  /**
-   * The node's `maxmemory` (`bound`), and the bytes that count against it (`used`). Versions up to 0.14 omit
-   * this.
-   */
-  room: z.object({ bound: count, used: count }).optional(),
+  quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }),
+  /** The keys evicted since the start of the process with this `runId`. */
+  evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }),
+  /** The node's `maxmemory` (`bound`), and the bytes that count against it (`used`). */
+  room: z.object({ bound: count, used: count }),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
 

@@ -1,5 +1,6 @@
 import { type KeyState, keyStateOf, UNKNOWN_STATE } from '../../../cluster/change-feed/index.js';
 import type { RequestKeys } from '../../../cluster/replication/index.js';
+import { TOO_LONG } from '../../../cluster/rpc/index.js';
 import { INTERNAL_DB } from '../../../storage/records/index.js';
 import {
   copyOf,
@@ -71,7 +72,7 @@ export function withUses(answer: string, uses: readonly KeyUse[] | undefined): s
     `${how} ${textOf(before)} ${textOf(after)}`,
   ]);
   const packed = packStrings([answer].concat(parts));
-  return packed === undefined ? answer : TRACED + packed;
+  return packed === undefined ? TOO_LONG : TRACED + packed;
 }
 
 /** Reverses `withUses`. */

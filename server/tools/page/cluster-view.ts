@@ -117,10 +117,7 @@ export interface MemberView {
   /** The member's key count. Null if the member did not report it. */
   readonly keys: number | null;
   readonly diskBytes: number | null;
-  /**
-   * Statistics that the member reports about itself. Null if it sent none, for example because it is down or
-   * runs an older version.
-   */
+  /** Statistics that the member reports about itself. Null if it sent none, as when it is down. */
   readonly report: MemberReport | null;
 }
 

@@ -99,14 +99,14 @@ describe('the level of a cluster', () => {
     expect(
       c.instance!.node.members['membership'].objection(a.instance!.node.members['membership'].greeting()),
     ).toBe(
-      'the cluster is at level 16, and n3:1 runs a version of RingKV that supports level 15 at most: upgrade it',
+      'the cluster is at level 23, and n3:1 runs a version of RingKV that supports level 22 at most: upgrade it',
     );
     restart(world, c, NEW);
     expect(world.runUntil(() => world.whole)).toBe(true);
   });
 });
 
-describe('a folder from before 0.25.0', () => {
+describe('a folder from before 0.32.0', () => {
   const membershipOf = (node: SimNode) => node.instance!.node.members['membership'];
   const savedLevelOf = (node: SimNode) => membershipOf(node).saved(membershipOf(node).ring!).clusterLevel;
 
@@ -121,11 +121,11 @@ describe('a folder from before 0.25.0', () => {
     return world;
   }
 
-  it('works at level 15, but keeps its own level on the disk until it meets a member', () => {
-    const world = stoppedAt(4);
+  it('works at level 22, but keeps its own level on the disk until it meets a member', () => {
+    const world = stoppedAt(15);
     const [a, b, c] = world.nodes;
     restart(world, a, NEW);
-    expect([levelOf(a), savedLevelOf(a)]).toEqual([OLD, 4]);
+    expect([levelOf(a), savedLevelOf(a)]).toEqual([OLD, 15]);
     restart(world, b, NEW);
     expect([a, b].map(savedLevelOf)).toEqual([OLD, OLD]);
     restart(world, c, NEW);
@@ -139,14 +139,14 @@ describe('a folder from before 0.25.0', () => {
   });
 
   it('judges a peer by the level that it supports, not by its current one', () => {
-    const world = stoppedAt(14);
+    const world = stoppedAt(21);
     restart(world, world.nodes[0], NEW);
     const own = membershipOf(world.nodes[0]);
     const objectionTo = (current: number, supported: number) =>
       own.objection({ ...own.greeting(), busAddress: 'n2:1', levels: { current, supported } });
-    expect(objectionTo(7, 15)).toBeNull();
-    expect(objectionTo(14, 14)).toMatch(
-      /^n2:1 runs .* before 0.25.0: upgrade all nodes to 0.25.0 first, or stop/,
+    expect(objectionTo(15, 22)).toBeNull();
+    expect(objectionTo(21, 21)).toMatch(
+      /^n2:1 runs .* before 0.32.0: upgrade all nodes to 0.32.10 first, or stop/,
     );
   });
 });

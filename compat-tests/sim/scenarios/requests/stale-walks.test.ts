@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../../cluster/ring/cluster-level.js';
 import { COMMANDS_DB } from '../../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
 
@@ -63,18 +62,15 @@ describe.each([3, 4])('walks of the keyspace on %i nodes', (size) => {
   });
 });
 
-it.each([
-  [ClusterLevel.ScanTexts, ['other']],
-  [ClusterLevel.ScanTexts - 1, ['begun', 'other']],
-])('a scan sends its texts to the coordinator only if all nodes can read them: level %i', (level, sent) => {
-  const scene = new ThreeNodes(1, {}, level);
+it('a scan sends its texts to the coordinator, which leaves out the keys without them', () => {
+  const scene = new ThreeNodes(1);
   const { keyspace, store } = scene.second.instance!.assembly;
   scene.ask(scene.first, 'SET other 1');
   const found: string[] = [];
   const filter = { texts: ['the'] };
   keyspace.scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items.map(({ key }) => key)), filter);
   scene.world.runUntil(() => found.length > 0);
-  expect(found.sort()).toEqual(sent);
+  expect(found.sort()).toEqual(['other']);
   expect(scene.ask(scene.second, 'KEYS ?the*')).toBe('[other]');
   expect(store.names.bytes).toBe(0);
 });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { isSplit } from '../../../../cluster/rebalance/index.js';
-import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import { type Command, errorIn } from '../../commands/client-link.js';
 import { ThreeNodes } from '../../unsharded/three-nodes.js';
 import type { SimNode } from '../../world/sim-node.js';
@@ -108,14 +107,6 @@ it('many split writes leave room in the record for a refused command', () => {
   expect(scene.ask(scene.first, 'KV.SHARD CHECK ALL')).toMatch(
     /complete 0 .*refused \[\[command COPY keys x:\* prefix x:\]\] split \[\[command DEL keys a:\* /,
   );
-});
-
-it('a leader records the split writes that an older member forwards', () => {
-  const scene = new ThreeNodes(1, {}, ClusterLevel.SplitUses - 1);
-  scene.second.instance!.assembly.crossSlotUses.note = () => {};
-  scene.ask(scene.second, 'MSET a 1 b 2', 'MULTI', 'SET a 1', 'SET b 1', 'EXEC');
-  const { all } = scene.first.instance!.assembly.crossSlotUses;
-  expect(all.map(({ command }) => command)).toEqual(['MSET (not atomic)', 'MULTI (not atomic)']);
 });
 
 describe('a further node', () => {

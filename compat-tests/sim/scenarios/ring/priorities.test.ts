@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import { NOTICED_MS } from '../../unsharded/three-nodes.js';
 import type { SimSettings } from '../../world/sim-instance.js';
 import type { SimNode } from '../../world/sim-node.js';
@@ -87,20 +86,5 @@ describe('replica-priority', () => {
       expect(topology.firstLive.includes(topology.numberOf(third.address)!)).toBe(false);
     }
     expect(scene.violations).toEqual([]);
-  });
-
-  it('waits until no member runs an older version', () => {
-    const scene = ranked([0, 100, 100], {}, ClusterLevel.Priorities - 1);
-    const { world, first, second, third } = scene;
-    for (const node of world.nodes) node.setup = { ...node.setup, supportedLevel: undefined };
-    for (const node of [first, second, third]) {
-      scene.putFirst(first);
-      world.runFor(500);
-      expectLeader(scene, first);
-      node.crash();
-      node.start();
-      world.runFor(NOTICED_MS);
-    }
-    expectLeader(scene, second);
   });
 });

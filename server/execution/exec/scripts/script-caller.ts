@@ -48,7 +48,7 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
   const isFree = rights.isAll && !lacksReplicas && renames.length === 0 && !isOverBound;
   if (isFree && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
-  const reads = !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered';
+  const reads = !remembers ? 'ignored' : hasPeers(server) ? 'traced' : 'remembered';
   const isOutOfMemory = isOverBound && queued.some(({ row }) => row.isScript && row.isWrite);
   return { userName: name, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
 }
@@ -61,7 +61,7 @@ export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller |
   if (caller === undefined || !queued.some(({ row }) => row.isScript || row.spec.isQuery)) return undefined;
   const isLimited =
     !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
-  return isLimited || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
+  return isLimited || caller.isMonitored ? caller : undefined;
 }
 
 /**
@@ -72,11 +72,11 @@ export function withScriptReports(server: ServerContext, input: OfClient, done: 
   const { client, queued, caller } = input;
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
   if (scripts.length === 0) return done;
-  const isReported = caller!.reads === 'reported';
+  const isTraced = caller!.reads === 'traced';
   // Only a writing request in a sharded cluster is confined to the slots of its keys. Null means any slot.
-  const isConfined = isReported && !server.topology()!.unsharded && queued.some(({ row }) => row.isWrite);
+  const isConfined = isTraced && !server.topology()!.unsharded && queued.some(({ row }) => row.isWrite);
   const slots = isConfined ? keysOf(queued).map(({ key }) => slotOf(key)) : [];
-  if (isReported) for (const slot of slots.length > 0 ? slots : [null]) server.tracking.follow(slot);
+  if (isTraced) for (const slot of slots.length > 0 ? slots : [null]) server.tracking.follow(slot);
   return (outcome, reports = []) => {
     for (const [i, { shown, denials }] of reports.entries()) {
       server.stats.monitors.noteCalls(scripts[i].argv, shown);
@@ -99,25 +99,19 @@ export class ScriptTrace {
   private readonly shown: string[] = [];
   private shownBytes = 0;
   private notShown = 0;
-  private reads: Set<string> | undefined;
   private readonly denials: Denial[] = [];
 
   constructor(private readonly caller: ScriptCaller | undefined) {}
 
   get report(): ScriptReport {
     const rest = this.notShown === 0 ? [] : [scriptLine([`... (${this.notShown} more calls)`], 0)];
-    return { shown: this.shown.concat(rest), reads: [...(this.reads ?? [])], denials: this.denials };
+    return { shown: this.shown.concat(rest), denials: this.denials };
   }
 
   /** Records a command that the script has run. `db` is the script's database after that command. */
   ran(row: CommandRow, argv: readonly string[], db: number, reply: string): void {
-    const { caller } = this;
     this.counts.ran(row, isError(reply) ? reply : undefined);
-    if (caller === undefined) return;
-    if (caller.isMonitored && !row.spec.flags.includes('admin')) this.show(argv, db);
-    if (caller.reads !== 'reported' || !row.isRead) return;
-    this.reads ??= new Set();
-    for (const { key } of row.keysOf(argv, db)) this.reads.add(key);
+    if (this.caller?.isMonitored && !row.spec.flags.includes('admin')) this.show(argv, db);
   }
 
   denied({ reason, object }: Denial): void {

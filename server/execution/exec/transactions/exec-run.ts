@@ -5,21 +5,14 @@ import {
   NotAtHand,
   Operation,
 } from '../../../../cluster/replication/index.js';
-import { ClusterLevel, ONLY_SHARD, slotOf } from '../../../../cluster/ring/index.js';
+import { ONLY_SHARD, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecOutcome, ScriptReport } from '../../../services/client/index.js';
 import { Draws, ScriptNeeds } from '../../../services/scripts/index.js';
 import { isSerial, type KeyRef } from '../../../services/table/index.js';
-import {
-  DraftReads,
-  KeyTrace,
-  type KeyUse,
-  splitUses,
-  untracedRead,
-  withUses,
-} from '../../../services/tracking/index.js';
+import { DraftReads, KeyTrace, type KeyUse, splitUses, withUses } from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload, STRAYED } from '../call-codec.js';
@@ -28,8 +21,7 @@ import { isJoint } from '../promotion.js';
 import { argumentBytes } from '../request-memory.js';
 import { route } from '../router.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
-import { callerToForward, keysOf } from '../scripts/script-caller.js';
-import { modeToForward } from '../tracked-calls.js';
+import { callerToForward } from '../scripts/script-caller.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 
@@ -144,11 +136,10 @@ export class ExecRun extends AtomicRun {
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
     const caller = callerToForward(this.input);
     const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
-    const traceMode = modeToForward(this.executor.server, this.traceMode);
+    const { traceMode } = this;
     const sent = stage || traceMode ? { ...settings, stage: stage ?? settings.stage, traceMode } : settings;
     const firstKey = withFirstKey ? this.keys.at(0) : undefined;
-    const withDraws = withFirstKey && this.executor.node.topology.clusterLevel >= ClusterLevel.Draws;
-    const drawn = withDraws ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
+    const drawn = withFirstKey ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
     return encodeExec({ settings: sent, watches, queued, caller, firstKey, drawn });
   }
 
@@ -164,7 +155,7 @@ export class ExecRun extends AtomicRun {
     this.outcome = outcome;
     this.remoteReports = reports;
     this.dropsIndexes = dropsIndexes === true;
-    this.uses = uses ?? (this.traceMode === 'reads' ? this.reportedReads.map(untracedRead) : undefined);
+    this.uses = uses;
     this.finish(null);
   }
 
@@ -183,14 +174,6 @@ export class ExecRun extends AtomicRun {
     this.hasStrayed = true;
     this.leaveRegister();
     route(this.executor, this);
-  }
-
-  /** The keys that the run has read on a node that sends no trace. */
-  private get reportedReads(): string[] {
-    const declared = keysOf(this.withKeys.filter(({ row }) => row.isRead && !row.isScript));
-    return declared
-      .map(({ key }) => key)
-      .concat(this.remoteReports?.flatMap(({ reads }) => [...reads]) ?? []);
   }
 
   override wholeAnswer(): string | null {

@@ -1,5 +1,4 @@
 import { randomId } from '../../../../cluster/membership/index.js';
-import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import type { PeerId } from '../../../../cluster/rpc/index.js';
 import type { PsyncHost } from '../host.js';
 import { ALL_SHARDS, leaderOf, type Scope, UNSHARDED } from '../scope.js';
@@ -31,12 +30,12 @@ export class Mirroring {
   /** Whether the member is expected to have a mirror. */
   suits(member: PeerId): boolean {
     const { topology } = this.host.cluster.node;
-    const { clusterLevel, alive, filling } = topology;
+    const { alive, filling } = topology;
     const { scope } = this;
     // A new replica of a shard may get its lead as soon as the ring change ends.
     const holders = scope === UNSHARDED ? topology.sources(scope.first) : topology.replicas(scope.first);
     const isWhole = alive[member] === 1 && (filling[member] === 0 || scope !== UNSHARDED);
-    return clusterLevel >= ClusterLevel.Mirrors && isWhole && holders.includes(member);
+    return isWhole && holders.includes(member);
   }
 
   /** Call this only while this node has no stream of the scope. */
