@@ -6,7 +6,6 @@ import { Blocking } from '../cluster/blocking/index.js';
 import { BEAT_MS, type Log, type TimerHandle } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
 import { isUnwritten } from '../cluster/replication/index.js';
-import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { DISK_CALLBACKS } from '../storage/engine/index.js';
@@ -234,14 +233,8 @@ export class ServerAssembly {
       cluster.saveFacts((error) => (error ? reject(error) : resolve()));
     });
     await this.tableFiles.closeDatabase(cluster.tableCopy?.isComplete === true);
-    await this.markFormat();
     if (store.count(isUnwritten) === 0) await folder.markClean();
     await folder.close();
-  }
-
-  private async markFormat(): Promise<void> {
-    const { node } = this.cluster;
-    if (node.ready && writesStamps(node.topology)) await this.opened.database.folder.markStamped();
   }
 
   private makeTableFiles(): TableFiles {
@@ -257,10 +250,6 @@ export class ServerAssembly {
     const { settings, database, bus, log, saved, policies, policyWatch, exit, restart } = this.opened;
     const { folder, engine } = database;
     const { values } = settings;
-    engine.longRows.maySplit = async () => {
-      if (this.cluster.node.ready) await folder.markSplitRows();
-      return folder.hasSplitRows;
-    };
     return new Assembly({
       settings: clusterSettings(settings, policyWatch.name, this.garbage),
       engine,
@@ -393,12 +382,6 @@ export class ServerAssembly {
       }
       this.syncEverySecond();
       this.frontend.listener.closeIdle();
-      this.markFormat().catch((error) =>
-        opened.log.error(
-          { err: error },
-          'could not record the data format in the data folder; retrying every second: check the disk',
-        ),
-      );
       if (!node.isResting || ++restedSeconds % RESTING_CHECK_SECONDS === 0) {
         health.check(engine.health());
         opened.policyWatch.warnOfMismatch(gossip.views());

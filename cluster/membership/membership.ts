@@ -19,7 +19,6 @@ import {
   type SavedRing,
   seatAll,
   shardsFor,
-  UNNAMED_CLUSTER_LEVEL,
   withShards,
 } from '../ring/index.js';
 import { type Greeting, memberOf, UNKNOWN_ADDRESS } from './greeting.js';
@@ -107,10 +106,7 @@ export class Membership {
   ) {
     this.isNew = saved === undefined;
     this.isUnused = this.isNew || saved?.isUnused === true;
-    const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
-    // A data folder that names no cluster level gets the oldest supported one at once. Older members could
-    // not read the merge timestamps (`storage/values/stamps.ts`) that this node writes into versions.
-    this.level = level === UNNAMED_CLUSTER_LEVEL ? OLDEST_CLUSTER_LEVEL : level;
+    this.level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
     const wasUnreachable = saved?.members.every(({ name }) => NO_PORT.test(name));
     if (wasUnreachable && seeds.length > 0) this.nameless = saved;
     for (const seed of seeds) this.addresses.add(seed);

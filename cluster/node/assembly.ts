@@ -129,7 +129,6 @@ export class Assembly {
     this.records = new LocalStore(inputs, {
       expires: (expireAt) => this.expectExpiry(expireAt),
       unreadable: (error) => this.filling.unreadable(error),
-      mayChunk: () => this.node.ready,
       hasFoundDamage: () => this.damaged.counters.found > 0,
       hasSerialWrites: () => this.node.ready && this.node.topology.hasSerialWrites,
       isWatched: (key) => this.node.watched.has(key),

@@ -34,11 +34,6 @@ interface StoreEvents {
   /** Returns true if the node has no peers and no proposals left over from a former cluster. */
   readonly isAlone: () => boolean;
   readonly isOnlyReplica: (slot: number) => boolean;
-  /**
-   * Returns true if long strings can be stored in chunks, which requires that all peers understand that
-   * format.
-   */
-  readonly mayChunk: () => boolean;
   readonly hasFoundDamage: () => boolean;
   readonly hasSerialWrites: () => boolean;
   readonly isWatched: (key: string) => boolean;
@@ -109,7 +104,6 @@ export class LocalStore {
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       isOnlyReplica: events.isOnlyReplica,
       expires: events.expires,
-      mayChunk: events.mayChunk,
       markRows: inputs.markRows,
     });
     this.folderGenerations = new FolderGenerations(nodeId, this.store, clock, saved.folderGenerations);

@@ -7,7 +7,7 @@ import {
   writerName,
 } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
-import { type Topology, writesStamps } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 import {
   type Addition,
   admitContext,
@@ -127,7 +127,8 @@ export abstract class Versioning {
   nextDot(operation: Operation, index: number): NewDot {
     const writer = this.writerOf(operation, index);
     const hlc = this.hlc.next(this.clock.now(), highestHlc(operation.record(index)));
-    return { writer, hlc, mayStamp: writesStamps(this.topology()) };
+    // Stamps are needed only to merge siblings. A single node has none, and saves the bytes.
+    return { writer, hlc, mayStamp: !this.topology().alone };
   }
 
   /** Returns a name that is unique across all calls and all nodes. */

@@ -21,14 +21,6 @@ export const ClusterLevel = {
   ApproximateVectors: 26,
 } as const;
 
-/**
- * Whether new versions get stamps: separate timestamps for the value and the expiry, which are needed to
- * merge siblings. A single node has no siblings, and saves the bytes.
- */
-export function writesStamps(topology: { readonly alone: boolean }): boolean {
-  return !topology.alone;
-}
-
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */
 export function flushesInStep(topology: {
   readonly alone: boolean;
@@ -44,10 +36,7 @@ export function flushesInStep(topology: {
  */
 export const OLDEST_CLUSTER_LEVEL = 22;
 
-/**
- * The level that is assumed when a peer's greeting or a saved ring names none. Builds of this level cannot
- * read versions with separate timestamps for value and expiry (stamps).
- */
+/** The level that is assumed when a peer's greeting or a saved ring names none. */
 export const UNNAMED_CLUSTER_LEVEL = 1;
 
 /** The highest level that this build supports. */

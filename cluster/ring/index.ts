@@ -10,7 +10,6 @@ export {
   NEWEST_CLUSTER_LEVEL,
   OLDEST_CLUSTER_LEVEL,
   UNNAMED_CLUSTER_LEVEL,
-  writesStamps,
 } from './cluster-level.js';
 export {
   ALL,

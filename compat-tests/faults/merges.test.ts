@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { becomes } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
@@ -118,11 +116,6 @@ beforeAll(async () => {
   for (const node of nodes) await becomes(node, ['KV.NODES'], /(\$2\r\nup\r\n.*){3}/s);
 }, 60_000);
 afterAll(() => cluster.stop());
-
-it('the folders of the members have the format that 0.7.1 does not open', () => {
-  for (const { dir } of cluster.nodes)
-    expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({ format: 3 });
-});
 
 it.each(STORIES)('$before; the majority: $majority; the minority: $minority', async (story) => {
   // A read that asks all replicas repairs them.

@@ -1,7 +1,5 @@
 // @module-tag long
 // Requests at and beyond what `memory-limit` leaves for one request.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encode, type RespConnection } from '../harness/connection.js';
 import { RingCluster } from '../harness/servers.js';
@@ -237,7 +235,6 @@ describe.each([
   it('store a long element in parts, and read it from there after a kill', SLOW, async () => {
     const node = ring.nodes[1];
     await node.process.stop('SIGKILL');
-    expect(JSON.parse(readFileSync(join(node.dir, 'ringkv.json'), 'utf8')).format).toBe(6);
     await node.start();
     await node.serves();
     const [reply] = await send(['KV.AT', 'ONE', 'HGET', 'h', 'f']);

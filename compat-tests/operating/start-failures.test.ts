@@ -119,7 +119,7 @@ describe('a start that fails', () => {
   it.each([
     [
       'of a newer format',
-      (text: string) => text.replace('"format": 1', '"format": 99'),
+      (text: string) => text.replace('"format": 7', '"format": 99'),
       /format 99.*newer version/,
     ],
     ['with a damaged identity', (text: string) => text.slice(0, 20), /ringkv\.json is damaged/],

@@ -1,6 +1,4 @@
 // Bloom filters on real nodes. The expected numbers and bytes are those that Redis publishes for RedisBloom.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseReply, type Reply } from '../harness/replies.js';
 import { RingCluster } from '../harness/servers.js';
@@ -48,15 +46,6 @@ function testsOn(count: number): void {
     while (pieces.at(-1)![0] !== 0);
     return pieces.slice(0, -1);
   }
-
-  it('the first filter raises the format of the data folder', async () => {
-    const formats = (): number[] =>
-      ring.nodes.map(({ dir }) => JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8')).format);
-    await send('KV.AT ALL SET text 1', 'BF.EXISTS first a');
-    expect(Math.max(...formats())).toBeLessThan(7);
-    await expect.poll(() => last('KV.AT ALL BF.ADD first a')).toBe(1);
-    await expect.poll(formats).toEqual(Array(count).fill(7));
-  });
 
   it('a dump has the bytes that Redis gives', async () => {
     await send('BF.RESERVE one 0.1 10', 'BF.ADD one item1');

@@ -42,7 +42,7 @@ export async function runCheck({ dir }: { dir: string }): Promise<void> {
   try {
     expectOwn(join(path, 'CURRENT'));
     const isAfterCleanStop = await isStoppedCleanly(dir);
-    const engine = new DiskEngine(path, { isAfterCleanStop });
+    const engine = new DiskEngine(path, { isAfterCleanStop, keepsRowsWhole: true });
     await engine.open();
     process.stdout.write(READING);
     process.stdout.write(`all ${await readAll(engine)} rows of the database in ${path} can be read\n`);

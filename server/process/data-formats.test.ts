@@ -161,15 +161,15 @@ const SPLIT = { field: 'abcdefg'.repeat(400_000) };
 const KINDS = { document: { a: [1] }, filter: ['a', 'c'] };
 
 it.each([
-  ['format-1', CONTENT, 1],
-  ['format-2', CONTENT, 1],
-  ['collections', { ...CONTENT, ...COLLECTIONS }, 4],
-  ['format-3', { ...CONTENT, ...COLLECTIONS }, 4],
-  ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }, 4],
-  ['format-5', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED }, 5],
-  ['format-6', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT }, 6],
-  ['format-7', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT, ...KINDS }, 7],
-])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
+  ['format-1', CONTENT],
+  ['format-2', CONTENT],
+  ['collections', { ...CONTENT, ...COLLECTIONS }],
+  ['format-3', { ...CONTENT, ...COLLECTIONS }],
+  ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }],
+  ['format-5', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED }],
+  ['format-6', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT }],
+  ['format-7', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED, split: SPLIT, ...KINDS }],
+])('the data folder %s opens with all it had', async (name, content) => {
   unpackFolder(name, dir);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
   const engine = new DiskEngine(folder.databasePath);
@@ -184,12 +184,9 @@ it.each([
   expect(facts.registers).toMatchObject({ whole: true, blank: false, damaged: new Set() });
   expect(facts.registers.promises.size).toBe(1);
   await engine.close();
-  // Older versions still open it, unless it has stamps or pages.
   await folder.markClean();
   await folder.close();
-  expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({
-    format: formatAfterStop,
-  });
+  expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({ format: 7 });
 });
 
 function dumped({ key, record }: RecordEntry, writers: WriterTable): unknown {

@@ -173,7 +173,6 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
   });
   const options = { ...rocksOptionsFor(memoryLimitOf(values)), isAfterCleanStop };
   const engine = new DiskEngine(databasePath, options, health);
-  engine.longRows.maySplit = async () => folder.hasSplitRows;
   try {
     await engine.open(() => takesWrites(engine, databasePath));
     const lost = engine.findLostTable();

@@ -18,11 +18,12 @@ export interface DiskOptions extends Partial<RocksOptions> {
   readonly commitLog?: CommitLogOptions;
   /** True if the last run synced everything, so that no hole in its files comes from a power loss. */
   readonly isAfterCleanStop?: boolean;
+  /** Set by a program that does not raise the folder's format, which may be too low for rows in parts. */
+  readonly keepsRowsWhole?: boolean;
 }
 
 /** The storage engine of a real node: RocksDB with a commit log in front of it. */
 export class DiskEngine extends LoggedEngine {
-  readonly longRows: Pick<SplittingEngine, 'maySplit'>;
   private readonly rocks: RocksEngine;
   private merging: Promise<Error | null> | null = null;
   private isClosing = false;
@@ -33,10 +34,10 @@ export class DiskEngine extends LoggedEngine {
     private readonly watch?: EngineWatch,
   ) {
     const rocks = new RocksEngine(location, options, watch);
-    const longRows = new SplittingEngine(rocks, SYSTEM_CLOCK.defer);
+    const sizes = options.keepsRowsWhole ? { aboveBytes: Infinity, partBytes: Infinity } : undefined;
+    const longRows = new SplittingEngine(rocks, SYSTEM_CLOCK.defer, sizes);
     super(longRows, () => new CommitLog(openLogFiles(location), options.commitLog));
     this.rocks = rocks;
-    this.longRows = longRows;
   }
 
   override async open(writable?: () => Promise<void>): Promise<void> {

@@ -48,11 +48,7 @@ function onDisk(make: (folder: string) => StorageEngine): EngineKind {
 }
 
 export const rocks = onDisk((folder) => new RocksEngine(folder));
-export const disk = onDisk((folder) => {
-  const engine = new DiskEngine(folder);
-  engine.longRows.maySplit = async () => true;
-  return engine;
-});
+export const disk = onDisk((folder) => new DiskEngine(folder));
 
 export const memory: EngineKind = {
   make: () => open(new MemoryEngine(setImmediate)),

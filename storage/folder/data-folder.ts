@@ -1,20 +1,16 @@
 import { constants } from 'node:fs';
 import { access, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasCommitLog } from '../engine/commit-log-files.js';
 import { isOpenElsewhere } from '../engine/database-lock.js';
 import { makeFolderDurably, renameDurably } from '../engine/durable-names.js';
 import { COPY_FOLDER, settleCopyFolders } from './copy-folders.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
 
 /**
- * The format versions of a data folder (CONTRIBUTING.md). A folder is marked with the lowest one that its
- * contents allow; a clean shutdown leaves no commit log.
+ * Every folder that is opened gets at least this format (CONTRIBUTING.md). It is the newest one that 0.32.10
+ * reads, so a node can go back to that release until it stores a newer kind of value.
  */
-const FORMAT_WITHOUT_LOG = 1;
-const FORMAT_WITH_LOG = 2;
-const FORMAT_WITH_STAMPS = 3;
-const FORMAT_WITH_SPLIT_ROWS = 6;
+const LOWEST_WRITTEN_FORMAT = 7;
 const NEWEST_FORMAT = 9;
 const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
@@ -119,21 +115,12 @@ export interface DataFolder {
    */
   readonly knownDump: string | undefined;
   markDump(stamp: string | undefined): Promise<void>;
-  /**
-   * Permanently marks the folder as holding records with stamps (the times when a key was created, its value
-   * written and its expiry set). Older releases, which cannot read them, then refuse to open it.
-   */
-  markStamped(): Promise<void>;
   readonly format: number;
   /**
    * Raises the format before rows that need it are written, or are taken over with another folder's files.
    * Older releases would read them as damaged, or leave them out of date. Rejects an unknown format.
    */
   raiseFormat(format: number): Promise<void>;
-  /** True once `markSplitRows` has succeeded, in this or an earlier run. */
-  hasSplitRows: boolean;
-  /** Raises the folder's format before a long row is first stored in parts. */
-  markSplitRows(): Promise<void>;
   /** Records a clean shutdown with everything synced, so that the next start can keep its incarnation. */
   markClean(): Promise<void>;
   close(): Promise<void>;
@@ -191,7 +178,7 @@ async function openLocked(
   const identity: Identity = found
     ? {
         ...found,
-        format: Math.max(found.format, FORMAT_WITH_LOG),
+        format: Math.max(found.format, LOWEST_WRITTEN_FORMAT),
         ...nextStart(dir, found),
         ...quickEndsOf(found),
         load: found.load === 'begun' && found.lifeOfLoad !== found.life ? 'mixed' : found.load,
@@ -227,7 +214,7 @@ async function firstIdentity(dir: string, options: DataFolderOptions): Promise<I
 
 function newIdentity(nodeId: string): Identity {
   const createdAt = new Date().toISOString();
-  return { format: FORMAT_WITH_LOG, nodeId, createdAt, incarnation: 0, life: 0, cleanShutdown: false };
+  return { format: LOWEST_WRITTEN_FORMAT, nodeId, createdAt, incarnation: 0, life: 0, cleanShutdown: false };
 }
 
 function quickEndsOf({ cleanShutdown, lasted = false, quickEnds = 0 }: Identity): Partial<Identity> {
@@ -293,18 +280,11 @@ function folderOf(
     outlive: (by) => {
       identity = { ...identity, ...folderStarts.outlive(identity, by) };
     },
-    markStamped: () =>
-      identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
     get format() {
       return identity.format;
     },
     raiseFormat: async (format) => change({ format: Math.max(identity.format, knownFormat(format)) }),
-    hasSplitRows: identity.format >= FORMAT_WITH_SPLIT_ROWS,
-    async markSplitRows() {
-      if (!this.hasSplitRows) await change({ format: Math.max(identity.format, FORMAT_WITH_SPLIT_ROWS) });
-      this.hasSplitRows = true;
-    },
-    markClean: () => change({ cleanShutdown: true, format: formatAfterStop(identity, databasePath) }),
+    markClean: () => change({ cleanShutdown: true }),
     close: async () => {
       clearTimeout(lasting);
       await writing.catch(() => {});
@@ -316,11 +296,6 @@ function folderOf(
 function knownFormat(format: number): number {
   if (!FORMATS.includes(format)) throw new Error(`this program cannot read data of format ${format}`);
   return format;
-}
-
-function formatAfterStop({ format }: Identity, databasePath: string): number {
-  if (format > FORMAT_WITH_LOG) return format;
-  return hasCommitLog(databasePath) ? FORMAT_WITH_LOG : FORMAT_WITHOUT_LOG;
 }
 
 /** Renames the database to `db.broken-N`, with the next higher N, and returns the new path. */

@@ -31,7 +31,6 @@ import type { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile, type RowSink } from './page-file.js';
 import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
 import { type FreeList, freeListValue, type Reclaimer } from './reclaimer.js';
-import { FORMAT_WITH } from './row-formats.js';
 
 /** The rows on disk that hold the elements of a large collection, or the chunks of a long string. */
 export interface Body {
@@ -130,11 +129,6 @@ const NO_BODIES: readonly Body[] = [];
 export class Bodies implements PageDisk {
   readonly out: PageWriter;
   /**
-   * The data folder format that the bodies created or written by this process need. Undefined until one of
-   * them needs a format.
-   */
-  wrote = 0;
-  /**
    * Counts the disk reads with which loads have continued after their first one: in a large value, or in a
    * damaged table. While it rises, a long load is advancing.
    */
@@ -193,7 +187,6 @@ export class Bodies implements PageDisk {
   newFile(key: DataKey, original?: number): PageFile {
     const file = new PageFile(this, key, this.newId(), original);
     this.reclaimer.willWrite(droppedKey(file.prefix));
-    this.wrote ||= FORMAT_WITH.pages;
     return file;
   }
 
@@ -220,7 +213,6 @@ export class Bodies implements PageDisk {
       const rest = shared === undefined ? own.write.pages : sharing(shared.elements, elements);
       const { writer, hlc, type, expireAt, stamps } = version;
       const origin = foreignOrigin(own.paged.file.prefix, owner);
-      if (origin !== undefined || isText(type)) this.wrote = FORMAT_WITH.stringsAndMoves;
       const payload = encodeHead(own.id, version, rest, type === emptied, origin);
       const head = withStamps<Version>({ writer, hlc, type, expireAt, payload }, stamps);
       return isText(type) ? { ...head, isStringHead: true as const } : head;

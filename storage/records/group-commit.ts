@@ -21,7 +21,6 @@ import type { CommitHost, GroupCommitOptions } from './commit-host.js';
 import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
-import { FORMAT_WITH } from './row-formats.js';
 
 /** One group commit, whose records are being added to its batch or written to the log. */
 interface Commit {
@@ -526,12 +525,11 @@ export class GroupCommit {
       return written(this.inherited);
     }
     const { markRows } = this.options;
-    const ofDerived = this.host.derived.sets.size > 0 ? FORMAT_WITH.derivedRows : 0;
-    const wrote = Math.max(this.format, this.bodies.wrote, ofDerived);
-    if (wrote <= this.marked || markRows === undefined) return batch.write(sync, written);
-    markRows(wrote, (error) => {
+    const { format } = this;
+    if (format <= this.marked || markRows === undefined) return batch.write(sync, written);
+    markRows(format, (error) => {
       if (error !== null) return written(error);
-      this.marked = wrote;
+      this.marked = format;
       batch.write(sync, written);
     });
   }

@@ -26,8 +26,6 @@ export interface RecordStoreOptions extends GroupCommitOptions {
   readonly admit: (db: number, record: KeyRecord) => KeyRecord | null;
   /** Returns the HLC up to which the database's versions were flushed. */
   readonly flushedUpTo: (db: number) => number;
-  /** Whether long strings may be stored in chunks, which raises the format of the folder. */
-  readonly mayChunk?: () => boolean;
   /** A subclass of `RecordEntry` in which the store's user keeps its own state for each key. */
   readonly Entry?: typeof RecordEntry | undefined;
 }

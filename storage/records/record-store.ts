@@ -296,8 +296,7 @@ export class RecordStore implements CommitHost {
     let record = next === null ? null : inMemory(next, this.writers);
     // Never store strings of the internal database in chunks: the consensus layer reads its keys whole, and
     // cannot handle a damaged page.
-    if (record !== null && entry.db !== INTERNAL_DB && this.options.mayChunk?.())
-      record = inChunks(record, this.writers);
+    if (record !== null && entry.db !== INTERNAL_DB) record = inChunks(record, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     countWork();
     this.commits.beforePut(entry);

@@ -6,6 +6,7 @@ import { Topology } from '../../ring/topology.js';
 import { Message } from '../../rpc/messages.js';
 import { CoreBench, type Sent, TestOperation } from '../coordinator.test-support.js';
 import { LOOK_MS } from './quorum-reads.js';
+import { join } from './read-answer.js';
 
 /** What a replica is given of which nothing is known yet. */
 const FIRST_ANSWER_WAIT_MS = 50;
@@ -362,7 +363,9 @@ it('a read waits for queues that a few long values have filled for a moment', ()
 
 it('reads do not queue a long value again and again for a replica that lacks it', () => {
   bench = new CoreBench(3, true);
-  bench.inCache('k', bench.record('a'.repeat(9 << 20), 1));
+  // A long string with a sibling is not stored in chunks, and so travels whole.
+  const long = bench.record('a'.repeat(9 << 20), 1);
+  bench.inCache('k', join(long, bench.disk.record('b'), bench.disk.writers)!);
   const reads = [bench.begin('k', null), bench.begin('k', null), bench.begin('k', null)];
   for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null });
   expect(reads.map(({ ends }) => ends)).toEqual([[null], [null], [null]]);

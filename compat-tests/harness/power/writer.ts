@@ -11,7 +11,6 @@ const engine = new DiskEngine(process.argv[2], {
   memtableBytes: load.hasLongRows ? 4 << 20 : 200_000,
   commitLog: { longBytes: load.hasLongRows ? 8 << 20 : 150_000, turnEveryMs: 0 },
 });
-engine.longRows.maySplit = async () => true;
 
 function written(batch: WriteBatch, sync: boolean): Promise<void> {
   return new Promise((resolve, reject) => batch.write(sync, (error) => (error ? reject(error) : resolve())));

@@ -50,11 +50,6 @@ function connect(node: SimNode, ...lines: string[]): { text: string; send(line: 
   return link;
 }
 
-function _expireKeys(scene: Expiring): void {
-  scene.sendEach(scene.world.nodes[0], KEYS, `SET $ value PX ${CALM_MS}`);
-  scene.world.runFor(CALM_MS + 2000);
-}
-
 it('the stream of changes and a tracking client each hear of a dropped key once', async () => {
   const scene = new Expiring(1);
   const [first, second] = scene.world.replicasOf(KEYS[0]);

@@ -6,6 +6,9 @@ const REPORT: NodeReport = {
   ...{ read: { perSecond: 5, histogram: [3, 2, 40, 1] }, write: QUIET, clients: 1, memoryBytes: 1 },
   ...{ diskSize: 2, diskFree: 1, writeError: '', damagedRecords: 0, certificateSeconds: null, hints: [] },
   repair: { running: false, slotsLeft: 0, slotsTotal: 0, failing: false },
+  quorums: { read: 2, write: 2 },
+  evictions: { runId: 'run', keys: 0, isUnderWay: false },
+  room: { bound: 0, used: 1 },
 };
 
 afterEach(() => void vi.useRealTimers());
@@ -14,7 +17,6 @@ it('collects reports from all live members, and skips those that do not answer',
   vi.useFakeTimers();
   const answers: Record<number, string | null> = {
     1: JSON.stringify({ ...REPORT, clients: 7, ofALaterVersion: true }),
-    // A node of before does not know the question.
     2: '',
     3: '{"clients":-1}',
     4: null,

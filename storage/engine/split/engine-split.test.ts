@@ -9,7 +9,6 @@ const INNER = ['\xff', '\xff'.repeat(17)] as const;
 
 async function open(database = new MemoryEngine(setImmediate)) {
   const engine = new SplittingEngine(database, setImmediate, { aboveBytes: 40, partBytes: 8 });
-  engine.maySplit = async () => true;
   await engine.open();
   const innerRows = async () => (await all(database, ...INNER)).length;
   const afterCrash = () => open(new MemoryEngine(setImmediate, database.disk(Number.POSITIVE_INFINITY)));
@@ -34,11 +33,10 @@ it('stores a long row in parts, and deletes them with the row, also after a rest
   expect(await innerRows()).toBe(0);
 });
 
-it('leaves a long row whole while older releases may have to read it', async () => {
+it('reads a long row that an older release has stored whole', async () => {
   const { engine, database } = await open();
-  engine.maySplit = async () => false;
-  await write(engine, [['a', long('a')]]);
-  expect(await getMany(database, 'a')).toEqual([long('a')]);
+  await write(database, [['a', long('a')]]);
+  expect(await getMany(engine, 'a')).toEqual([long('a')]);
 });
 
 it('keeps the parts that an open iterator can see, and joins one long row at a time', async () => {

@@ -23,8 +23,6 @@ type Changes = Map<string, Buffer | null>;
  * them until then, so a crash leaks none. Only one batch may be in progress at a time.
  */
 export class SplittingEngine implements StorageEngine {
-  /** Asked before a long row is written. It stays whole while older releases may have to read it. */
-  maySplit: () => Promise<boolean> = async () => false;
   /** The split rows by their keys. After a write in doubt, a key refers to one of several. */
   private readonly inUse = new Map<string, SplitRow[]>();
   /** The rows that nothing refers to, each with the number of the first read that cannot see it. */
@@ -143,9 +141,8 @@ export class SplittingEngine implements StorageEngine {
     for (const [name, value] of changes) {
       for (const old of inUse.get(name) ?? []) batch.put(old.directoryKey, old.encode());
       if (value === null) continue;
-      const row = (await this.maySplit()) ? await this.writeParts(value) : undefined;
-      batch.put(Buffer.from(name, 'latin1'), row?.encode() ?? value);
-      if (row === undefined) continue;
+      const row = await this.writeParts(value);
+      batch.put(Buffer.from(name, 'latin1'), row.encode());
       batch.put(row.directoryKey, row.encode(name));
       added.set(name, row);
     }

@@ -132,12 +132,6 @@ describe('a folder from before 0.32.0', () => {
     expect(world.nodes.map(savedLevelOf)).toEqual([NEW, NEW, NEW]);
   });
 
-  it('leaves level 1 at once, because its members could not read stamps', () => {
-    const world = stoppedAt(1);
-    restart(world, world.nodes[0], NEW);
-    expect(savedLevelOf(world.nodes[0])).toBe(OLD);
-  });
-
   it('judges a peer by the level that it supports, not by its current one', () => {
     const world = stoppedAt(21);
     restart(world, world.nodes[0], NEW);
