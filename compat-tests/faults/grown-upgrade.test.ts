@@ -8,14 +8,14 @@ import { MAIN, RingCluster } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
 
-/** Version 0.25.0, whose clusters get a register for each slot with their fourth node. */
-const OLDER = process.env['OLDER_BUILD'];
+// A cluster of 0.25.0 gets a register for each slot with its fourth node.
+const { BUILD_0_25, OLDER_BUILD } = process.env;
 
-it.runIf(OLDER)(
-  'a cluster that sharded itself under 0.25.0 upgrades and gets shards under load, with no error',
+it.runIf(BUILD_0_25 && OLDER_BUILD)(
+  'a cluster that sharded itself under 0.25.0 upgrades by way of 0.32.10 and gets shards, with no error',
   { timeout: 900_000 },
   async () => {
-    const older = resolve(OLDER!, 'dist/server/main.js');
+    const older = resolve(BUILD_0_25!, 'dist/server/main.js');
     const cluster = await RingCluster.start(3, {}, undefined, older);
     const nodes = [...cluster.nodes];
     onTestFinished(() => cluster.stop());
@@ -24,14 +24,15 @@ it.runIf(OLDER)(
     await stableRing(nodes, MOVE_MS);
     const workload = await Workload.start({ addresses: () => nodes.map(({ port }) => `127.0.0.1:${port}`) });
     onTestFinished(() => workload.end());
-    for (const node of nodes)
-      await workload.through(async () => {
-        expect(await node.process.stop()).toBe(0);
-        node.main = MAIN;
-        await node.start();
-        await node.serves();
-        await stableRing(nodes);
-      });
+    for (const main of [resolve(OLDER_BUILD!, 'dist/server/main.js'), MAIN])
+      for (const node of nodes)
+        await workload.through(async () => {
+          expect(await node.process.stop()).toBe(0);
+          node.main = main;
+          await node.start();
+          await node.serves();
+          await stableRing(nodes);
+        });
     const [first] = nodes;
     await becomes(first, ['INFO', 'ring'], new RegExp(`^ring_cluster_level:${NEWEST_CLUSTER_LEVEL}\r$`, 'm'));
     await workload.through(async () => {

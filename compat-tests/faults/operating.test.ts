@@ -41,7 +41,8 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   ],
   'it takes an older build, with which upgrade.test.ts runs the workload': [
     'The cluster level',
-    'Versions before 0.25.0',
+    'Versions before 0.32.10',
+    'If a node has skipped a version',
     'What to check',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],

@@ -259,7 +259,7 @@ it('a disk that fills up during the copy is filled key by key once it has room',
 });
 
 it.runIf(OLDER)(
-  'a cluster with an older node refills, and copies files after its upgrade',
+  'a node refills key by key from older nodes, and copies files after their upgrade',
   LONG,
   async () => {
     const { nodes } = await clusterOf(3, resolve(OLDER!, 'dist/server/main.js'));
@@ -277,10 +277,10 @@ it.runIf(OLDER)(
       return newcomer.process.output;
     };
     await send(older, STRINGS);
-    for (const node of [newer, newcomer]) await upgrade(node);
+    await upgrade(newcomer);
     const load = new WriteLoad('load', 50);
     load.add(await newer.connect());
-    expect(await refill()).not.toMatch(/table files/);
+    expect(await refill()).not.toMatch(OPENS);
     expect(older.process.output).not.toMatch(/unknown type/);
     await upgrade(older);
     expect(await refill()).toMatch(OPENS);

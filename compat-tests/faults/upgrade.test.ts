@@ -2,14 +2,15 @@
 import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
-import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
+import { NEWEST_CLUSTER_LEVEL, OLDEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
 import { leaderFirst } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes, until } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
 
-/** A built checkout of 0.25.0 or later. */
+/** A built checkout of 0.32.10 or later. */
 const OLDER = process.env['OLDER_BUILD'];
+const { BUILD_0_25 } = process.env;
 const ALL_UP = /(\$2\r\nup\r\n.*){3}/s;
 
 /** Enough for a large collection, which nodes copy from each other. */
@@ -173,3 +174,49 @@ it.runIf(OLDER)('an older leader, which first asks by range, collects its tombst
   await becomes(leader, ['INFO', 'everything'], /^tombstones_reaped:500\r$/m);
   expect(follower.process.output).not.toContain('garbled');
 });
+
+it.runIf(OLDER && BUILD_0_25)(
+  'a cluster of 0.25.0 refuses a new node, and upgrades by following the advice',
+  { timeout: 180_000 },
+  async () => {
+    const { nodes } = await clusterOf(mainOf(BUILD_0_25!));
+    const [first, second, third] = nodes;
+    const upgradeAll = async (main: string, level: number): Promise<void> => {
+      for (const node of nodes) {
+        await restart(node, main);
+        for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
+      }
+      for (const node of nodes) await becomes(node, ['INFO', 'ring'], new RegExp(`cluster_level:${level}`));
+    };
+    expect(await first.command('INCR', 'n')).toBe(':1\r\n');
+    await restart(first, MAIN);
+    await first.process.says(/before 0\.32\.0: upgrade all nodes to 0\.32\.10 first, or stop all nodes/);
+    await becomes(second, ['INCRBY', 'n', '0'], /^:/);
+    expect(await second.command('INCR', 'n')).toBe(':2\r\n');
+    // The folder of the refused node has kept its level, so the others take that node back.
+    await upgradeAll(mainOf(OLDER!), OLDEST_CLUSTER_LEVEL);
+    await upgradeAll(MAIN, NEWEST_CLUSTER_LEVEL);
+    await becomes(third, ['INCRBY', 'n', '0'], /^:2\r/);
+  },
+);
+
+it.runIf(OLDER && BUILD_0_25)(
+  'a node of 0.32.10 in the middle of its own upgrade adopts the level of a new node',
+  { timeout: 120_000 },
+  async () => {
+    const { nodes } = await clusterOf(mainOf(BUILD_0_25!));
+    const [newer, older, oldest] = nodes;
+    expect(await newer.command('INCR', 'n')).toBe(':1\r\n');
+    await restart(older, mainOf(OLDER!));
+    await becomes(older, ['KV.NODES'], ALL_UP);
+    expect(await older.command('INFO', 'ring')).toContain('ring_cluster_level:15');
+    await restart(newer, MAIN);
+    await becomes(older, ['INFO', 'ring'], new RegExp(`ring_cluster_level:${OLDEST_CLUSTER_LEVEL}`));
+    await oldest.process.says(/supports level 15 at most: upgrade it|upgrade all nodes to 0\.32\.10/);
+    await becomes(newer, ['INCRBY', 'n', '0'], /^:1\r/);
+    expect(await newer.command('INCR', 'n')).toBe(':2\r\n');
+    await restart(oldest, MAIN);
+    await becomes(oldest, ['INCRBY', 'n', '0'], /^:2\r/);
+    for (const node of nodes) expect(node.process.output).not.toMatch(/garbled|unknown type/);
+  },
+);

@@ -13,7 +13,7 @@ import type { Command, Reply } from '../sim/commands/client-link.js';
 import { createIndex, HASHES, knn, SET_SEARCHERS, VECTOR_SET } from '../sim/vectors/stores.js';
 import { type Request, type Searcher, type Store, VectorClients } from '../sim/vectors/vector-clients.js';
 
-const { BUILD_0_32 } = process.env;
+const { OLDER_BUILD } = process.env;
 /** With these, 4,096 vectors are enough for an approximate search. */
 const DIMENSIONS = 512;
 const WRITERS = 2;
@@ -153,8 +153,8 @@ describe.each([
     await load.end();
   });
 
-  it.runIf(BUILD_0_32)('through an upgrade from 0.32.10', options, async () => {
-    const nodes = await threeNodes(resolve(BUILD_0_32!, 'dist/server/main.js'));
+  it.runIf(OLDER_BUILD)('through an upgrade from 0.32.10', options, async () => {
+    const nodes = await threeNodes(resolve(OLDER_BUILD!, 'dist/server/main.js'));
     const load = new Load(nodes);
     await expectDone(nodes[0], [
       createIndex('flat', 'FLAT', DIMENSIONS),

@@ -1,5 +1,5 @@
-// Programs parse settings, INFO, KV. replies and the command line's output. Their forms stay as the last
-// release has them.
+// Programs parse settings, INFO, KV. replies and the command line's output. Their forms stay as 0.25.0
+// has them.
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestProcess } from '../harness/process.js';
@@ -7,7 +7,7 @@ import { parseReply, type Reply } from '../harness/replies.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 
-const OLDER = process.env['OLDER_BUILD'];
+const OLDER = process.env['BUILD_0_25'];
 
 /** The text without its paths, identifiers, numbers, units and padding. */
 function formOf(text: string): string {
@@ -48,7 +48,7 @@ async function output(node: RingNode, line: string): Promise<string[]> {
   return [`exit code ${await program.ended()}`, ...program.output.split('\n').map(formOf)];
 }
 
-describe.runIf(OLDER).each([1, 3])('with %i nodes, the last release and this one', (count) => {
+describe.runIf(OLDER).each([1, 3])('with %i nodes, 0.25.0 and this release', (count) => {
   let clusters: RingCluster[] = [];
   beforeAll(async () => {
     for (const main of [resolve(OLDER!, 'dist/server/main.js'), MAIN]) {

@@ -6,10 +6,10 @@ import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
 const RELEASES = {
-  /** Version 0.25.0, from which clusters upgrade without a stop. */
-  OLDER_BUILD: '94cb0d6',
-  /** Version 0.32.10, which searches all vectors exactly. */
-  BUILD_0_32: 'ba671f3e',
+  /** Version 0.32.10, the oldest from which clusters upgrade without a stop. */
+  OLDER_BUILD: 'ba671f3e',
+  /** Version 0.25.0, which is refused as a peer. */
+  BUILD_0_25: '94cb0d6',
 };
 
 /** Builds each release from the history and sets its variable, unless that is set already. */
