@@ -1,7 +1,6 @@
 // A sorted store of byte keys and values, which knows nothing about records. To open one, import the
 // implementation directly: `engine-disk.ts` is RocksDB with a commit log in front of it.
 
-export { type DatabaseFile, isDatabaseFile } from './copy/database-file.js';
 export type { EngineStats } from './engine.js';
 export {
   type Done,
@@ -18,4 +17,5 @@ export {
   type WriteBatch,
 } from './engine.js';
 export type { LoggedEngine } from './engine-logged.js';
+export { type DatabaseFile, isDatabaseFile } from './format/files.js';
 export { DISK_CALLBACKS } from './log-clock.js';

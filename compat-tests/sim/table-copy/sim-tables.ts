@@ -7,8 +7,8 @@ import {
   type Told,
 } from '../../../cluster/table-copy/index.js';
 import { MemoryEngine } from '../../../storage/engine/engine-memory.js';
+import { crc32c } from '../../../storage/engine/format/crc32c.js';
 import type { DatabaseFile, Done, StorageEngine } from '../../../storage/engine/index.js';
-import { crc32c } from '../../../storage/engine/recovery/crc32c.js';
 import type { SimNode } from '../world/sim-node.js';
 
 const ROWS_PER_FILE = 10;

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DiskEngine } from '../engine-disk.js';
-import { isSoundTable } from '../tables/verify-table.js';
-import { isDatabaseFile } from './database-file.js';
+import { isDatabaseFile } from '../format/files.js';
+import { isSoundTable } from '../format/table.js';
 import { LinkedFiles } from './linked-files.js';
 import { ReceivedFiles } from './received-files.js';
 

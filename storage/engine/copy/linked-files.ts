@@ -1,9 +1,8 @@
-import { linkSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { linkSync, readdirSync, statSync } from 'node:fs';
 import { copyFile, type FileHandle, link, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileOf } from '../tables/lost-tables.js';
-import type { DatabaseFile } from './database-file.js';
-import { tablesIn } from './manifest.js';
+import { currentManifest, type DatabaseFile, isLog, isTable, tableName } from '../format/files.js';
+import { readManifest } from '../format/manifest.js';
 
 /** An attempt fails if RocksDB is writing to its MANIFEST, or deletes a new table before it is linked. */
 const ATTEMPTS = 3;
@@ -67,7 +66,7 @@ async function linkAll(database: string, folder: string, between: BetweenBatches
   const linked = new Set<string>();
   const linkTables = async (): Promise<void> => {
     for (const name of await readdir(database)) {
-      if (!name.endsWith('.sst') || linked.has(name)) continue;
+      if (!isTable(name) || linked.has(name)) continue;
       linked.add(name);
       await link(join(database, name), join(folder, name)).catch(unlessGone);
     }
@@ -80,10 +79,13 @@ async function linkAll(database: string, folder: string, between: BetweenBatches
   const copied = join(folder, manifest.name);
   await copyFile(join(database, manifest.name), copied);
   await truncate(copied, manifest.bytes);
+  const { tables: sizes, hole, unknownTag } = readManifest(copied);
+  if (hole !== null) throw new Error('the MANIFEST cannot be read to its end');
+  if (unknownTag !== undefined) throw new Error(`the MANIFEST has the unknown field ${unknownTag}`);
   const tables: DatabaseFile[] = [];
   // Old tables come first, since a copy that resumes is most likely to need them still.
-  for (const [number, bytes] of [...tablesIn(copied)].sort(([a], [b]) => a - b)) {
-    const name = fileOf(String(number));
+  for (const [number, bytes] of [...sizes].sort(([a], [b]) => a - b)) {
+    const name = tableName(number);
     tables.push({ name, bytes, writtenMs: (await stat(join(folder, name))).mtimeMs });
     linked.delete(name);
   }
@@ -93,7 +95,7 @@ async function linkAll(database: string, folder: string, between: BetweenBatches
 
 function linkLogs(database: string, folder: string): DatabaseFile[] {
   const logs: DatabaseFile[] = [];
-  for (const name of readdirSync(database).filter((one) => /^\d+\.log$/.test(one))) {
+  for (const name of readdirSync(database).filter(isLog)) {
     try {
       linkSync(join(database, name), join(folder, name));
       logs.push({ name, bytes: statSync(join(folder, name)).size });
@@ -105,7 +107,8 @@ function linkLogs(database: string, folder: string): DatabaseFile[] {
 }
 
 function manifestOf(database: string): DatabaseFile {
-  const name = readFileSync(join(database, 'CURRENT'), 'latin1').trim();
+  const name = currentManifest(database);
+  if (name === undefined) throw new Error('the file CURRENT names no MANIFEST');
   return { name, bytes: statSync(join(database, name)).size };
 }
 

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { makeFolderDurably, renameDurably } from '../durable-names.js';
 import type { Done, StorageEngine } from '../engine.js';
 import { RocksEngine, rocksOptionsFor } from '../engine-rocksdb.js';
+import { type DatabaseFile, isManifest, isTable } from '../format/files.js';
+import { readLog } from '../format/log.js';
+import { isSoundTable } from '../format/table.js';
 import { SYSTEM_CLOCK } from '../log-clock.js';
-import { readLog } from '../recovery/rocks-log.js';
 import { SplittingEngine } from '../split/engine-split.js';
 import { syncFolder } from '../sync-folder.js';
 import { ROOM_TO_OPEN_BYTES, roomBytes } from '../tables/disk-room.js';
-import { isSoundTable } from '../tables/verify-table.js';
 import { putLogged } from '../write-behind.js';
-import type { DatabaseFile } from './database-file.js';
 
 /** This file has a line for each table that belongs to the copy. RocksDB ignores it. */
 const LIST = 'copied-tables';
@@ -93,7 +93,7 @@ export class ReceivedFiles {
   /** Makes a database of the files, once all are written. */
   async complete(): Promise<void> {
     await this.finishing;
-    const manifest = this.files.find(({ name }) => name.startsWith('MANIFEST'));
+    const manifest = this.files.find(({ name }) => isManifest(name));
     await writeFile(join(this.folder, 'CURRENT'), `${manifest?.name}\n`, { flush: true });
   }
 
@@ -131,8 +131,4 @@ export class ReceivedFiles {
     this.finishing = Promise.resolve();
     this.writing = undefined;
   }
-}
-
-function isTable(name: string): boolean {
-  return name.endsWith('.sst');
 }

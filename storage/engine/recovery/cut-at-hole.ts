@@ -1,19 +1,14 @@
 // After a power loss, any unsynced sector of RocksDB's logs may be missing. RocksDB would skip such a hole
 // and apply the batches behind it, and the binding has no option to stop it. So the logs are cut at their
 // first hole before RocksDB opens them. It then holds all batches up to some point, and none after it.
-import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isOpenElsewhere } from '../database-lock.js';
+import { currentManifest } from '../format/files.js';
+import { type Hole, isFollowed, readLog, recordsAndHoles, rowsOf, sequencesOf } from '../format/log.js';
+import { readManifest } from '../format/manifest.js';
 import { LOGGED_ROW, parseLogged } from '../write-behind.js';
-import { Fields, type Hole, intactRecords, type LogRecord, readLog } from './rocks-log.js';
 import { logSizes } from './torn-log.js';
-
-/** A batch is `sequence number:u64 | count of rows:u32 | rows`, and each row takes one sequence number. */
-const BATCH_HEADER_BYTES = 12;
-const PUT = 1;
-/** The tags of the fields with which an edit in the MANIFEST may begin, in this order. */
-const COMPARATOR = 1;
-const LOG_NUMBER = 2;
 
 /** A file, and the size to which it is truncated. */
 type Cut = readonly [path: string, size: number];
@@ -49,34 +44,14 @@ export async function cutAtHole(folder: string, syncedSeq: SyncedSeq | null): Pr
 }
 
 function findCuts(folder: string, syncedSeq: SyncedSeq | null): Cut[] {
-  const manifest = manifestIn(folder);
-  if (manifest === undefined) return [];
-  let firstLog = 0;
-  const hole = readLog(manifest, (edit) => {
-    firstLog = Math.max(firstLog, logNumberIn(edit));
-  });
+  const name = existsSync(join(folder, 'CURRENT')) ? currentManifest(folder) : undefined;
+  if (name === undefined || !existsSync(join(folder, name))) return [];
+  const manifest = join(folder, name);
+  const { hole, firstLog } = readManifest(manifest);
   // RocksDB syncs each edit before it writes the next, so a power loss can tear only the last one.
-  if (hole !== null && (hole.kind === 'garbled' || hole.isFollowed || hole.at === 0)) return [];
+  if (hole !== null && (hole.kind === 'garbled' || hole.at === 0 || isFollowed(manifest, hole))) return [];
   const cuts: Cut[] = hole?.kind === 'blank' ? [[manifest, hole.at]] : [];
   return syncedSeq === null ? cuts : [...cuts, ...cutsOfLogs(logsFrom(folder, firstLog), syncedSeq)];
-}
-
-function manifestIn(folder: string): string | undefined {
-  const current = join(folder, 'CURRENT');
-  if (!existsSync(current)) return undefined;
-  const name = /^MANIFEST-\d+(?=\n$)/.exec(readFileSync(current, 'latin1'))?.[0];
-  return name !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined;
-}
-
-/** Returns the number of the first write-ahead log that is needed after this edit, or 0 if it names none. */
-function logNumberIn(edit: LogRecord): number {
-  const fields = new Fields(edit);
-  let tag = fields.number();
-  if (tag === COMPARATOR) {
-    fields.string();
-    tag = fields.number();
-  }
-  return tag === LOG_NUMBER ? fields.number() : 0;
 }
 
 /**
@@ -112,12 +87,11 @@ function firstHole(logs: readonly string[]): LogHole | null {
   let next: number | undefined;
   for (const [index, path] of logs.entries()) {
     let gap: number | undefined;
-    const hole = readLog(path, ({ at, fragments }) => {
-      const header = Buffer.concat(fragments, BATCH_HEADER_BYTES);
-      const sequence = Number(header.readBigUInt64LE());
+    const hole = readLog(path, (batch) => {
+      const [sequence, following] = sequencesOf(batch);
       // RocksDB begins another log only when the current one has a batch.
-      if (next === undefined ? index > 0 : sequence !== next) gap ??= at;
-      next = sequence + header.readUInt32LE(8);
+      if (next === undefined ? index > 0 : sequence !== next) gap ??= batch.at;
+      next = following;
     });
     if (gap !== undefined) return { index, at: gap, kind: 'blank' };
     if (hole !== null) return { index, at: hole.at, kind: hole.kind };
@@ -135,14 +109,12 @@ function appliedAround(
 ): { readonly seq: number; readonly isBefore: boolean } | undefined {
   let applied: ReturnType<typeof appliedAround>;
   for (const [index, path] of logs.entries())
-    for (const batch of intactRecords(path)) {
+    for (const batch of recordsAndHoles(path)) {
+      if ('kind' in batch) continue;
       const isBefore = index < hole.index || (index === hole.index && batch.at < hole.at);
       if (!isBefore && applied !== undefined) return applied;
-      for (const rows = new Fields(batch, BATCH_HEADER_BYTES); !rows.isOver; ) {
-        const [isPut, key] = [rows.number() === PUT, rows.string()];
-        const value = isPut ? rows.string() : undefined;
+      for (const [key, value] of rowsOf(batch))
         if (key.equals(LOGGED_ROW)) applied = { seq: parseLogged(value).seq, isBefore };
-      }
     }
   return applied;
 }

@@ -1,8 +1,6 @@
 import { readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-
-/** Matches the file names of RocksDB's write-ahead logs. */
-const LOG = /^\d+\.log$/;
+import { isLog } from '../format/files.js';
 
 /**
  * Records the sizes of RocksDB's logs after a failed write; call it before the next write. Returns a function
@@ -29,7 +27,7 @@ export function markLogEnds(folder: string): () => void {
 /** Returns the size of each of RocksDB's logs by path. The map is empty if the folder cannot be read. */
 export function logSizes(folder: string): Map<string, number> {
   try {
-    const paths = readdirSync(folder).flatMap((name) => (LOG.test(name) ? join(folder, name) : []));
+    const paths = readdirSync(folder).flatMap((name) => (isLog(name) ? join(folder, name) : []));
     return new Map(paths.map((path) => [path, statSync(path).size]));
   } catch {
     return new Map();

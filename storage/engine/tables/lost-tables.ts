@@ -1,6 +1,7 @@
 // The binding turns RocksDB's `paranoid_checks` off, so a database opens although table files are missing.
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { tableName } from '../format/files.js';
 
 /** A line of the property `rocksdb.sstables` begins with a table's number and size. */
 const TABLE = /^ (\d+):(\d+)\[/gm;
@@ -13,7 +14,7 @@ const NO_TABLE = /^IO error: No such file or directory.*?(\d+)\.(?:ldb|sst): /;
  */
 export function findLostTable(folder: string, list: () => string): Error | null {
   for (const [line, number, bytes] of list().matchAll(TABLE)) {
-    const size = statSync(join(folder, fileOf(number)), { throwIfNoEntry: false })?.size;
+    const size = statSync(join(folder, tableName(number)), { throwIfNoEntry: false })?.size;
     if (size !== undefined && size >= Number(bytes)) continue;
     // A compaction may have deleted the table since it was listed.
     if (!list().includes(`\n${line}`)) continue;
@@ -30,9 +31,5 @@ export function readFailure(error: Error | null): string | undefined {
 }
 
 function damage(number: string, state = 'is missing'): string {
-  return `Corruption: the table file ${fileOf(number)} ${state}`;
-}
-
-export function fileOf(number: string): string {
-  return `${number.padStart(6, '0')}.sst`;
+  return `Corruption: the table file ${tableName(number)} ${state}`;
 }

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { bytes, close, getMany, next, write } from '../engine.test-support.js';
 import { RocksEngine } from '../engine-rocksdb.js';
-import { openFilesFor, openTableBytesFor } from './open-tables.js';
-import { READER_BYTES, tableMemory } from './table-memory.js';
+import { indexAndFilterBytes } from '../format/table.js';
+import { openFilesFor, openTableBytesFor, READER_BYTES } from './open-tables.js';
 
 /** So many tables of one row fit the memory that the tests allow. */
 const BOUND = 21;
@@ -82,9 +82,9 @@ it('reads from a table about the memory that RocksDB reports, and nothing from a
   await getMany(engine, 'key:1');
   const path = join(folder, named('.sst')[0]);
   const reported = Number(engine.stats().details['estimate-table-readers-mem']);
-  expect((tableMemory(path)! - READER_BYTES) / reported).toBeCloseTo(1, 1);
+  expect(indexAndFilterBytes(path)! / reported).toBeCloseTo(1, 1);
   await truncate(path, 1000);
-  expect(tableMemory(path)).toBeUndefined();
+  expect(indexAndFilterBytes(path)).toBeUndefined();
 });
 
 it('lets no table push out another while all fit', async () => {

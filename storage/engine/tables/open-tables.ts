@@ -1,7 +1,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { READER_BYTES, tableMemory } from './table-memory.js';
+import { isTable } from '../format/files.js';
+import { indexAndFilterBytes } from '../format/table.js';
 
+/** The memory that an open table needs for its reader and properties, in addition to its index and filter. */
+export const READER_BYTES = 16 * 1024;
 /**
  * The measured share of a table's size that stays in memory when its rows are small. It is assumed for tables
  * whose metadata cannot be read.
@@ -53,7 +56,7 @@ export class OpenTables {
    */
   private wanted = MOST_OPEN_FILES;
   private countAfterMs = 0;
-  /** Caches the memory use of each table by file name. A finished table never changes. */
+  /** Caches the size of each table's index and filter by file name. A finished table never changes. */
   private known = new Map<string, number | undefined>();
 
   constructor(
@@ -81,9 +84,14 @@ export class OpenTables {
   private count(): void {
     const { folder, known } = this;
     try {
-      const names = readdirSync(folder).filter((name) => name.endsWith('.sst'));
-      this.known = new Map(names.map((name) => [name, known.get(name) ?? tableMemory(join(folder, name))]));
-      const tableBytes = Array.from(this.known, ([name, bytes]) => bytes ?? atWorst(join(folder, name)));
+      const names = readdirSync(folder).filter(isTable);
+      this.known = new Map(
+        names.map((name) => [name, known.get(name) ?? indexAndFilterBytes(join(folder, name))]),
+      );
+      const tableBytes = Array.from(
+        this.known,
+        ([name, bytes]) => READER_BYTES + (bytes ?? atWorst(join(folder, name))),
+      );
       this.wanted = Math.min(this.wanted, openFilesFor(tableBytes, this.mostBytes));
     } catch {
       // The disk is inaccessible, so keep the current limit.
@@ -92,5 +100,5 @@ export class OpenTables {
 }
 
 function atWorst(path: string): number {
-  return READER_BYTES + WORST_SHARE * (statSync(path, { throwIfNoEntry: false })?.size ?? 0);
+  return WORST_SHARE * (statSync(path, { throwIfNoEntry: false })?.size ?? 0);
 }

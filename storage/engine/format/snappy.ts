@@ -1,4 +1,4 @@
-import { ByteCursor } from './table-format.js';
+import { Cursor } from './cursor.js';
 
 const LITERAL = 0;
 const NEAR_COPY = 1;
@@ -8,21 +8,18 @@ const SHORT_LITERAL_BYTES = 60;
 
 /** Expands a block in Snappy's format (its `format_description.txt`). Verify the block's checksum first. */
 export function expandSnappy(packed: Buffer): Buffer {
-  const cursor = new ByteCursor(packed);
+  const cursor = new Cursor(packed);
   const out = Buffer.alloc(cursor.varint());
-  const number = (bytes: number): number => {
-    cursor.at += bytes;
-    return packed.readUIntLE(cursor.at - bytes, bytes);
-  };
   for (let at = 0; at < out.length; ) {
-    const tag = number(1);
+    const tag = cursor.fixed(1);
     const kind = tag & 3;
     let length = kind === NEAR_COPY ? ((tag >> 2) & 7) + 4 : (tag >> 2) + 1;
     if (kind === LITERAL) {
-      if (length > SHORT_LITERAL_BYTES) length = number(length - SHORT_LITERAL_BYTES) + 1;
-      while (length-- > 0) out[at++] = packed[cursor.at++];
+      if (length > SHORT_LITERAL_BYTES) length = cursor.fixed(length - SHORT_LITERAL_BYTES) + 1;
+      while (length-- > 0) out[at++] = cursor.fixed(1);
     } else {
-      const back = kind === NEAR_COPY ? ((tag >> 5) << 8) | number(1) : number(kind === COPY ? 2 : 4);
+      const back =
+        kind === NEAR_COPY ? ((tag >> 5) << 8) | cursor.fixed(1) : cursor.fixed(kind === COPY ? 2 : 4);
       // A copy may overlap its own result, so it goes byte by byte.
       for (; length > 0; length--, at++) out[at] = out[at - back];
     }

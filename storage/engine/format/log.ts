@@ -3,13 +3,17 @@
 //
 //     masked crc32c:u32 of what follows the length | length:u16 | type:u8 | bytes
 import { closeSync, openSync, readSync } from 'node:fs';
+import { hasBlankSector } from '../recovery/sectors.js';
 import { maskedCrc32c } from './crc32c.js';
-import { hasBlankSector } from './sectors.js';
+import { Cursor } from './cursor.js';
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const TYPE_AT = 6;
 const Fragment = { whole: 1, first: 2, middle: 3, last: 4 } as const;
+/** A record of a write-ahead log is a batch: `sequence number:u64 | count of rows:u32 | rows`. */
+const BATCH_HEADER_BYTES = 12;
+const PUT = 1;
 
 export interface LogRecord {
   /** The record's offset in its file. */
@@ -17,7 +21,7 @@ export interface LogRecord {
   readonly fragments: readonly Buffer[];
 }
 
-/** The first record of a file that cannot be read. */
+/** A record that cannot be read. */
 export interface Hole {
   readonly at: number;
   /**
@@ -26,52 +30,64 @@ export interface Hole {
    * - `garbled`: it has other wrong bytes.
    */
   readonly kind: 'short' | 'blank' | 'garbled';
-  /** True if another record is known to follow it in the file. */
-  readonly isFollowed: boolean;
+  /** The offset of the fragment that cannot be read. */
+  readonly fragmentAt: number;
+  /** True if that fragment's header says that the record ends there, and the file has more bytes. */
+  readonly hasBytesBehind: boolean;
 }
 
 /** Passes the records of a file to `visit`, and stops at the first hole. Returns that, or null. */
 export function readLog(path: string, visit: (record: LogRecord) => void): Hole | null {
-  let record: { at: number; fragments: Buffer[] } | null = null;
-  let hole: Hole | null = null;
-  for (const [blockAt, block] of blocksOf(path)) {
-    // A block's last bytes are padding if no header fits into them.
-    let at = 0;
-    while (hole === null && at < Math.min(block.length, BLOCK_BYTES - HEADER_BYTES + 1)) {
-      const fragment = fragmentAt(block, at);
-      if (fragment === null || beginsRecord(block, at) !== (record === null)) {
-        hole = holeAt(block, at, record?.at ?? blockAt + at);
-        break;
-      }
-      record ??= { at: blockAt + at, fragments: [] };
-      record.fragments.push(fragment);
-      if (endsRecord(block, at)) {
-        visit(record);
-        record = null;
-      }
-      at += HEADER_BYTES + fragment.length;
-    }
-    if (hole !== null && hasRecordFrom(block, at)) return { ...hole, isFollowed: true };
+  for (const found of recordsAndHoles(path)) {
+    if ('kind' in found) return found;
+    visit(found);
   }
-  return hole ?? (record && { at: record.at, kind: 'short', isFollowed: false });
+  return null;
 }
 
-/** Yields a file's intact records as RocksDB finds them: behind a hole it goes on with the next block. */
-export function* intactRecords(path: string): Generator<LogRecord> {
-  let record: { at: number; fragments: Buffer[] } | null = null;
+/** Walks a file as RocksDB does: behind a fragment that is not intact, it goes on with the next block. */
+export function* recordsAndHoles(path: string): Generator<LogRecord | Hole> {
+  let record: { at: number; fragments: Buffer[] } | undefined;
+  // A block's last bytes are padding if no header fits into them.
   for (const [blockAt, block] of blocksOf(path))
-    for (let at = 0; at + HEADER_BYTES <= block.length; at = endOf(block, at)) {
+    for (let at = 0; at < Math.min(block.length, BLOCK_BYTES - HEADER_BYTES + 1); at = endOf(block, at)) {
       const fragment = fragmentAt(block, at);
-      if (fragment === null) {
-        record = null;
-        break;
+      if (fragment === null || beginsRecord(block, at) !== (record === undefined)) {
+        yield { at: record?.at ?? blockAt + at, fragmentAt: blockAt + at, ...damageAt(block, at) };
+        record = undefined;
       }
+      if (fragment === null) break;
       if (beginsRecord(block, at)) record = { at: blockAt + at, fragments: [] };
       record?.fragments.push(fragment);
-      if (record === null || !endsRecord(block, at)) continue;
+      if (record === undefined || !endsRecord(block, at)) continue;
       yield record;
-      record = null;
+      record = undefined;
     }
+  if (record !== undefined)
+    yield { at: record.at, kind: 'short', fragmentAt: Number.POSITIVE_INFINITY, hasBytesBehind: false };
+}
+
+/** Whether another record is known to follow the hole. An intact one counts at whichever byte it begins. */
+export function isFollowed(path: string, hole: Hole): boolean {
+  for (const [blockAt, block] of blocksOf(path))
+    for (let at = Math.max(0, hole.fragmentAt - blockAt); at < block.length; at++)
+      if (beginsRecord(block, at) && fragmentAt(block, at) !== null) return true;
+  return hole.hasBytesBehind;
+}
+
+/** Returns the sequence numbers of a batch and of the next one. Each row takes one number. */
+export function sequencesOf({ fragments }: LogRecord): readonly [own: number, next: number] {
+  const header = Buffer.concat(fragments, BATCH_HEADER_BYTES);
+  const own = Number(header.readBigUInt64LE());
+  return [own, own + header.readUInt32LE(8)];
+}
+
+/** Yields the rows of a batch. A deletion has no value. */
+export function* rowsOf({ fragments }: LogRecord): Generator<readonly [Buffer, Buffer | undefined]> {
+  for (const rows = new Cursor(Buffer.concat(fragments), BATCH_HEADER_BYTES); !rows.isOver; ) {
+    const isPut = rows.varint() === PUT;
+    yield [rows.take(), isPut ? rows.take() : undefined];
+  }
 }
 
 function* blocksOf(path: string): Generator<readonly [at: number, block: Buffer]> {
@@ -109,55 +125,13 @@ function fragmentAt(block: Buffer, at: number): Buffer | null {
   return masked === block.readUInt32LE(at) ? block.subarray(at + HEADER_BYTES, end) : null;
 }
 
-function holeAt(block: Buffer, at: number, recordAt: number): Hole {
+function damageAt(block: Buffer, at: number): Pick<Hole, 'kind' | 'hasBytesBehind'> {
   const end = endOf(block, at);
-  if (end > block.length && block.length < BLOCK_BYTES)
-    return { at: recordAt, kind: 'short', isFollowed: false };
+  if (end > block.length && block.length < BLOCK_BYTES) return { kind: 'short', hasBytesBehind: false };
   const isBlank = (from: number, to: number): boolean =>
     hasBlankSector(from, Math.min(to, block.length), (start, bytes) => block.subarray(start, start + bytes));
   // RocksDB may write a header and its bytes separately.
   const hasHeader = !isBlank(at, at + HEADER_BYTES);
   const kind = hasHeader && !isBlank(at + HEADER_BYTES, end) ? 'garbled' : 'blank';
-  const isFollowed = hasHeader && endsRecord(block, at) && end + HEADER_BYTES <= block.length;
-  return { at: recordAt, kind, isFollowed };
-}
-
-/** Whether an intact record begins at any byte from this offset on. */
-function hasRecordFrom(block: Buffer, from: number): boolean {
-  for (let at = from; at < block.length; at++)
-    if (beginsRecord(block, at) && fragmentAt(block, at) !== null) return true;
-  return false;
-}
-
-/** Reads the fields of a record in order. */
-export class Fields {
-  private readonly bytes: Buffer;
-
-  constructor(
-    { fragments }: LogRecord,
-    private at = 0,
-  ) {
-    this.bytes = fragments.length === 1 ? fragments[0] : Buffer.concat(fragments);
-  }
-
-  get isOver(): boolean {
-    return this.at >= this.bytes.length;
-  }
-
-  /** Reads a number of 7 bits to a byte, lowest first. */
-  number(): number {
-    let value = 0;
-    for (let unit = 1; ; unit *= 128) {
-      const byte = this.bytes[this.at++];
-      value += (byte & 0x7f) * unit;
-      if ((byte & 0x80) === 0) return value;
-    }
-  }
-
-  /** Reads a length, and that many bytes. */
-  string(): Buffer {
-    const length = this.number();
-    this.at += length;
-    return this.bytes.subarray(this.at - length, this.at);
-  }
+  return { kind, hasBytesBehind: hasHeader && endsRecord(block, at) && end + HEADER_BYTES <= block.length };
 }

@@ -1,0 +1,29 @@
+// The two usual ways to use an iterator. Both close it before they call `done`.
+import type { Done, EngineIterator, Entry, RowsRead } from './engine.js';
+
+/** Reads the first rows, as one call of `next` does. */
+export function readFirstRows(iterator: EngineIterator, most: number, done: RowsRead): void {
+  iterator.next(most, (error, rows, finished) => iterator.close(() => done(error, rows, finished)));
+}
+
+/**
+ * Visits all rows, `atOnce` to a read, until `visit` returns false for one. `done` gets that row. The next
+ * read waits for `between`, which may end the walk with an error.
+ */
+export function readRows(
+  iterator: EngineIterator,
+  atOnce: number,
+  visit: (row: Entry) => unknown,
+  done: (error: Error | null, stoppedAt: Entry | undefined) => void,
+  between: (goOn: Done) => void = (goOn) => goOn(null),
+): void {
+  const readMore: Done = (failure) => {
+    if (failure !== null) return iterator.close(() => done(failure, undefined));
+    iterator.next(atOnce, (error, rows, finished) => {
+      const stoppedAt = rows.find((row) => visit(row) === false);
+      if (error !== null || finished || stoppedAt !== undefined) iterator.close(() => done(error, stoppedAt));
+      else between(readMore);
+    });
+  };
+  readMore(null);
+}
