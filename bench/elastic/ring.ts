@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from '../../compat-tests/harness/ports.js';
 import { RingNode, temporaryFolder } from '../../compat-tests/harness/servers.js';
-import { NodeLink, type Reply } from '../../server/tools/operator/node-link.js';
+import type { Reply } from '../../server/protocol/link/index.js';
+import { NodeLink } from '../../server/tools/operator/node-link.js';
 import { type RingView, ringView } from '../../server/tools/operator/ring-view.js';
 
 const HOST = '127.0.0.1';

@@ -3,7 +3,7 @@
 
 import { connect } from 'node:net';
 import { Command } from 'commander';
-import { commandBytes } from '../../server/tools/operator/index.js';
+import { commandBytes } from '../../server/protocol/link/index.js';
 import { residentMB } from '../measure.js';
 import { ringkv } from '../systems.js';
 import { capNodes } from './cap.js';

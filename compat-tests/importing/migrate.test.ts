@@ -1,7 +1,10 @@
 // @module-tag redis
+
 import { exec } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
 import { parseReply, type Reply } from '../harness/replies.js';
 import { RedisServer, RingCluster } from '../harness/servers.js';
@@ -252,4 +255,23 @@ describe.runIf(VALKEY)('a hash whose fields expire', () => {
     expect(await look(theirs)).toEqual(await look(ours));
     theirs.close();
   });
+});
+
+it.each([
+  ['in another protocol', 'HTTP/1.1 400 Bad Request\r\n\r\n'],
+  ['with a huge array', '*99999999999\r\n'],
+  ['with an endless line', `+${'x'.repeat(100_000)}`],
+])('MIGRATE keeps the key if the target answers %s', async (_, answer) => {
+  const target = createServer((socket) =>
+    socket.on('error', () => {}).on('data', () => socket.write(answer)),
+  );
+  await once(target.listen(0, HOST), 'listening');
+  onTestFinished(() => void target.close());
+  const { port } = target.address() as AddressInfo;
+  const source = await RingCluster.start(1, { 'migrate-targets': `${HOST}:${port}` });
+  onTestFinished(() => source.stop());
+  const [node] = source.nodes;
+  await node.command('SET', 'k', 'v');
+  expect(await node.command('MIGRATE', HOST, String(port), 'k', '0', '600000')).toMatch(/^-IOERR .* reading/);
+  expect(await node.command('EXISTS', 'k')).toBe(':1\r\n');
 });

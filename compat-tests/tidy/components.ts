@@ -9,7 +9,7 @@ const under = (folder: string, names: string): string[] =>
 
 /** The layers of `server/` with their components, from the lowest. A layer that lists none is one itself. */
 const LAYERS: Readonly<Record<string, string>> = {
-  protocol: 'formats/ resp/',
+  protocol: 'formats/ resp/ link/',
   settings: 'config/ tls/',
   services: `table/ data-types/ streams/ ../types/json/documents/ search/query/ rdb/ change-commands/ acl/ client/ hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
     sharding/ nearest/ search/aggregate/ search/indexes/ search/catalog/ queries/ call/ info/ notifications/ migration/`,

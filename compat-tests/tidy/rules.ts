@@ -53,6 +53,8 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [/^server\/types\/json\/documents\/pattern\.ts$/, /^(server\/|re2js$|node:module$)/],
   [/^server\/services\/search\/query\/languages\.ts$/, /^(server\/|porter2$|node:module$)/],
   [/^server\/protocol\/resp\//, /^(server\/protocol\/|node:buffer$)/],
+  // Replies from a connection are parsed in one place.
+  [/^server\/protocol\/link\//, /^(server\/protocol\/|node:stream$|redis-parser$)/],
   [
     /^server\/(commands|types)\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
@@ -60,22 +62,22 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   // This command parses dumps, so it needs the RDB code.
   [
     /^server\/tools\/operator\/restore-commands\.ts$/,
-    /^(server\/(tools\/operator|protocol\/formats|services\/rdb|types)\/|node:buffer$)/,
+    /^(server\/(tools\/operator|protocol\/(formats|link)|services\/rdb|types)\/|node:buffer$)/,
   ],
   // The backup command verifies the RDB file and stores it.
   [
     /^server\/tools\/operator\/backup\.ts$/,
-    /^(server\/(tools\/operator|protocol\/formats|services\/rdb)\/|storage\/folder\/|node:)/,
+    /^(server\/(tools\/operator|protocol\/(formats|link)|services\/rdb)\/|storage\/folder\/|node:)/,
   ],
   // The export needs the names of the value types.
   [
     /^server\/tools\/operator\/export-source\.ts$/,
-    /^(server\/(tools\/operator|protocol\/formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
+    /^(server\/(tools\/operator|protocol\/(formats|link))\/|storage\/values\/version-type\.ts$|node:)/,
   ],
   // Operator commands are only clients of a running node.
   [
     /^server\/tools\/operator\//,
-    /^(server\/(tools\/operator|protocol\/formats)\/|cluster\/transport\/host-names\.ts$|node:|redis-parser$|ioredis$|commander$)/,
+    /^(server\/(tools\/operator|protocol\/(formats|link))\/|cluster\/transport\/host-names\.ts$|node:|commander$)/,
   ],
   [/^server\/tools\/plan\//, /^(server\/tools\/plan\/|server\/protocol\/formats\/units\.ts$|commander$)/],
   // The page runs in browsers, so it cannot import code that needs Node.js.
@@ -83,10 +85,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^server\/tools\/page\//,
     /^(server\/tools\/page\/|server\/protocol\/formats\/units\.ts$|server\/tools\/plan\/|cluster\/ring\/(ring[\w-]*|shard-table|slot)\.ts$|preact$)/,
   ],
-  [
-    /^server\/tools\/http\//,
-    /^(server\/|cluster\/|node:|redis-parser$|hono(\/|$)|@hono\/node-server$|prom-client$)/,
-  ],
+  [/^server\/tools\/http\//, /^(server\/|cluster\/|node:|hono(\/|$)|@hono\/node-server$|prom-client$)/],
   [
     /^server\/services\/scripts\/lua\/build-binary\.ts$/,
     /^(server\/services\/scripts\/lua\/|node:|binaryen$)/,
@@ -96,7 +95,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(protocol\/resp|protocol\/formats|tools\/operator)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(protocol\/(resp|formats|link)|tools\/operator)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // Examples import only what a user's program would, plus the harness that gives them a cluster to test
   // against.

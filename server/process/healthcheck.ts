@@ -1,3 +1,4 @@
+import type { Reply } from '../protocol/link/index.js';
 import {
   call,
   fieldsOf,
@@ -5,7 +6,6 @@ import {
   missingCommand,
   NodeLink,
   type NodePort,
-  type Reply,
   type SeenMember,
   withImagePassword,
 } from '../tools/operator/index.js';
@@ -52,17 +52,9 @@ function sightOf(reply: Reply): SeenMember {
  * Runs `ringkv health`: sends PING, and exits with 0 if the node is alive, or else with 1. A node also counts
  * as alive if it needs a password, forbids or has renamed PING, or is still loading.
  */
-export function checkHealth(node: NodePort): Promise<void> {
-  return new Promise(() => {
-    // The probe sends no secrets, so the node's certificate is not verified.
-    const socket = call(node, false, () => socket.write('PING\r\n'));
-    socket.setTimeout(REPLY_WAIT_MS, () => process.exit(1));
-    socket.on('error', () => process.exit(1));
-    socket.on('close', () => process.exit(1));
-    socket.on('data', (reply) =>
-      process.exit(
-        /^(\+PONG|-NOAUTH|-NOPERM|-LOADING|-ERR unknown command)/.test(reply.toString('latin1')) ? 0 : 1,
-      ),
-    );
-  });
+export async function checkHealth(node: NodePort): Promise<never> {
+  // The probe sends no secrets, so the node's certificate is not verified.
+  const [answer] = await new NodeLink(call(node, false).setTimeout(REPLY_WAIT_MS)).pipeline([['PING']]);
+  const text = answer instanceof Error ? answer.message : String(answer);
+  process.exit(/^(PONG|NOAUTH|NOPERM|LOADING|ERR unknown command)/.test(text) ? 0 : 1);
 }

@@ -1,5 +1,5 @@
 import RedisParser from 'redis-parser';
-import { pipelineBytes } from '../../../server/tools/operator/command-bytes.js';
+import { pipelineBytes } from '../../../server/protocol/link/index.js';
 import { failed, type Outcome } from '../world/sim-call.js';
 import type { SimInstance } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';

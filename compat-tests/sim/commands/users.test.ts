@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { commandBytes } from '../../../server/tools/operator/command-bytes.js';
+import { commandBytes } from '../../../server/protocol/link/index.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { forgottenRevocation, playUsers, UserScene } from './user-scenes.js';

@@ -1,5 +1,6 @@
 import { DEFAULT } from '../../../cluster/ring/index.js';
 import type { ServerCall } from '../call/index.js';
+import { bulksOf } from '../scripts/index.js';
 import { MigrationTarget, TargetError } from './target.js';
 
 /** The parsed arguments of MIGRATE. */
@@ -33,7 +34,7 @@ const DELETE_COPIED =
 const CHANGED =
   'ERR a key was changed while it was copied, so it stays on the source and the target has an outdated copy: migrate it again with REPLACE';
 const NO_KEY = '+NOKEY';
-const UNKNOWN_FORMAT = /^-ERR (DUMP payload version|Bad data format)/;
+const UNKNOWN_FORMAT = /^ERR (DUMP payload version|Bad data format)/;
 /** PTTL's replies for a key without an expiry and for a missing key. */
 const FOR_EVER = ':-1\r\n';
 const GONE = ':-2\r\n';
@@ -55,16 +56,14 @@ export async function migrate(call: ServerCall, wanted: Migration): Promise<stri
   const allowed = call.server.settings.values.migrateTargets;
   if (!allowed.some((one) => one.toLowerCase() === address))
     return '-ERR MIGRATE connects only to servers that the setting migrate-targets names, so add the host:port of the target there; nothing was moved';
+  const target = new MigrationTarget(wanted.host, Number(wanted.port), wanted.timeoutMs);
   try {
-    const target = await MigrationTarget.open(wanted.host, Number(wanted.port), wanted.timeoutMs);
-    try {
-      return await new Mover(call, wanted, target).move(keys);
-    } finally {
-      target.close();
-    }
+    return await new Mover(call, wanted, target).move(keys);
   } catch (error) {
     if (error instanceof TargetError) return `-${error.message}`;
     throw error;
+  } finally {
+    target.close();
   }
 }
 
@@ -80,7 +79,7 @@ class Mover {
   async move(keys: readonly string[]): Promise<string> {
     const { auth, db } = this.wanted;
     const greetings = [...(auth === undefined ? [] : [auth]), ['SELECT', db]];
-    for (const reply of await this.target.send(greetings)) this.note(reply);
+    for (const error of await this.target.send(greetings)) this.note(error);
     if (this.failure !== null) return this.failure;
     for (let i = 0; i < keys.length; ) i += await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
     return this.failure ?? '+OK';
@@ -99,17 +98,17 @@ class Mover {
       bytes += one?.dump.length ?? 0;
       if (one !== undefined) copied.push(one);
     }
-    const replies = await this.restore(copied);
-    for (const [i, first] of replies.entries()) {
-      const dump = UNKNOWN_FORMAT.test(first) ? this.wanted.otherFormat(copied[i].dump) : undefined;
-      const [reply] = dump === undefined ? [first] : await this.restore([{ ...copied[i], dump }]);
-      this.note(reply);
-      if (!reply.startsWith('-') && !copies) await this.remove(copied[i]);
+    const errors = await this.restore(copied);
+    for (const [i, first] of errors.entries()) {
+      const dump = UNKNOWN_FORMAT.test(first ?? '') ? this.wanted.otherFormat(copied[i].dump) : undefined;
+      const [error] = dump === undefined ? [first] : await this.restore([{ ...copied[i], dump }]);
+      this.note(error);
+      if (error === undefined && !copies) await this.remove(copied[i]);
     }
     return count;
   }
 
-  private restore(copied: readonly Copied[]): Promise<readonly string[]> {
+  private restore(copied: readonly Copied[]): Promise<readonly (string | undefined)[]> {
     const options = this.wanted.replaces ? ['REPLACE'] : [];
     return this.target.send(copied.map(({ key, ttl, dump }) => ['RESTORE', key, ttl, dump, ...options]));
   }
@@ -126,7 +125,7 @@ class Mover {
       return undefined;
     // For RESTORE a TTL of 0 means no expiry, so a key in its last millisecond gets 1.
     const ms = ttl === FOR_EVER ? 0 : Math.max(1, Number(ttl.slice(1)));
-    return { key, ttl: String(ms), dump: dump.slice(dump.indexOf('\r\n') + 2, -2) };
+    return { key, ttl: String(ms), dump: bulksOf(dump)[0] };
   }
 
   private async remove({ key, dump }: Copied): Promise<void> {
@@ -136,8 +135,8 @@ class Mover {
   }
 
   /** Records an error reply of the target. Only the first error is reported to the client. */
-  private note(reply: string): void {
-    if (reply.startsWith('-')) this.failure ??= `-ERR Target instance replied with error: ${reply.slice(1)}`;
+  private note(error: string | undefined): void {
+    if (error !== undefined) this.failure ??= `-ERR Target instance replied with error: ${error}`;
   }
 }
 

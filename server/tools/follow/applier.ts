@@ -1,6 +1,6 @@
+import { Unreachable } from '../../protocol/link/index.js';
 import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import { type Argv, type Limits, memoryShortage, passes, weightOf } from '../import/index.js';
-import { Unreachable } from '../operator/index.js';
 import { batchesOf, isSmall, MOST_KEYS, sizeOf } from './batches.js';
 import { BookmarkMoved, type ImportProgress, type Position, slotBookmark } from './import-progress.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';

@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
+import type { Answer, Reply } from '../../protocol/link/index.js';
 import { typeNamedAs } from '../../services/data-types/index.js';
 import type { Argv } from '../import/index.js';
-import { type Answer, fieldsOf, type Reply } from '../operator/index.js';
+import { fieldsOf } from '../operator/index.js';
 
 /**
  * Elements or bytes of a large value that are compared, besides its size. The limits are low because the

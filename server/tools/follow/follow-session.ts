@@ -1,4 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { Unreachable } from '../../protocol/link/index.js';
 import { readCommands, readRdb } from '../../services/rdb/index.js';
 import {
   answerAsStandalone,
@@ -14,7 +15,7 @@ import {
   TargetWriter,
   type Writer,
 } from '../import/index.js';
-import { type NodeAddress, Unreachable } from '../operator/index.js';
+import type { NodeAddress } from '../operator/index.js';
 import { Applier } from './applier.js';
 import {
   COPY_BOOKMARK,

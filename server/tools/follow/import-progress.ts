@@ -1,7 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { tagOf } from '../../../cluster/ring/index.js';
+import { type Answer, Unreachable } from '../../protocol/link/index.js';
 import { type Argv, explained, passes, Target, type Write } from '../import/index.js';
-import { type Answer, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import { fieldsOf, type NodeAddress } from '../operator/index.js';
 import type { StreamPlace } from './psync.js';
 import type { Shard } from './source.js';
 

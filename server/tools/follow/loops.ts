@@ -1,7 +1,8 @@
 // An import whose source follows its target would empty both, and then pass each write round for ever.
 
+import { Unreachable } from '../../protocol/link/index.js';
 import { passes, type Target } from '../import/index.js';
-import { patiently, Unreachable } from '../operator/index.js';
+import { patiently } from '../operator/index.js';
 import type { SourceReplica } from './replica.js';
 import type { Source } from './source.js';
 import { nameOf } from './source-address.js';

@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { Unreachable } from '../../protocol/link/index.js';
 import { Target } from '../import/index.js';
-import { Unreachable } from '../operator/index.js';
 import { type ImportProgress, PROMOTED_BOOKMARK, withBookmarks } from './import-progress.js';
 import { Source, WHOLE } from './source.js';
 import { nameOf, type SourceAddress } from './source-address.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { Unreachable } from '../operator/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
 import { PsyncLink } from './psync.js';
 import { sourceAddress } from './source-address.js';
 

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
+import { commandBytes, Unreachable } from '../../protocol/link/index.js';
 import type { StreamPlace } from '../../services/call/index.js';
-import { call, commandBytes, type NodeAddress, Unreachable } from '../operator/index.js';
+import { call, type NodeAddress } from '../operator/index.js';
 import { nameOf, sourceError } from './source-address.js';
 import { asking } from './source-link.js';
 
@@ -42,7 +43,7 @@ export class PsyncLink {
   private isShuttingDown = false;
 
   constructor(private readonly address: NodeAddress) {
-    this.socket = call(address, true, () => {});
+    this.socket = call(address, true);
     this.socket.on('error', () => {});
     this.chunks = this.socket[Symbol.asyncIterator]();
   }

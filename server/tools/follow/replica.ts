@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { Unreachable } from '../../protocol/link/index.js';
 import { Spool } from '../import/index.js';
-import { Unreachable } from '../operator/index.js';
 import { type Granted, PsyncLink, type StreamPlace } from './psync.js';
 import type { Shard, Source } from './source.js';
 import { nameOf } from './source-address.js';

@@ -1,4 +1,4 @@
-import { Unreachable } from '../operator/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
 import { factsAt, type SourceNode } from './ring-source.js';
 import { nameOf } from './source-address.js';
 import { SourceLink } from './source-link.js';

@@ -1,4 +1,5 @@
-import { addressOfMember, fieldsOf, type NodeAddress, type Reply, Unreachable } from '../operator/index.js';
+import { type Reply, Unreachable } from '../../protocol/link/index.js';
+import { addressOfMember, fieldsOf, type NodeAddress } from '../operator/index.js';
 import { nameOf } from './source-address.js';
 import { asking, type SourceLink, told } from './source-link.js';
 

@@ -1,11 +1,5 @@
-import {
-  call,
-  commandBytes,
-  fieldsOf,
-  type NodeAddress,
-  type Reply,
-  Unreachable,
-} from '../operator/index.js';
+import { type Reply, Unreachable } from '../../protocol/link/index.js';
+import { fieldsOf, type NodeAddress, NodeLink } from '../operator/index.js';
 import { nameOf, SENTINEL_FORM, SENTINEL_PASSWORD_VARIABLE, type SourceAddress } from './source-address.js';
 import { asking, type SourceLink } from './source-link.js';
 
@@ -25,28 +19,25 @@ export async function isWatched({ link }: SourceLink): Promise<boolean | undefin
 }
 
 /** Matches a Sentinel's hello message, and captures the Sentinel's host and port and the master's name. */
-const HELLO = /^([^,\s]+),(\d+),\w{40},\d+,([^,]+),/m;
+const HELLO = /^([^,\s]+),(\d+),\w{40},\d+,([^,]+),/;
 /** How long to wait for a hello message. Each Sentinel sends one every two seconds. */
 const HELLO_WITHIN_MS = 10_000;
 
 /** Finds the Sentinels that watch a server, by waiting for the next hello message on that server. */
 export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
-  const { user = 'default', password } = server;
-  const socket = call(server, true, () => {});
-  const timer = setTimeout(
-    () => socket.destroy(new Error('no Sentinel announced itself in time')),
-    HELLO_WITHIN_MS,
-  );
-  if (password !== '' || user !== 'default') socket.write(commandBytes(['AUTH', user, password]));
-  socket.write(commandBytes(['SUBSCRIBE', HELLO_CHANNEL]));
+  const link = await NodeLink.open({ ...server, mayBeOpen: true });
+  const timer = setTimeout(() => link.close(), HELLO_WITHIN_MS);
   try {
-    for await (const chunk of socket) {
-      const [, host, port, masterName] = HELLO.exec(String(chunk)) ?? [];
+    await link.command('SUBSCRIBE', HELLO_CHANNEL);
+    for (;;) {
+      const message = await link.message();
+      if (!Array.isArray(message)) throw new Error('no Sentinel announced itself in time');
+      const [, host, port, masterName] = HELLO.exec(message[2]) ?? [];
       if (host !== undefined) return new Sentinels({ ...server, host, port: Number(port), masterName });
     }
-    throw new Error('the connection was closed');
   } finally {
     clearTimeout(timer);
+    link.close();
   }
 }
 

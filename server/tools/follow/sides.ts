@@ -1,7 +1,7 @@
 // How `compare.ts` reads a RingKV and a Redis.
 
+import type { Reply } from '../../protocol/link/index.js';
 import type { Target } from '../import/index.js';
-import type { Reply } from '../operator/index.js';
 import type { Side } from './compare.js';
 import { sourceError } from './source-address.js';
 import type { SourceLink } from './source-link.js';

@@ -1,4 +1,5 @@
-import { isPassing, type NodeAddress, NodeLink, type Reply, Unreachable } from '../operator/index.js';
+import { type Reply, Unreachable } from '../../protocol/link/index.js';
+import { isPassing, type NodeAddress, NodeLink } from '../operator/index.js';
 import { nameOf, sourceError } from './source-address.js';
 
 /** A server's reply to INFO replication, with its role, replication id and offset parsed. */

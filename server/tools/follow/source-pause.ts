@@ -1,5 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { type NodeAddress, Unreachable } from '../operator/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
+import type { NodeAddress } from '../operator/index.js';
 import { isWatched } from './sentinels.js';
 import type { Source } from './source.js';
 import { nameOf } from './source-address.js';

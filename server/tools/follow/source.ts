@@ -1,5 +1,6 @@
 import { SLOTS } from '../../../cluster/ring/index.js';
-import { addressOfMember, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
+import { addressOfMember, fieldsOf, type NodeAddress } from '../operator/index.js';
 import { RingSource } from './ring-source.js';
 import { Sentinels, sentinelsOf } from './sentinels.js';
 import { nameOf, type SourceAddress } from './source-address.js';

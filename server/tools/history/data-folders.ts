@@ -1,7 +1,8 @@
 // A cluster is recognised by its members' data folders, since a new cluster may have its address. A folder is
 // written as `<node id>@<creation time>`, or as the id alone if the node is too old to tell the time.
 
-import { fieldsOf, type Reply } from '../operator/index.js';
+import type { Reply } from '../../protocol/link/index.js';
+import { fieldsOf } from '../operator/index.js';
 
 /** Returns the folders of the members that have answered for this reply of KV.RING VOTES. */
 export function foldersIn(ring: Reply): string[] {

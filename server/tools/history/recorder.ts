@@ -4,7 +4,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { leaveReserve } from '../../execution/backup/index.js';
 import { size } from '../../protocol/formats/index.js';
-import { Unreachable } from '../operator/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
 import { type Generation, isSetBack, reaches, shareStream, spanOf } from './generation.js';
 import { cutTornTail, type HistoryFolder } from './history-folder.js';
 import { LogFollower } from './log-follower.js';

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { WholeFile } from '../../../storage/folder/index.js';
+import { Unreachable } from '../../protocol/link/index.js';
 import { type Granted, nameOf, PsyncLink, type StreamPlace } from '../follow/index.js';
 import {
   addressOfMember,
@@ -9,7 +10,6 @@ import {
   type NodeAddress,
   NodeLink,
   ringView,
-  Unreachable,
 } from '../operator/index.js';
 import { foldersIn } from './data-folders.js';
 

@@ -1,7 +1,6 @@
 import { HTTPException } from 'hono/http-exception';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
 import { missingCommand } from '../operator/index.js';
-import type { Reply } from './inner-client.js';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -71,7 +70,7 @@ export function errorAnswer(message: string): Response {
 export class ErrorReply extends Error {}
 
 /** Returns the reply, or throws an `ErrorReply` if the reply is an error. */
-export function sound<T extends Reply>(reply: T): Exclude<T, Error> {
+export function sound<T>(reply: T): Exclude<T, Error> {
   if (reply instanceof Error) throw new ErrorReply(reply.message);
   return reply as Exclude<T, Error>;
 }

@@ -1,11 +1,12 @@
 import { SLOTS, shardLeaders } from '../../../cluster/ring/index.js';
+import { decoded } from '../../protocol/link/index.js';
 import type { ServerContext } from '../../services/call/index.js';
 import { type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
 import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
 import { adviceOn } from './advice.js';
 import { ErrorReply, sound } from './answer.js';
-import type { InnerClient, Reply } from './inner-client.js';
+import type { InnerClient } from './inner-client.js';
 
 /** An overview is reused for this many ms. */
 const FRESH_MS = 500;
@@ -40,7 +41,7 @@ export class ClusterOverview {
 
   private async gather(client: InnerClient): Promise<ClusterView> {
     const { server } = this;
-    const ring = ringView(inText(sound(await client.command('KV.RING', 'VOTES'))));
+    const ring = ringView(sound(decoded(await client.command('KV.RING', 'VOTES'), 'utf8')));
     const [reports, hot] = await Promise.all([
       new Promise<Reports>((resolve) => server.reports(resolve)),
       new Promise<ClusterView['hotKeys']>((resolve) =>
@@ -166,9 +167,4 @@ function hintsOf(reports: readonly NodeReport[]): HintView[] {
 
 function hotKey({ db, key, perSecond }: { db: number; key: string; perSecond: number }) {
   return { db, key: Buffer.from(key, 'latin1').toString(), readsPerSecond: Math.round(perSecond) };
-}
-
-function inText(reply: Reply): Parameters<typeof ringView>[0] {
-  if (Buffer.isBuffer(reply)) return reply.toString();
-  return Array.isArray(reply) ? reply.map(inText) : (reply as number | null);
 }

@@ -112,7 +112,7 @@ export class Visitor {
 
   async clientAt(level = 'default'): Promise<InnerClient> {
     const known = this.clients.get(level);
-    if (known !== undefined && !known.isClosed) return known;
+    if (known !== undefined && !known.link.isClosed) return known;
     const { remoteAddress, remotePort } = this.socket;
     const client = new InnerClient((socket) => this.host.letIn(socket), remoteAddress, remotePort);
     try {
@@ -127,7 +127,7 @@ export class Visitor {
       if (level === 'default') this.user = this.host.server.users.all.get(state!.user.name);
       if (level !== 'default') sound(await client.command('KV.CONSISTENCY', 'READ', level, 'WRITE', level));
     } catch (error) {
-      client.close();
+      client.link.close();
       throw error;
     }
     this.clients.set(level, client);
@@ -135,7 +135,7 @@ export class Visitor {
   }
 
   private closeClients(): void {
-    for (const client of this.clients.values()) client.close();
+    for (const client of this.clients.values()) client.link.close();
     this.clients.clear();
   }
 }

@@ -1,14 +1,10 @@
 import type { Duplex } from 'node:stream';
-import RedisParser from 'redis-parser';
 import { innerSockets } from '../../connections/net/index.js';
+import { type RawAnswer, RespLink, Unreachable } from '../../protocol/link/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import { commandBytes, missingCommand } from '../operator/index.js';
+import { missingCommand } from '../operator/index.js';
 
-/**
- * A parsed RESP2 reply. Errors are values instead of exceptions, because a transaction's reply can contain
- * them among other replies.
- */
-export type Reply = Buffer | number | null | Error | readonly Reply[];
+export type Reply = RawAnswer;
 
 /**
  * An in-process client that runs the commands for HTTP requests. It has the same ordering and limits as other
@@ -17,8 +13,7 @@ export type Reply = Buffer | number | null | Error | readonly Reply[];
 export class InnerClient {
   /** The client's state on the server side, or undefined if the node refused the connection. */
   readonly state: ClientState | undefined;
-  private readonly socket: Duplex;
-  private readonly waiting: ((reply: Reply) => void)[] = [];
+  readonly link: RespLink;
 
   /**
    * `letIn` creates a session for the server's end of the connection, as if it had come through the data
@@ -26,41 +21,17 @@ export class InnerClient {
    */
   constructor(letIn: (socket: Duplex) => ClientState | undefined, address?: string, port?: number) {
     const [near, far] = innerSockets(address, port);
-    this.socket = near;
-    const parser = new RedisParser({
-      returnReply: (reply: Reply) => this.waiting.shift()?.(reply),
-      returnError: (error: Error) => {
-        this.waiting.shift()?.(error);
-        // After a renamed or disabled command, the session may be left with a WATCH or an open transaction,
-        // so close it.
-        if (missingCommand(error.message) !== undefined) this.close();
-      },
-      returnBuffers: true,
-    });
-    this.socket.on('data', (bytes) => parser.execute(bytes));
-    // The node has ended the session, for example because of `timeout` or `maxclients`. No more replies will
-    // come.
-    this.socket.on('end', () => this.close());
-    this.socket.on('close', () => {
-      for (const tell of this.waiting.splice(0)) tell(new Error('ERR the connection was closed'));
-    });
+    this.link = new RespLink(near);
     this.state = letIn(far);
   }
 
-  get isClosed(): boolean {
-    return this.socket.destroyed;
-  }
-
   /** Sends a command and resolves with its reply. It never rejects: a failure resolves with an Error. */
-  command(...argv: readonly (string | Buffer)[]): Promise<Reply> {
-    if (this.isClosed) return Promise.resolve(new Error('ERR the connection was closed'));
-    return new Promise((resolve) => {
-      this.waiting.push(resolve);
-      this.socket.write(commandBytes(argv));
-    });
-  }
-
-  close(): void {
-    this.socket.destroy();
+  async command(...argv: readonly (string | Buffer)[]): Promise<Reply> {
+    const [reply] = await this.link.raw([argv]);
+    // The node has ended the session, for example because of `timeout` or `maxclients`.
+    if (reply instanceof Unreachable) return new Error('ERR the connection was closed');
+    // After a renamed or disabled command, the session may be left with a WATCH or an open transaction.
+    if (reply instanceof Error && missingCommand(reply.message) !== undefined) this.link.close();
+    return reply;
   }
 }

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
+import { type Answer, type Reply, Unreachable } from '../../protocol/link/index.js';
 import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import {
-  type Answer,
   addressOfMember,
   fieldsOf,
   isPassing,
@@ -9,8 +9,6 @@ import {
   type NodeAddress,
   NodeLink,
   patiently,
-  type Reply,
-  Unreachable,
 } from '../operator/index.js';
 
 const KEYS_AT_ONCE = '1000';

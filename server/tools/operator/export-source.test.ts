@@ -1,19 +1,18 @@
-import type { Redis } from 'ioredis';
-import { ReplyError } from 'ioredis';
 import { expect, it, vi } from 'vitest';
 import { searchCommands } from './export-source.js';
+import type { NodeLink } from './node-link.js';
 
 it.each([
   ["ERR unknown command 'KV.INDEXES', with args beginning with: ", 'warn'],
   ["NOPERM this user has no permissions to run the 'kv.indexes' command", 'lacks'],
 ])('an export names the indexes that it cannot read: %s', async (line, due) => {
-  const callBuffer = vi
+  const bytes = vi
     .fn()
     .mockResolvedValueOnce([Buffer.from('idx')])
-    .mockRejectedValue(new ReplyError(line));
+    .mockRejectedValue(new Error(line));
   const notes: string[] = [];
   await searchCommands(
-    { callBuffer } as unknown as Redis,
+    { bytes } as unknown as NodeLink,
     (what) => notes.push(`lacks ${what}`),
     (what) => notes.push(`warn ${what}`),
   );
@@ -24,9 +23,9 @@ it.each([
   ["ERR unknown command 'FT._LIST', with args beginning with: ", 0],
   ["NOPERM this user has no permissions to run the 'ft._list' command", 1],
 ])('an export warns only if the server may have indexes that it cannot list: %s', async (line, warnings) => {
-  const callBuffer = vi.fn().mockRejectedValue(new ReplyError(line));
+  const bytes = vi.fn().mockRejectedValue(new Error(line));
   const [lacks, warn] = [vi.fn(), vi.fn()];
-  expect(await searchCommands({ callBuffer } as unknown as Redis, lacks, warn)).toEqual([]);
+  expect(await searchCommands({ bytes } as unknown as NodeLink, lacks, warn)).toEqual([]);
   expect(lacks).not.toHaveBeenCalled();
   expect(warn).toHaveBeenCalledTimes(warnings);
 });

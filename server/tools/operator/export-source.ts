@@ -1,9 +1,9 @@
 // The queries that `ringkv export` sends to the exported server, other than SCAN and DUMP.
-import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../../storage/values/index.js';
 import { isPlainDefaultUser, shownKey } from '../../protocol/formats/index.js';
-import { commandBytes } from './command-bytes.js';
+import { commandBytes, type RawAnswer, Unreachable } from '../../protocol/link/index.js';
 import { missingCommand } from './missing-command.js';
+import type { NodeLink } from './node-link.js';
 import { patiently } from './patience.js';
 import type { PlainValue } from './restore-commands.js';
 
@@ -14,38 +14,37 @@ const SLOTS = 16_384;
  * Returns the reply or the server's error reply, after retrying transient errors. Connection errors are
  * thrown.
  */
-async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
-  try {
-    return await patiently(ask);
-  } catch (error) {
-    if (error instanceof ReplyError) return error as Error;
-    throw error;
-  }
+function replyOrRefusal(link: NodeLink, ...argv: string[]): Promise<RawAnswer> {
+  return patiently(() => link.bytes(...argv)).catch((error: Error) => {
+    if (error instanceof Unreachable) throw error;
+    return error;
+  });
 }
 
 /**
  * Returns the reasons why this Redis may hold only part of the data: it is a disconnected replica, or one
  * shard of a cluster.
  */
-export async function whatIsMissing(redis: Redis): Promise<readonly string[]> {
-  const info = await replyOrRefusal(() => redis.info());
-  const ordinary = /^ringkv_ordinary_port:(\d+)/m.exec(String(info))?.[1];
+export async function whatIsMissing(link: NodeLink): Promise<readonly string[]> {
+  // An error's text has none of the fields below.
+  const info = String(await replyOrRefusal(link, 'INFO'));
+  const ordinary = /^ringkv_ordinary_port:(\d+)/m.exec(info)?.[1];
   if (ordinary !== undefined)
     return [`the port for cluster clients lists only the keys of one master: export from port ${ordinary}`];
   // On the ordinary port of any RingKV node, SCAN covers the whole cluster.
-  if (info instanceof Error || /^ringkv_version:/m.test(info)) return [];
+  if (/^ringkv_version:/m.test(info)) return [];
   const missing: string[] = [];
   if (/^master_link_status:down/m.test(info))
     missing.push(
       'the exported server is a replica that is not connected to its primary, so its keys may be old or missing: export the primary',
     );
-  if (/^cluster_enabled:1/m.test(info) && !(await hasAllSlots(redis)))
+  if (/^cluster_enabled:1/m.test(info) && !(await hasAllSlots(link)))
     missing.push('the exported node of a Redis Cluster holds only a part of the keys: export each primary');
   return missing;
 }
 
-async function hasAllSlots(redis: Redis): Promise<boolean> {
-  const nodes = await replyOrRefusal(() => redis.call('CLUSTER', 'NODES'));
+async function hasAllSlots(link: NodeLink): Promise<boolean> {
+  const nodes = await replyOrRefusal(link, 'CLUSTER', 'NODES');
   return !(nodes instanceof Error) && String(nodes).includes(` 0-${SLOTS - 1}`);
 }
 
@@ -54,14 +53,14 @@ async function hasAllSlots(redis: Redis): Promise<boolean> {
  * read.
  */
 export async function libraryCommands(
-  redis: Redis,
+  link: NodeLink,
   lacks: (what: string) => void,
 ): Promise<readonly Buffer[]> {
-  const libraries = await replyOrRefusal(() => redis.callBuffer('FUNCTION', 'LIST', 'WITHCODE'));
+  const libraries = await replyOrRefusal(link, 'FUNCTION', 'LIST', 'WITHCODE');
   if (libraries instanceof Error) {
     const missing = missingCommand(libraries.message);
     // Redis before 7.0 has no functions, so an unknown FUNCTION command means that nothing is missing.
-    const isOld = /^redis_version:[1-6]\./m.test(String(await replyOrRefusal(() => redis.info('server'))));
+    const isOld = /^redis_version:[1-6]\./m.test(String(await replyOrRefusal(link, 'INFO', 'server')));
     if (missing === undefined || !isOld)
       lacks(`function libraries are left out: ${missing ?? libraries.message}`);
     return [];
@@ -77,15 +76,15 @@ export async function libraryCommands(
  * for those of a Redis, which shows no such commands, and if the user may not list indexes.
  */
 export async function searchCommands(
-  redis: Redis,
+  link: NodeLink,
   lacks: (what: string) => void,
   warn: (what: string) => void,
 ): Promise<readonly Buffer[]> {
-  const names = await replyOrRefusal(() => redis.callBuffer('FT._LIST'));
+  const names = await replyOrRefusal(link, 'FT._LIST');
   if (names instanceof Error && names.message.startsWith('NOPERM'))
     warn(`search indexes, if there are any, are left out: ${names.message}`);
   if (!Array.isArray(names) || names.length === 0) return [];
-  const commands = await replyOrRefusal(() => redis.callBuffer('KV.INDEXES'));
+  const commands = await replyOrRefusal(link, 'KV.INDEXES');
   if (commands instanceof Error) {
     const gap = `the search indexes ${names.map(shownKey).join(', ')} are left out`;
     if (UNKNOWN_COMMAND.test(commands.message)) warn(`${gap}: create them yourself, or use ringkv import`);
@@ -103,18 +102,18 @@ export async function searchCommands(
  * `lacks` if the users cannot be read.
  */
 export async function userCommands(
-  redis: Redis,
+  link: NodeLink,
   isWanted: boolean | undefined,
   lacks: (what: string) => void,
 ): Promise<readonly Buffer[]> {
   // Probe with a RingKV command, because INFO may be forbidden. NOPERM also proves that the command exists,
   // since servers report an unknown command first.
   const isRingKv = async (): Promise<boolean> => {
-    const reply = await replyOrRefusal(() => redis.call('KV.CONSISTENCY'));
+    const reply = await replyOrRefusal(link, 'KV.CONSISTENCY');
     return !(reply instanceof Error) || reply.message.startsWith('NOPERM');
   };
   if (!(isWanted ?? (await isRingKv()))) return [];
-  const lines = await replyOrRefusal(() => redis.callBuffer('ACL', 'LIST'));
+  const lines = await replyOrRefusal(link, 'ACL', 'LIST');
   if (lines instanceof Error) {
     if (!/^ERR unknown/i.test(lines.message))
       lacks(
@@ -138,17 +137,17 @@ export async function userCommands(
  * does not exist, and `foreign` with the type's name if these commands cannot read that type completely.
  */
 export async function readPlainly(
-  redis: Redis,
+  link: NodeLink,
   key: Buffer,
 ): Promise<PlainValue | { readonly foreign: string } | undefined> {
   const texts = async (command: string, ...args: readonly string[]): Promise<string[]> =>
-    ((await redis.callBuffer(command, key, ...args)) as Buffer[]).flat().map((one) => one.latin1Slice());
-  const type = await redis.type(key);
+    ((await link.bytes(command, key, ...args)) as Buffer[]).map((one) => one.latin1Slice());
+  const type = String(await link.bytes('TYPE', key));
   switch (type) {
     case 'none':
       return undefined;
     case 'string': {
-      const text = await redis.getBuffer(key);
+      const text = (await link.bytes('GET', key)) as Buffer | null;
       return text === null ? undefined : { text };
     }
     case 'list':
@@ -158,7 +157,7 @@ export async function readPlainly(
     case 'zset':
       return { type: SORTED_SET, elements: pairs(await texts('ZRANGE', '0', '-1', 'WITHSCORES')) };
     case 'hash':
-      return { type: HASH, elements: await withExpiries(redis, key, pairs(await texts('HGETALL'))) };
+      return { type: HASH, elements: await withExpiries(link, key, pairs(await texts('HGETALL'))) };
     default:
       return { foreign: type };
   }
@@ -169,20 +168,19 @@ function pairs(texts: readonly string[]): (readonly [string, string])[] {
 }
 
 async function withExpiries(
-  redis: Redis,
+  link: NodeLink,
   key: Buffer,
   fields: readonly (readonly [string, string])[],
 ): Promise<readonly (readonly [name: string, value: string, expireAt?: number])[]> {
   if (fields.length === 0) return fields;
-  const names = fields.map(([name]) => Buffer.from(name, 'latin1'));
-  try {
-    const times = (await redis.call('HPEXPIRETIME', [key, 'FIELDS', names.length, ...names])) as number[];
-    // HPEXPIRETIME returns -1 for a field without expiry, and -2 for a field that no longer exists.
-    return fields.flatMap(([name, value], i) =>
-      times[i] === -2 ? [] : [[name, value, Math.max(0, times[i])] as const],
-    );
-  } catch (error) {
-    if (UNKNOWN_COMMAND.test((error as Error).message)) return fields;
-    throw error;
-  }
+  const names = fields.map(([name]) => name);
+  const [times] = await link.pipeline([
+    ['HPEXPIRETIME', key.latin1Slice(), 'FIELDS', String(names.length), ...names],
+  ]);
+  if (times instanceof Error && UNKNOWN_COMMAND.test(times.message)) return fields;
+  if (times instanceof Error) throw times;
+  // HPEXPIRETIME returns -1 for a field without expiry, and -2 for a field that no longer exists.
+  return (times as readonly number[]).flatMap((time, i) =>
+    time === -2 ? [] : [[...fields[i], Math.max(0, time)] as const],
+  );
 }

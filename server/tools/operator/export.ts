@@ -1,8 +1,7 @@
 import { once } from 'node:events';
-import { Redis, ReplyError } from 'ioredis';
+import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
-import { endpointOf, tlsOptions } from './call.js';
-import { commandBytes } from './command-bytes.js';
+import { commandBytes, type RawAnswer, Unreachable } from '../../protocol/link/index.js';
 import {
   libraryCommands,
   readPlainly,
@@ -10,7 +9,7 @@ import {
   userCommands,
   whatIsMissing,
 } from './export-source.js';
-import type { NodeAddress } from './node-link.js';
+import { type NodeAddress, NodeLink } from './node-link.js';
 import { isPassing, patiently } from './patience.js';
 import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
 
@@ -28,8 +27,8 @@ const BYTES_AT_ONCE = 16 << 20;
 /** PTTL and PEXPIRETIME return -1 for a key without expiry, and -2 for a missing key. */
 const FOR_EVER = -1;
 const GONE = -2;
-
-type Reply = [error: Error | null, result: unknown];
+const LOADING_POLL_MS = 500;
+const UNAVAILABLE = /^(ERR unknown command|NOPERM)/;
 
 /** Callbacks that report problems of an export. Keys are formatted for display by `shownKey`. */
 export interface ExportNotes {
@@ -62,43 +61,39 @@ export async function exportKeys(
   out: NodeJS.WritableStream,
   notes: ExportNotes,
 ): Promise<Exported> {
-  const { tls, user, password } = address;
-  const redis = new Redis({
-    ...endpointOf(address),
-    lazyConnect: true,
-    // Never reconnect: an export with a gap must not look complete.
-    retryStrategy: () => null,
-    ...(password === '' ? {} : { password }),
-    ...(user === undefined ? {} : { username: user }),
-    ...(tls === undefined ? {} : { tls: tlsOptions(tls, true) }),
-  });
-  let lost: Error | undefined;
+  // The dump of a large key may take any time. A lost connection is final: an export with a gap must not look
+  // complete.
+  const link = await NodeLink.open({ ...address, mayBeOpen: true }, 0);
   let refusal: Error | undefined;
-  redis.on('error', (error) => {
-    lost = error;
-  });
   try {
-    await redis.connect();
-    const expiry = await expiryCommand(redis, (error) => {
+    while (await isLoading(link)) await wait(LOADING_POLL_MS);
+    const expiry = await expiryCommand(link, (error) => {
       refusal = error;
     });
-    const exporter = new Exporter(redis, out, notes, expiry);
-    for (const what of await whatIsMissing(redis)) notes.lacks(what);
-    const libraries = await libraryCommands(redis, notes.lacks);
+    const exporter = new Exporter(link, out, notes, expiry);
+    for (const what of await whatIsMissing(link)) notes.lacks(what);
+    const libraries = await libraryCommands(link, notes.lacks);
     for (const command of libraries) out.write(command);
-    for (const command of await searchCommands(redis, notes.lacks, notes.warn)) out.write(command);
-    for (let db = 0; await selects(redis, db); db++) await exporter.database(db);
+    for (const command of await searchCommands(link, notes.lacks, notes.warn)) out.write(command);
+    for (let db = 0; await selects(link, db); db++) await exporter.database(db);
     // Users come last, because they may take rights away from the user who runs the import.
-    const users = await userCommands(redis, withUsers, notes.lacks);
+    const users = await userCommands(link, withUsers, notes.lacks);
     for (const command of users) out.write(command);
     return { keys: exporter.keys, libraries: libraries.length, users: users.length };
   } catch (error) {
     // A node with a Sentinel port closes the connection after NOQUORUM. Report that error, not the lost
     // connection.
-    throw (redis.status === 'end' ? refusal : undefined) ?? lost ?? error;
+    throw (link.isClosed ? refusal : undefined) ?? error;
   } finally {
-    redis.disconnect();
+    link.close();
   }
+}
+
+/** Rejects if the server turns the connection away, as it does without a password. INFO may be forbidden. */
+async function isLoading(link: NodeLink): Promise<boolean> {
+  const [info] = await link.pipeline([['INFO', 'persistence']]);
+  if (info instanceof Error && !UNAVAILABLE.test(info.message)) throw info;
+  return /^loading:1/m.test(String(info));
 }
 
 /**
@@ -106,19 +101,19 @@ export async function exportKeys(
  * 7.0) or forbidden, because a time computed from PTTL is late by the reply's latency and depends on the
  * local clock.
  */
-function expiryCommand(redis: Redis, refused: (error: Error) => void): Promise<'pexpiretime' | 'pttl'> {
-  return redis.pexpiretime('').then(
+function expiryCommand(link: NodeLink, refused: (error: Error) => void): Promise<'pexpiretime' | 'pttl'> {
+  return link.command('PEXPIRETIME', '').then(
     () => 'pexpiretime',
     (error: Error) => {
       if (error.message.startsWith('NOQUORUM')) refused(error);
-      return /^(ERR unknown command|NOPERM)/.test(error.message) ? 'pttl' : 'pexpiretime';
+      return UNAVAILABLE.test(error.message) ? 'pttl' : 'pexpiretime';
     },
   );
 }
 
 /** Selects a database. Resolves with false if the server has no database with this number. */
-function selects(redis: Redis, db: number): Promise<boolean> {
-  return redis.select(db).then(
+function selects(link: NodeLink, db: number): Promise<boolean> {
+  return link.command('SELECT', String(db)).then(
     () => true,
     (error: Error) => {
       if (db > 0 && /^ERR /.test(error.message)) return false;
@@ -137,7 +132,7 @@ class Exporter {
   private selected = 0;
 
   constructor(
-    private readonly redis: Redis,
+    private readonly link: NodeLink,
     private readonly out: NodeJS.WritableStream,
     private readonly notes: ExportNotes,
     private readonly expiry: 'pexpiretime' | 'pttl',
@@ -146,7 +141,8 @@ class Exporter {
   async database(db: number): Promise<void> {
     let cursor = '0';
     do {
-      const [next, keys] = await patiently(() => this.redis.scanBuffer(cursor, 'COUNT', KEYS_AT_ONCE));
+      const page = await patiently(() => this.link.bytes('SCAN', cursor, 'COUNT', String(KEYS_AT_ONCE)));
+      const [next, keys] = page as [Buffer, Buffer[]];
       cursor = next.toString();
       while (keys.length > 0) await this.take(db, keys.splice(0, this.atOnce()));
     } while (cursor !== '0');
@@ -170,8 +166,8 @@ class Exporter {
     const from = this.expiry === 'pttl' ? Date.now() : 0;
     const commands: Buffer[] = [];
     for (const [i, key] of keys.entries()) {
-      const [[ttlError, ttl], [error, payload]] = [replies[2 * i], replies[2 * i + 1]];
-      const failed = ttlError ?? error;
+      const [ttl, payload] = [replies[2 * i], replies[2 * i + 1]];
+      const failed = [ttl, payload].find((reply) => reply instanceof Error);
       if (failed) this.notes.leftOut(shownKey(key), failed.message);
       if (failed || payload === null || ttl === GONE) continue;
       const [dump, expireAt] = [payload as Buffer, ttl === FOR_EVER ? 0 : from + (ttl as number)];
@@ -190,7 +186,7 @@ class Exporter {
    * Returns the commands for a key whose dump RingKV cannot read, or undefined if the key no longer exists.
    */
   private async unreadable(key: Buffer, dump: Buffer, expireAt: number): Promise<Buffer | undefined> {
-    const found = await patiently(() => readPlainly(this.redis, key));
+    const found = await patiently(() => readPlainly(this.link, key));
     if (found === undefined) return undefined;
     if (!('foreign' in found)) return plainCommands(key, found, expireAt);
     this.notes.foreign(shownKey(key), found.foreign);
@@ -200,31 +196,27 @@ class Exporter {
   /**
    * Returns two replies per key: its expiry and its dump. Rejects on errors that are not specific to one key.
    */
-  private async read(keys: readonly Buffer[]): Promise<Reply[]> {
-    const pipeline = this.redis.pipeline();
-    for (const key of keys) pipeline[this.expiry](key).dumpBuffer(key);
-    const replies = (await pipeline.exec()) ?? [];
-    for (const [i, [refusal]] of replies.entries()) {
-      if (refusal?.message.includes('max-command-memory')) replies[i] = await this.dumpAlone(keys[i >> 1]);
-      const [error] = replies[i];
-      if (error === null) continue;
+  private async read(keys: readonly Buffer[]): Promise<readonly RawAnswer[]> {
+    const replies = [
+      ...(await this.link.raw(
+        keys.flatMap((key) => [
+          [this.expiry, key],
+          ['DUMP', key],
+        ]),
+      )),
+    ];
+    for (const [i, first] of replies.entries()) {
+      // Outside a pipeline, RingKV sends a dump in parts, so `max-command-memory` does not limit it.
+      if (first instanceof Error && first.message.includes('max-command-memory'))
+        [replies[i]] = await this.link.raw([['DUMP', keys[i >> 1]]]);
+      const error = replies[i];
+      if (!(error instanceof Error)) continue;
       if (/^MOVED /.test(error.message))
         throw new Error(
           'the export stopped because the node redirects clients with MOVED: run CONFIG SET cluster-redirects auto on it, export again, and then set it back',
         );
-      if (isPassing(error) || !(error instanceof ReplyError)) throw error;
+      if (isPassing(error) || error instanceof Unreachable) throw error;
     }
     return replies;
-  }
-
-  /**
-   * Dumps one key outside a pipeline. RingKV then sends the dump in parts, so `max-command-memory` does not
-   * limit it.
-   */
-  private dumpAlone(key: Buffer): Promise<Reply> {
-    return this.redis.dumpBuffer(key).then(
-      (dump) => [null, dump],
-      (error: Error) => [error, null],
-    );
   }
 }

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { addressOfMember, type NodeAddress, NodeLink, Unreachable } from './node-link.js';
+import { Unreachable } from '../../protocol/link/index.js';
+import { addressOfMember, type NodeAddress, NodeLink } from './node-link.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 

@@ -2,19 +2,11 @@
 // `health`.
 
 export { call, type NodePort } from './call.js';
-export { commandBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
 export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode } from './local-node.js';
 export { canChangeRing, failingText } from './lost-majority.js';
 export { missingCommand } from './missing-command.js';
-export {
-  type Answer,
-  addressOfMember,
-  type NodeAddress,
-  NodeLink,
-  type Reply,
-  Unreachable,
-} from './node-link.js';
+export { addressOfMember, type NodeAddress, NodeLink } from './node-link.js';
 export { isPassing, patiently } from './patience.js';
 export {
   addLoginOptions,

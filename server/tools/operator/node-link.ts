@@ -1,10 +1,7 @@
 import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
-import RedisParser from 'redis-parser';
 import { afterLookup } from '../../../cluster/transport/host-names.js';
+import { type Reply, RespLink, Unreachable } from '../../protocol/link/index.js';
 import { call, type NodePort } from './call.js';
-import { commandBytes, pipelineBytes } from './command-bytes.js';
 
 /**
  * How long to wait for a reply before treating the node as unreachable. It exceeds the 15 s that a node may
@@ -12,7 +9,6 @@ import { commandBytes, pipelineBytes } from './command-bytes.js';
  */
 const REPLY_WAIT_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
-const CLOSED = 'the connection was closed';
 
 /** A node's address, and the credentials for logging in. */
 export interface NodeAddress extends NodePort {
@@ -26,88 +22,29 @@ export interface NodeAddress extends NodePort {
   readonly renames?: readonly (readonly [from: string, to: string])[];
 }
 
-/** A successful RESP2 reply. Error replies are represented as `Error` objects instead. */
-export type Reply = string | number | null | readonly Reply[];
-
-/**
- * The error for a node that cannot be reached, or whose connection was lost. Error replies use other classes.
- */
-export class Unreachable extends Error {}
-
-/** The outcome of one command: its reply, the node's error reply, or `Unreachable` if no reply arrived. */
-export type Answer = Reply | Error;
-
-/** A batch of commands that was sent and is waiting for its replies. */
-interface Sent {
-  readonly count: number;
-  readonly encoding: 'utf8' | 'latin1';
-  readonly answers: Answer[];
-  readonly done: (answers: readonly Answer[]) => void;
-}
-
-/** A client connection to one node. */
-export class NodeLink {
-  private readonly sent: Sent[] = [];
-
-  /** Wraps a connected socket without logging in. Use `open` to connect and log in. */
-  constructor(private readonly socket: Duplex) {
-    const parser = new RedisParser({
-      returnBuffers: true,
-      returnReply: (reply: unknown) => this.take(reply),
-      returnError: (error: Error) => this.take(error),
-      returnFatalError: () => socket.destroy(new Error('it does not speak the Redis protocol')),
-    });
-    // A node that rejects a connection because of TLS sends no error reply, so suggest that cause until data
-    // arrives.
-    let hint =
-      socket instanceof TLSSocket
-        ? ': does the node trust the certificate of --cert and --key?'
-        : ': does the node want --tls?';
-    socket.on('data', (bytes) => {
-      hint = '';
-      parser.execute(bytes);
-    });
-    socket.on('timeout', () => this.sent.length > 0 && socket.destroy(new Error('it does not answer')));
-    let why = CLOSED;
-    socket.on('error', (error: NodeJS.ErrnoException) => {
-      why = error.code ?? error.message;
-    });
-    socket.on('end', () => socket.destroy());
-    socket.on('close', () => {
-      const lost = new Unreachable(`${why}${hint}`);
-      while (this.sent.length > 0) this.take(lost);
-    });
-  }
-
-  /** Connects and logs in. Rejects with `Unreachable`, or with the node's error reply to AUTH. */
-  static async open(address: NodeAddress): Promise<NodeLink> {
-    const link = new NodeLink(await reach(address));
+/** A connection to a node's client port, or to a Redis. */
+export class NodeLink extends RespLink {
+  /**
+   * Connects and logs in. Rejects with `Unreachable`, or with the node's error reply to AUTH. With a
+   * `replyWaitMs` of 0, replies may take any time.
+   */
+  static async open(address: NodeAddress, replyWaitMs = REPLY_WAIT_MS): Promise<NodeLink> {
+    // A node that rejects a connection because of TLS sends no error reply, so suggest that cause.
+    const hint = address.tls ? 'trust the certificate of --cert and --key' : 'want --tls';
+    const link = new NodeLink((await reach(address)).setTimeout(replyWaitMs), `: does the node ${hint}?`);
     const { user, password } = address;
     try {
       if (user !== undefined) await link.command('AUTH', user, password);
       else if (password !== '') await link.command('AUTH', password);
       return link;
     } catch (error) {
-      if (address.mayBeOpen && /without any password/.test((error as Error).message)) return link;
+      if (address.mayBeOpen && /without any password|no password is set/.test((error as Error).message))
+        return link;
       link.close();
       // An "unknown command" error repeats the arguments. Remove them, because they include the password.
       (error as Error).message = (error as Error).message.replace(/, with args beginning with:.*/s, '');
       throw error;
     }
-  }
-
-  get isClosed(): boolean {
-    return this.socket.destroyed;
-  }
-
-  /**
-   * Sends one command and resolves with its reply, both in UTF-8. Rejects on an error reply or a lost
-   * connection.
-   */
-  async command(...argv: string[]): Promise<Reply> {
-    const [answer] = await this.send([commandBytes(argv)], 1, 'utf8');
-    if (answer instanceof Error) throw answer;
-    return answer;
   }
 
   /** Sends the command with a last option, and again without it if the node is too old to know it. */
@@ -117,43 +54,6 @@ export class NodeLink {
       return this.command(...argv);
     });
   }
-
-  /**
-   * Sends several commands, and resolves with a reply or an error for each. Arguments and replies are latin1
-   * strings. It never rejects, and calls may overlap.
-   */
-  pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
-    return this.send(pipelineBytes(commands), commands.length, 'latin1');
-  }
-
-  close(): void {
-    this.socket.destroy();
-  }
-
-  private send(
-    bytes: readonly Buffer[],
-    count: number,
-    encoding: Sent['encoding'],
-  ): Promise<readonly Answer[]> {
-    if (this.isClosed || count === 0) return Promise.resolve(new Array(count).fill(new Unreachable(CLOSED)));
-    return new Promise((done) => {
-      this.sent.push({ count, encoding, answers: [], done });
-      for (const part of bytes) this.socket.write(part);
-    });
-  }
-
-  private take(answer: unknown): void {
-    const [first] = this.sent;
-    if (first === undefined) return;
-    if (first.answers.push(decoded(answer, first.encoding)) < first.count) return;
-    this.sent.shift();
-    first.done(first.answers);
-  }
-}
-
-function decoded(answer: unknown, encoding: Sent['encoding']): Answer {
-  if (Buffer.isBuffer(answer)) return answer.toString(encoding);
-  return (Array.isArray(answer) ? answer.map((one) => decoded(one, encoding)) : answer) as Answer;
 }
 
 /**
@@ -177,7 +77,6 @@ function reach(address: NodeAddress): Promise<Socket> {
     const socket = call(address, true, () => {
       socket.off('error', failed);
       socket.off('timeout', late);
-      socket.setTimeout(REPLY_WAIT_MS);
       resolve(socket);
     });
     afterLookup(socket, address.host, () => socket.setTimeout(CONNECT_PATIENCE_MS));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createWriteStream, fstatSync } from 'node:fs';
+import { commandBytes } from '../../protocol/link/index.js';
 import type { BackupOptions } from './backup.js';
-import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
@@ -203,7 +203,7 @@ export function exportAll(options: OperatorOptions, withUsers: boolean | undefin
       throw new Error('an export cannot be written to a terminal; redirect it: ringkv export > backup.resp');
     // For a file, avoid `process.stdout`, which does not report a partial write on a full disk.
     const out = fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout;
-    // Import lazily, so that other commands do not load the Redis client library.
+    // Import lazily, so that other commands do not load the code for dumps.
     const { exportKeys } = await import('./export.js');
     const closed = once(out, 'error').then(([error]) => Promise.reject(error));
     const wrong: string[] = [];

@@ -1,6 +1,7 @@
 import '../../types/index.js';
 import { constants } from 'node:buffer';
 import { shownKey } from '../../protocol/formats/index.js';
+import { commandBytes, pipelineBytes } from '../../protocol/link/index.js';
 import {
   collectionOf,
   type DumpedCollection,
@@ -18,7 +19,6 @@ import {
   TYPE_COMMANDS,
   withoutProducers,
 } from '../../services/rdb/index.js';
-import { commandBytes, pipelineBytes } from './command-bytes.js';
 
 /** The RDB type byte at the start of a string's dump. */
 const STRING = 0;

@@ -1,4 +1,4 @@
-import type { Reply } from './node-link.js';
+import type { Reply } from '../../protocol/link/index.js';
 
 /** Redis Cluster fixes the number of slots. Operator commands load no code of the cluster to learn it. */
 export const SLOTS = 16384;

@@ -1,4 +1,4 @@
-import type { Reply } from './node-link.js';
+import type { Reply } from '../../protocol/link/index.js';
 import { fieldsOf } from './ring-view.js';
 import { columns, promisesText } from './tables.js';
 

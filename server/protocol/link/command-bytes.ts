@@ -1,4 +1,4 @@
-import { CommandBuffer } from '../../protocol/formats/index.js';
+import { CommandBuffer } from '../formats/index.js';
 
 /** Encodes a command in RESP, as an array of bulk strings. */
 export function commandBytes(argv: readonly (string | Buffer)[]): Buffer {

@@ -1,0 +1,117 @@
+import type { Duplex } from 'node:stream';
+import RedisParser from 'redis-parser';
+import { commandBytes, pipelineBytes } from './command-bytes.js';
+
+const CLOSED = 'the connection was closed';
+
+/** A successful RESP2 reply. Error replies are represented as `Error` objects instead. */
+export type Reply = string | number | null | readonly Reply[];
+
+/** The error for a server that cannot be reached, or whose connection was lost. It is no error reply. */
+export class Unreachable extends Error {}
+
+/** The outcome of one command: its reply, the server's error reply, or `Unreachable` if no reply arrived. */
+export type Answer = Reply | Error;
+
+/** An answer whose strings are bytes. A transaction's reply can contain errors among other replies. */
+export type RawAnswer = Buffer | number | null | Error | readonly RawAnswer[];
+
+/** A batch of commands that was sent and is waiting for its replies. */
+interface Sent {
+  readonly count: number;
+  readonly answers: RawAnswer[];
+  readonly done: (answers: readonly RawAnswer[]) => void;
+}
+
+/** A client connection to a Redis or a node. Calls may overlap, and are answered in their order. */
+export class RespLink {
+  private readonly sent: Sent[] = [];
+
+  /**
+   * The socket's timeout counts only while a reply is due. If the connection ends before any data has
+   * arrived, `hint` is added to the error.
+   */
+  constructor(
+    private readonly socket: Duplex,
+    hint = '',
+  ) {
+    const parser = new RedisParser({
+      returnBuffers: true,
+      returnReply: (reply: RawAnswer) => this.take(reply),
+      returnError: (error: Error) => this.take(error),
+      returnFatalError: () => socket.destroy(new Error('it does not speak the Redis protocol')),
+    });
+    socket.on('data', (bytes) => {
+      hint = '';
+      if (socket.errored === null) parser.execute(bytes);
+    });
+    socket.on('timeout', () => this.sent.length > 0 && socket.destroy(new Error('it does not answer')));
+    let why = CLOSED;
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      why = error.code ?? error.message;
+    });
+    socket.on('end', () => socket.destroy());
+    socket.on('close', () => {
+      const lost = new Unreachable(`${why}${hint}`);
+      while (this.sent.length > 0) this.take(lost);
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.socket.destroyed;
+  }
+
+  /** Sends one command and resolves with its reply, both in UTF-8. Rejects if the answer is an error. */
+  async command(...argv: string[]): Promise<Reply> {
+    return decoded(await this.bytes(...argv), 'utf8') as Reply;
+  }
+
+  /** Like `command`, but the strings of the reply stay bytes. */
+  async bytes(...argv: (string | Buffer)[]): Promise<RawAnswer> {
+    const [answer] = await this.raw([argv]);
+    if (answer instanceof Error) throw answer;
+    return answer;
+  }
+
+  /** Sends several commands, and resolves with an answer for each. Arguments and replies are latin1 strings. */
+  async pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
+    return (await this.send(pipelineBytes(commands), commands.length)).map((one) => decoded(one, 'latin1'));
+  }
+
+  /** Like `pipeline`, but arguments are bytes or UTF-8, and the strings of the replies stay bytes. */
+  raw(commands: readonly (readonly (string | Buffer)[])[]): Promise<readonly RawAnswer[]> {
+    return this.send(commands.map(commandBytes), commands.length);
+  }
+
+  /** Waits for the next message to a subscriber. Messages that arrive while nobody waits are dropped. */
+  async message(): Promise<Answer> {
+    return decoded((await this.send([], 1))[0], 'utf8');
+  }
+
+  close(): void {
+    this.socket.destroy();
+  }
+
+  private send(bytes: readonly Buffer[], count: number): Promise<readonly RawAnswer[]> {
+    if (this.isClosed || count === 0) return Promise.resolve(new Array(count).fill(new Unreachable(CLOSED)));
+    return new Promise((done) => {
+      this.sent.push({ count, answers: [], done });
+      this.socket.cork();
+      for (const part of bytes) this.socket.write(part);
+      this.socket.uncork();
+    });
+  }
+
+  private take(answer: RawAnswer): void {
+    const [first] = this.sent;
+    if (first === undefined || first.answers.push(answer) < first.count) return;
+    this.sent.shift();
+    first.done(first.answers);
+  }
+}
+
+/** Turns the bytes of an answer into strings. */
+export function decoded(answer: RawAnswer, encoding: 'utf8' | 'latin1'): Answer {
+  if (Buffer.isBuffer(answer)) return answer.toString(encoding);
+  return (Array.isArray(answer) ? answer.map((one) => decoded(one, encoding)) : answer) as Answer;
+}
