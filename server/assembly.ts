@@ -44,7 +44,6 @@ import { heapGrowthWithin, memoryLimitOf, rowCacheBytes, type Settings } from '.
 import { LOOK_EVERY_MS, type openCertificates } from './settings/tls/index.js';
 import type { HttpPort } from './tools/http/index.js';
 
-const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
 /** A resting node checks its database only this often, because that wakes RocksDB's thread. */
 const RESTING_CHECK_SECONDS = 5;
@@ -65,7 +64,7 @@ export interface Opened {
   readonly settings: Settings;
   readonly log: Log;
   /** Stops the node and ends the process with this exit code. */
-  readonly exit: (code: number, reason: string) => void;
+  readonly exit: (code: number, reason?: string) => void;
   readonly restart: Restart;
   readonly afterCopy: AfterCopy | undefined;
   readonly database: OpenDatabase;
@@ -265,8 +264,7 @@ export class ServerAssembly {
       incarnation: folder.incarnation,
       startNumber: folder.startNumber,
       lostSome: () => folder.outlive({ life: folder.startNumber, incarnation: folder.incarnation }),
-      removed: (left) =>
-        left ? exit(0, 'this node has left the cluster, as requested') : exit(EXIT_REMOVED, TAKEN_OUT),
+      removed: (left) => exit(left ? 0 : EXIT_REMOVED),
       replaces: values.replace,
       outlived: (by) => {
         folder.outlive(by);

@@ -45,7 +45,7 @@ export interface RunningServer {
 export async function startServer(
   settings: Settings,
   log: Logger,
-  exit: (code: number, reason: string) => void,
+  exit: (code: number, reason?: string) => void,
   restart: Restart,
   afterCopy?: AfterCopy,
 ): Promise<RunningServer> {
@@ -98,7 +98,7 @@ export async function startServer(
 async function assemble(
   settings: Settings,
   log: Log,
-  exit: (code: number, reason: string) => void,
+  exit: (code: number, reason?: string) => void,
   restart: Restart,
   afterCopy: AfterCopy | undefined,
   database: OpenDatabase,

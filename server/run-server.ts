@@ -62,10 +62,11 @@ export async function runServer(
   /** Of the run before, when this process starts again. */
   let ending = Promise.resolve();
   let stopping = false;
-  const stop = (reason: string, code: number): void => {
+  /** Without a `reason`, the caller has logged why the node stops. */
+  const stop = (reason: string | undefined, code: number): void => {
     if (stopping) return;
     stopping = true;
-    log.info(`stopping: ${reason}`);
+    if (reason !== undefined) log.info(`stopping: ${reason}`);
     const ended = running === undefined ? ending : running.stop();
     ended.then(
       () => {

@@ -72,13 +72,13 @@ describe('a node whose disk is new', () => {
   });
 
   it.each([
-    [[1], 'has copied its data'],
-    [[1, 2], 'warning: this node found no complete replica'],
-  ])('says whether it had a source of data, if the peers %j are new too', (newPeers, text) => {
+    [[1], []],
+    [[1, 2], [expect.stringContaining('warning: this node found no complete replica')]],
+  ])('warns if it had no source of data, if the peers %j are new too', (newPeers, said) => {
     for (const peer of newPeers) facts[peer] = factsOf(topology.members[peer].nodeId, true);
     tick();
     for (const peer of [1, 2]) filling.compared(peer);
-    expect(lines).toEqual([expect.stringContaining(text)]);
+    expect(lines).toEqual(said);
   });
 
   it('reports no loss if it is a founder, even if the ring has changed since', () => {
@@ -88,7 +88,7 @@ describe('a node whose disk is new', () => {
     for (const peer of [1, 2]) facts[peer] = factsOf(topology.members[peer].nodeId, true);
     tick();
     for (const peer of [1, 2]) filling.compared(peer);
-    expect(lines).toEqual([expect.stringMatching(/^this node has founded a new cluster/)]);
+    expect(lines).toEqual([]);
   });
 
   it('does not say that it has copied its data while it joins', () => {
@@ -102,6 +102,7 @@ describe('a node whose disk is new', () => {
     topology.setAlive(1, false);
     filling.compared(2);
     expect(filling.isFilling).toBe(false);
+    expect(lines).toEqual([expect.stringContaining('has copied its data')]);
   });
 
   it('answers while nobody else is up, and is filling still', () => {

@@ -7,7 +7,6 @@ import type { PeerId } from '../rpc/index.js';
 
 /** Interval for checking the peers' gossiped state and whether this node has finished filling, in ms. */
 const CHECK_EVERY_MS = 1000;
-const FOUNDED = 'this node has founded a new cluster, and has no earlier data to catch up with';
 const NO_SOURCE =
   'this node found no complete replica to catch up with, because all replicas of some keys have new or restored data folders: check for missing keys, and restore them from a backup';
 
@@ -53,7 +52,7 @@ export class Filling {
   private damaged = false;
   private isFormed = false;
   /** Noted when the cluster forms, because the ring may change before filling ends. */
-  private isFounder = false;
+  isFounder = false;
   /**
    * The peers with which this node has been compared since the last ring change. The value is true if the
    * peer had complete data at one of those comparisons.
@@ -124,12 +123,14 @@ export class Filling {
     this.filling = false;
     this.updateSelf();
     const { log, topology } = this.world;
-    const { ring, members, self, alone } = topology();
+    const { ring, members, self, alone, peers, alive } = topology();
     // A joining node has lost nothing. Its data is still to come, with the ring change.
     if (alone || !ring.current.some(({ name }) => name === members[self].name)) return;
-    if (this.isFounder) log.info({}, FOUNDED);
-    else if (lacksSource) log.warn({}, NO_SOURCE);
-    else log.info({}, 'this node has copied its data from the other replicas');
+    // `VoteRecovery` logs when a new disk can vote. That follows at once, unless it has to wait for a member.
+    if (this.isFounder) return;
+    if (lacksSource) log.warn({}, NO_SOURCE);
+    else if (!this.world.isWhole() && peers.some((peer) => alive[peer] === 0))
+      log.info({}, 'this node has copied its data from the other replicas');
   }
 
   private updateSelf(): void {

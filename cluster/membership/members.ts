@@ -9,6 +9,7 @@ import {
   NOT_YET,
   type PeerId,
   SELF,
+  STOPPING,
   type TransportHandlers,
 } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
@@ -74,6 +75,8 @@ const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer
  * that neither answer nor refuse the connection, in ms.
  */
 const SETTLE_MS = 1000;
+const CONNECTION_LOST =
+  'peer disconnected: the connection to another node was lost, and is restored by itself once that node runs and is reachable';
 /**
  * How long a node that has no ring and knows no other node waits before it forms a cluster of its own, in ms.
  * It may be a member that lost its disk, and its cluster would dial it within that time.
@@ -139,7 +142,7 @@ export class Members implements RingHost {
     return {
       hello: () => Buffer.from(greetingText(this.membership.greeting())),
       onHello: (nodeId, payload) => this.judge(nodeId, payload),
-      onUp: (peer) => this.peerUp(peer),
+      onUp: (peer, socket) => this.peerUp(peer, socket),
       onDown: (peer, reason) => this.peerDown(peer, reason),
       onDial: (address, outcome) => this.onDial(address, outcome),
     };
@@ -340,9 +343,9 @@ export class Members implements RingHost {
     this.now = elapsedMs;
     for (const [peer, due] of this.farewells) {
       if (elapsedMs < due) continue;
-      this.farewells.delete(peer);
       if (!this.isMember(peer))
         this.context.transport.drop(peer, 'the node is no longer a member of the cluster');
+      this.farewells.delete(peer);
     }
     if (this.ring === undefined && this.mayBeAlone) this.reconsider();
     if (this.awaited === undefined || elapsedMs < this.settledAt) return;
@@ -380,9 +383,12 @@ export class Members implements RingHost {
     return { accept: true, peer };
   }
 
-  private peerUp(peer: PeerId): void {
+  private peerUp(peer: PeerId, socket?: object): void {
     const greeting = this.greetings[peer]!;
-    this.context.log.info({ node: greeting.nodeId, address: greeting.busAddress }, 'peer connected');
+    this.context.log.info(
+      { node: greeting.nodeId, address: greeting.busAddress, ...socket },
+      'peer connected',
+    );
     // Send this node's greeting again, because it may have changed since the handshake of this connection.
     this.sendNews(peer);
     // The cluster level (the feature version that all members use) may have risen since the peer was
@@ -392,10 +398,14 @@ export class Members implements RingHost {
   }
 
   private peerDown(peer: PeerId, reason: string): void {
-    this.context.log.warn(
-      { address: this.greetings[peer]?.busAddress, reason },
-      'peer disconnected: the connection to another node was lost, and is restored by itself once that node runs and is reachable',
-    );
+    const { log } = this.context;
+    const facts = { node: this.greetings[peer]?.nodeId, address: this.greetings[peer]?.busAddress, reason };
+    // A node that stops has said so once, and a former member is expected to go.
+    if (reason !== STOPPING) {
+      if (this.farewells.has(peer) && !this.isMember(peer))
+        log.info(facts, 'peer disconnected: it is no longer a member');
+      else log.warn(facts, CONNECTION_LOST);
+    }
     this.serving[peer] = false;
     this.events.down(peer);
   }

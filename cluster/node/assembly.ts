@@ -314,6 +314,7 @@ export class Assembly {
       nodeId: this.inputs.nodeId,
       saved: this.inputs.saved.registers,
       isProvisional: () => this.isProvisional,
+      isFounder: () => this.filling.isFounder,
       waitsSinceMs: this.inputs.waitsSinceMs,
       repairWith: (peer, done) => {
         const compared: typeof done = (failure) => {

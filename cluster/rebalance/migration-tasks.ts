@@ -1,4 +1,5 @@
 import type { RingProgress } from '../membership/index.js';
+import { namesOf } from '../ring/index.js';
 import { Clearing } from './clearing.js';
 import { Copying } from './copying.js';
 import type { MigrationTask, MigrationWorld } from './migration-task.js';
@@ -11,6 +12,10 @@ import { Sealing } from './sealing.js';
 const SAY_EVERY_MS = 1000;
 /** The task for a phase in which a node only has to learn the new ring. */
 const NOTHING_TO_DO: MigrationTask = { done: true, left: 0, total: 0, tick: () => {} };
+const CHANGING =
+  'the ring is changing: the cluster is changing its members or how its slots are placed, and keeps serving; no action is needed, and KV.RING shows the progress';
+const CHANGED =
+  'the ring has changed: this node uses a new version of the member list and slot placement; no action is needed';
 
 /** Runs this node's task for each phase of a ring change, and reports its progress. It is a `NodePart`. */
 export class MigrationTasks {
@@ -31,10 +36,12 @@ export class MigrationTasks {
 
   formed(): void {
     this.begin();
+    if (this.world.topology().ring.phase !== 'stable') this.logRing();
   }
 
   ringChanged(): void {
     this.begin();
+    this.logRing();
   }
 
   tick(_: number, elapsedMs: number): void {
@@ -62,7 +69,7 @@ export class MigrationTasks {
 
   private begin(): void {
     const { world } = this;
-    const { ring, epoch } = world.topology();
+    const { ring } = world.topology();
     const { sent, received } = world.streams.streamed;
     this.before = { sent, received };
     this.hasToldEnd = ring.phase === 'stable' || ring.regrouping === true;
@@ -73,11 +80,13 @@ export class MigrationTasks {
     else if (ring.phase === 'sealed') this.migrationTask = new Sealing(world);
     else this.migrationTask = ring.phase === 'clearing' ? this.clearing : NOTHING_TO_DO;
     this.said = this.progress();
-    if (ring.phase !== 'stable')
-      world.log.info(
-        { epoch, phase: ring.phase, slots: this.migrationTask.total },
-        'the ring is changing: the cluster is changing its members or how its slots are placed, and keeps serving; no action is needed, and KV.RING shows the progress',
-      );
+  }
+
+  private logRing(): void {
+    const { ring, epoch } = this.world.topology();
+    const facts = { epoch, phase: ring.phase, members: namesOf(ring) };
+    if (ring.phase === 'stable') this.world.log.info(facts, CHANGED);
+    else this.world.log.info({ ...facts, slots: this.migrationTask.total }, CHANGING);
   }
 
   private progress(): RingProgress {

@@ -184,14 +184,10 @@ export class RingRegister {
   }
 
   private use(ring: RingState): void {
-    const { host, log, clock } = this.options;
+    const { host, clock } = this.options;
     const before = host.ring;
     if (before !== undefined && before.epoch >= ring.epoch) return;
     host.useRing(ring);
-    log.info(
-      { epoch: ring.epoch, phase: ring.phase, members: namesOf(ring) },
-      'the ring has changed: this node uses a new version of the member list and slot placement; no action is needed',
-    );
     // Only the proposer broadcasts the ring, since all-to-all messages are too costly in a large cluster.
     // Nodes that miss it ask when they see a peer's higher epoch.
     if (this.decidedHere === ring.epoch) this.tellAll([ring, before ?? ring]);

@@ -39,6 +39,7 @@ export {
   type PeerId,
   SELF,
   STARTING_MS,
+  STOPPING,
   type Transport,
   type TransportHandlers,
 } from './transport.js';

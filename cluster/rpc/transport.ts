@@ -49,8 +49,11 @@ export interface TransportHandlers {
    * does not mean that the peer is up.
    */
   onHello(nodeId: NodeIdHex, payload: Buffer): HelloVerdict;
-  /** Called when a connection to the peer is established. The handler may send messages at once. */
-  onUp(peer: PeerId): void;
+  /**
+   * Called when a connection to the peer is established. The handler may send messages at once. `socket` is
+   * for the log: the address of the other end, and whether this node has dialled it.
+   */
+  onUp(peer: PeerId, socket?: { readonly remote: string; readonly dialled: boolean }): void;
   onDown(peer: PeerId, reason: string): void;
   /**
    * Handles one complete message, in `buffer` from `start` to `end`. The bytes are valid only during the call
@@ -155,3 +158,6 @@ export const STARTING_MS = 15_000;
 
 /** The reason for refusing a node while either side does not know its own address. This passes quickly. */
 export const NOT_YET = 'it is still finding out which of the seeds it is';
+
+/** The reason with which a transport that is closed ends its connections. */
+export const STOPPING = 'this node is stopping';

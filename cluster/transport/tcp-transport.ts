@@ -9,6 +9,7 @@ import {
   type NodeIdHex,
   type PeerId,
   STARTING_MS,
+  STOPPING,
   type Transport,
   type TransportHandlers,
 } from '../rpc/index.js';
@@ -29,7 +30,6 @@ export const BOOT_BYTES = 8;
 const MAX_REASON = 1024;
 /** The reason for closing a redundant second connection to a node. This is normal, so it is not logged. */
 const DUPLICATE = 'there is another connection';
-const REPLACED = 'replaced by a new connection';
 /** Matches the errors of a call to a node that does not listen yet, or whose container has no name yet. */
 const NOT_THERE = /ECONNREFUSED|ECONNRESET|EPIPE|ENOTFOUND/;
 
@@ -151,7 +151,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.dialler.close();
     const ended = [...this.links].map((link) => {
       link.flush();
-      return link.end('this node is stopping');
+      return link.end(STOPPING);
     });
     await Promise.all([this.socketListener.close(), ...ended]);
   }
@@ -394,7 +394,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
       }
       this.sendWish(link);
     }
-    current?.close(REPLACED);
+    current?.close('replaced by a new connection');
     this.raise(link);
   }
 
@@ -442,8 +442,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.byNode.set(link.nodeId, link);
     this.byPeer[link.peer] = link;
     link.raise(this.clock.elapsed());
-    this.log.info({ node: link.nodeId, address: link.remote, dialled: link.dialler }, 'connected to a node');
-    this.handlers.onUp(link.peer);
+    this.handlers.onUp(link.peer, { remote: link.remote, dialled: link.dialler });
     this.dialler.onUp(link);
   }
 
@@ -451,13 +450,6 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     this.closePulses(link);
     this.byNode.delete(link.nodeId);
     this.byPeer[link.peer] = undefined;
-    this.limitedLog.warn(
-      'down',
-      { node: link.nodeId, address: link.remote, reason },
-      reason === REPLACED
-        ? 'a node has reconnected, after a restart or the loss of its connection; no action is needed unless this repeats'
-        : 'lost the connection to a node; it is restored automatically once that node is reachable',
-    );
     const stoodFor = this.clock.elapsed() - link.upSince;
     this.dialler.onNodeDown(link, stoodFor >= this.limits.backoffMaxMs);
     this.handlers.onDown(link.peer, reason);

@@ -37,7 +37,7 @@ async function start(environment = {}): Promise<{ cluster: RingCluster; applicat
     for (const { port, process } of cluster.nodes)
       console.error(`The log of ${port} ends with:\n${process.output.slice(-LOG_CHARACTERS)}`);
   });
-  for (const { process } of cluster.nodes) await process.says(/finished catching up/);
+  for (const { process } of cluster.nodes) await process.says(/has founded a new cluster/);
   const addresses = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`);
   const application = await Application.start({ addresses: () => addresses });
   onTestFinished(() => application.end());

@@ -28,7 +28,6 @@ const kill = (nodes: readonly RingNode[]) => Promise.all(nodes.map(({ process })
 it('the founders log no loss', SLOW, async () => {
   for (const { process } of cluster.nodes) {
     await process.says(/has founded a new cluster/);
-    await process.says(/finished catching up/);
     expect(process.output).not.toMatch(OF_LOSS);
   }
 });

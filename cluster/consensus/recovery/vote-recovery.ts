@@ -15,6 +15,9 @@ const COMPARE_AGAIN_MS = 1000;
 /** The most slots in one reply, and the approximate limit on its bytes of proposals. */
 const SLOTS_PER_ANSWER = 512;
 const BYTES_PER_ANSWER = 1 << 20;
+const FOUNDED = 'this node has founded a new cluster, and has no earlier data to catch up with';
+const CAUGHT_UP =
+  'this node has finished catching up, and counts towards the majority for linearizable commands (such as SET NX and scripts) on all its keys; no action is needed';
 
 export interface VoteRecoveryOptions extends TakeOverWorld {
   /** This node's id, as 32 hex digits. */
@@ -22,6 +25,8 @@ export interface VoteRecoveryOptions extends TakeOverWorld {
   readonly saved: SavedRegisters;
   /** Whether the rows of this node are about to be replaced, so that it must not take over votes yet. */
   readonly isProvisional?: () => boolean;
+  /** Whether the first ring was formed with this very disk. It only chooses the line for the log. */
+  readonly isFounder?: () => boolean;
   /** `VoteRecovery.waitsSinceMs` of the node that this process has just stopped on the same folder. */
   readonly waitsSinceMs?: number | undefined;
   /** Synchronizes the data rows of this node and the peer. `failure` is null on success. */
@@ -320,7 +325,7 @@ export class VoteRecovery {
     this.ready = empty;
     if (store.writeError !== null) return;
     const seq = store.putSynced(MEMORY_ROW, WHOLE);
-    const { startedMs } = this;
+    const { startedMs, whole: wasWhole } = this;
     this.isSaving = true;
     store.whenOver(seq, (error) => {
       this.isSaving = false;
@@ -329,12 +334,9 @@ export class VoteRecovery {
       this.unsure.clear();
       this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));
       this.tellers.clear();
-      // A joining node has recovered nothing, and counts only once the ring change has brought its data.
-      if (this.isNew()) return;
-      log.info(
-        {},
-        'this node has finished catching up, and counts towards the majority for linearizable commands (such as SET NX and scripts) on all its keys; no action is needed',
-      );
+      // A single or joining node has recovered nothing. Neither has one whose peers all have new disks.
+      if (!wasWhole && this.options.isFounder?.() && !this.options.topology().alone) log.info({}, FOUNDED);
+      else if (this.regained !== undefined) log.info({}, CAUGHT_UP);
     });
   }
 

@@ -1,5 +1,6 @@
 import { FrameWriter, LENGTH_BYTES, slicesOf } from '../../../cluster/rpc/frame-writer.js';
 import { GatheredLinks, type GatheringLink } from '../../../cluster/rpc/gathered-links.js';
+import { STOPPING } from '../../../cluster/rpc/index.js';
 import type {
   DialOutcome,
   NodeIdHex,
@@ -163,7 +164,7 @@ export class SimTransport implements Transport, Endpoint {
       this.network.send(link.connection, link.end, { kind: 'end' });
       link.end.closed = true;
       this.links[link.end.peer] = undefined;
-      this.handlers.onDown(link.end.peer, 'this node is stopping');
+      this.handlers.onDown(link.end.peer, STOPPING);
     }
     this.targets.clear();
     this.dead = true;
