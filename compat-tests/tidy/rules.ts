@@ -74,6 +74,8 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^server\/tools\/operator\/export-source\.ts$/,
     /^(server\/(tools\/operator|protocol\/(formats|link))\/|storage\/values\/version-type\.ts$|node:)/,
   ],
+  // The status page shows what `ringkv status` does, so they share the types.
+  [/^server\/tools\/operator\/ring-view\.ts$/, /^server\/(protocol\/link\/|tools\/page\/cluster-view\.ts$)/],
   // Operator commands are only clients of a running node.
   [
     /^server\/tools\/operator\//,

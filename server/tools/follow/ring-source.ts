@@ -1,5 +1,5 @@
 import { type Reply, Unreachable } from '../../protocol/link/index.js';
-import { addressOfMember, fieldsOf, type NodeAddress } from '../operator/index.js';
+import { addressOfMember, fieldsOf, type NodeAddress, onAny } from '../operator/index.js';
 import { nameOf } from './source-address.js';
 import { asking, type SourceLink, told } from './source-link.js';
 
@@ -43,21 +43,14 @@ export class RingSource {
   }
 
   /** Returns a node that reaches its cluster, if possible the same as before, and renews `facts`. */
-  async servingNode(): Promise<NodeAddress> {
+  servingNode(): Promise<NodeAddress> {
     const known = [this.serving, ...this.facts.nodes.slice(1).map(({ address }) => address), this.given];
-    let failure: unknown;
-    for (const [name, address] of new Map(known.map((one) => [nameOf(one), one]))) {
-      try {
-        const facts = await asking(address, factsAt);
-        if (facts.isCutOff) throw new Unreachable(`${name} reaches no majority of its cluster`);
-        [this.serving, this.facts] = [address, facts];
-        return address;
-      } catch (error) {
-        if (!(error instanceof Unreachable)) throw error;
-        failure ??= error;
-      }
-    }
-    throw failure;
+    return onAny(new Map(known.map((one) => [nameOf(one), one])), async ([name, address]) => {
+      const facts = await asking(address, factsAt);
+      if (facts.isCutOff) throw new Unreachable(`${name} reaches no majority of its cluster`);
+      [this.serving, this.facts] = [address, facts];
+      return address;
+    });
   }
 }
 

@@ -1,5 +1,5 @@
 import { type Reply, Unreachable } from '../../protocol/link/index.js';
-import { fieldsOf, type NodeAddress, NodeLink } from '../operator/index.js';
+import { fieldsOf, type NodeAddress, NodeLink, onAny } from '../operator/index.js';
 import { nameOf, SENTINEL_FORM, SENTINEL_PASSWORD_VARIABLE, type SourceAddress } from './source-address.js';
 import { asking, type SourceLink } from './source-link.js';
 
@@ -75,17 +75,9 @@ export class Sentinels {
     return { ...this.source, host: String(host), port: Number(port) };
   }
 
-  private async askAny<T>(question: (sentinel: SourceLink) => Promise<T>): Promise<T> {
-    let failure: unknown;
-    for (const address of [this.source, ...(this.source.moreSentinels ?? []), ...this.others]) {
-      try {
-        return await asking({ ...address, user: undefined, password: '' }, question);
-      } catch (error) {
-        if (!(error instanceof Unreachable)) throw error;
-        failure ??= error;
-      }
-    }
-    throw failure;
+  private askAny<T>(question: (sentinel: SourceLink) => Promise<T>): Promise<T> {
+    const all = [this.source, ...(this.source.moreSentinels ?? []), ...this.others];
+    return onAny(all, (address) => asking({ ...address, user: undefined, password: '' }, question));
   }
 
   private async ask(sentinel: SourceLink): Promise<NodeAddress> {

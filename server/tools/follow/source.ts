@@ -1,6 +1,6 @@
 import { SLOTS } from '../../../cluster/ring/index.js';
 import { Unreachable } from '../../protocol/link/index.js';
-import { addressOfMember, fieldsOf, type NodeAddress } from '../operator/index.js';
+import { addressOfMember, fieldsOf, type NodeAddress, onAny } from '../operator/index.js';
 import { RingSource } from './ring-source.js';
 import { Sentinels, sentinelsOf } from './sentinels.js';
 import { nameOf, type SourceAddress } from './source-address.js';
@@ -70,16 +70,7 @@ export class Source {
       this.ring = await RingSource.at((await this.sentinels?.master()) ?? this.address);
     if (this.ring !== null) return [{ name: WHOLE, address: await this.ring.servingNode() }];
     if (!this.isCluster) return [{ name: WHOLE, address: (await this.sentinels?.master()) ?? this.address }];
-    let failure: unknown;
-    for (const address of [this.address, ...this.others]) {
-      try {
-        return this.noted(address, await nodesAt(address));
-      } catch (error) {
-        if (!(error instanceof Unreachable)) throw error;
-        failure ??= error;
-      }
-    }
-    throw failure;
+    return onAny([this.address, ...this.others], async (one) => this.noted(one, await nodesAt(one)));
   }
 
   /** Whether the source answers as a Redis without cluster support. `shards` must have been called first. */

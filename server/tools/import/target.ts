@@ -8,6 +8,7 @@ import {
   missingCommand,
   type NodeAddress,
   NodeLink,
+  onAny,
   patiently,
 } from '../operator/index.js';
 
@@ -192,16 +193,11 @@ export class Target {
   private async connect(db: number): Promise<NodeLink> {
     const { address } = this;
     if (typeof address === 'function') return this.prepared(new NodeLink(address()), db);
-    let failure: unknown;
-    for (const one of [address, ...this.others]) {
-      try {
-        return await this.prepared(await NodeLink.open(one), db);
-      } catch (error) {
-        if (!passes(error as Error)) throw error;
-        failure ??= error;
-      }
-    }
-    throw failure;
+    return onAny(
+      [address, ...this.others],
+      async (one) => this.prepared(await NodeLink.open(one), db),
+      passes,
+    );
   }
 
   private async prepared(link: NodeLink, db: number): Promise<NodeLink> {

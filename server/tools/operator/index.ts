@@ -7,7 +7,7 @@ export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode 
 export { canChangeRing, failingText } from './lost-majority.js';
 export { missingCommand } from './missing-command.js';
 export { addressOfMember, type NodeAddress, NodeLink } from './node-link.js';
-export { isPassing, patiently } from './patience.js';
+export { isPassing, onAny, patiently } from './patience.js';
 export {
   addLoginOptions,
   addPortOptions,

@@ -1,4 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { Unreachable } from '../../protocol/link/index.js';
 
 /** Matches the error replies of a server that is temporarily unable to answer. */
 const PASSES = /^(OVERLOADED|NOQUORUM|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY) /;
@@ -25,4 +26,25 @@ export async function patiently<T>(work: () => Promise<T>, passes = isPassing): 
       await wait(pause);
     }
   }
+}
+
+/**
+ * Runs `work` for one server after the other, as long as it fails with an error that `passes` accepts. If all
+ * fail, it rejects with the first error.
+ */
+export async function onAny<Server, T>(
+  servers: Iterable<Server>,
+  work: (server: Server) => Promise<T>,
+  passes = (error: Error): boolean => error instanceof Unreachable,
+): Promise<T> {
+  let failure: unknown;
+  for (const server of servers) {
+    try {
+      return await work(server);
+    } catch (error) {
+      if (!passes(error as Error)) throw error;
+      failure ??= error;
+    }
+  }
+  throw failure;
 }

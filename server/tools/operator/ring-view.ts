@@ -1,31 +1,18 @@
 import type { Reply } from '../../protocol/link/index.js';
+import type { MemberStatus, RingStatus } from '../page/index.js';
 
 /** Redis Cluster fixes the number of slots. Operator commands load no code of the cluster to learn it. */
 export const SLOTS = 16384;
 
 /** A member in the reply of KV.RING. */
-export interface MemberRow {
-  readonly id: string;
-  readonly address: string;
-  readonly bus: string;
-  readonly rack: string;
+export interface MemberRow extends MemberStatus {
   readonly weight: string;
-  /** `up`, `suspect` or `down`, as seen by the queried node. */
-  readonly state: string;
-  /**
-   * The offset of the member's clock in ms. It is 0 unless the clock is judged to be beyond the allowed
-   * drift.
-   */
-  readonly clockOffBy: number;
-  /** True if the member has a new disk and is still copying its data from other nodes. */
-  readonly filling: boolean;
   /** Set while the member copies table files. `secondsLeft` is -1 if there is no estimate. */
   readonly copy?: { readonly bytes: number; readonly total: number; readonly secondsLeft: number };
   /** False if the member cannot vote in Paxos, as when its new or restored disk has not caught up. */
   readonly votes?: boolean;
   /** The number of shards that the member leads. Undefined if the queried node is too old to report it. */
   readonly shardsLed?: number;
-  readonly role: string;
   readonly slots: number;
   /** The member's share of all slot replicas in the cluster, in percent. */
   readonly percent: string;
@@ -40,60 +27,15 @@ export interface MemberRow {
   readonly done: boolean;
   /** True for the member that answered the query. */
   readonly self: boolean;
-  /** The member's RingKV version, or an empty string if it is not known yet. */
-  readonly version: string;
 }
 
 /** The reply of KV.RING. */
-export interface RingView {
-  readonly epoch: number;
-  readonly phase: string;
-  /** `sharded` or `unsharded`. */
-  readonly mode: string;
-  /** Set if the cluster has shards or has sharded itself, and keeps its promises within each slot. */
-  readonly serialWrites?: true;
+export interface RingView extends RingStatus {
   /**
    * The number of replicas of each key (N). A new value appears when its ring change enters the `clearing`
    * phase. Undefined if the node is too old to report it.
    */
   readonly replicas?: number;
-  /** A description of the ring change in progress, or an empty string if there is none. */
-  readonly change: string;
-  readonly slotsLeft: number;
-  readonly slotsTotal: number;
-  readonly bytes: number;
-  readonly bytesPerSecond: number;
-  /** The estimated time until the current phase ends, or null if there is no estimate. */
-  readonly secondsLeft: number | null;
-  readonly waitingFor: readonly string[];
-  /** The reason why no node can join, with advice. Undefined if nodes can join. */
-  readonly joinObjection?: string;
-  /** Set if the cluster is in Dynamo mode, and the queried node's `sharding` does not ask for that. */
-  readonly dynamoWarning?: string;
-  /** Set if the loss of one rack would leave some keys without a majority. */
-  readonly rackWarning?: string;
-  /**
-   * The leader's address, or an empty string if the cluster is sharded or has no majority. Only
-   * `KV.RING VOTES` reports this field, `canLose` and `votingTrouble`.
-   */
-  readonly leader?: string;
-  /**
-   * How many more nodes can fail without losing a majority. If negative, that many voters are missing for a
-   * majority.
-   */
-  readonly canLose?: number;
-  /**
-   * The fraction of slots, from 0 to 1, that have no majority of voters. Undefined if the node is too old to
-   * report it.
-   */
-  readonly withoutMajority?: number;
-  /** A message that names the nodes that cannot vote, with advice. It is empty if all can vote. */
-  readonly votingTrouble?: string;
-  /**
-   * The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. Undefined if
-   * the node is too old to report it.
-   */
-  readonly shards?: number;
   /** The number of shards that the cluster is heading for. */
   readonly shardsToBe?: number;
   readonly members: readonly MemberRow[];

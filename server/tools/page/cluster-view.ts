@@ -47,7 +47,8 @@ export interface WorkView {
   readonly p999: number;
 }
 
-export interface RingChangeView {
+/** The fields of KV.RING that `/cluster` has too. Only `KV.RING VOTES` tells the leader and the voters. */
+export interface RingStatus {
   readonly epoch: number;
   readonly phase: string;
   /** A description of the ring change in progress. Empty if there is none. */
@@ -60,7 +61,7 @@ export interface RingChangeView {
   readonly slotsTotal: number;
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** The estimated time until the slots have moved. Null if there is no estimate. */
+  /** The estimated time until the current phase ends. Null if there is no estimate. */
   readonly secondsLeft: number | null;
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do about it. Undefined if a node can join. */
@@ -76,6 +77,12 @@ export interface RingChangeView {
   /** A text that says which nodes cannot vote, and what to do. Empty if all can vote. */
   readonly votingTrouble?: string;
   /** The fraction of slots, from 0 to 1, that have no majority of replicas that are up and can vote. */
+  readonly withoutMajority?: number;
+  /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. */
+  readonly shards?: number;
+}
+
+export interface RingChangeView extends RingStatus {
   readonly withoutMajority: number;
   /**
    * The ring members that own the slots. During a ring change, `other` lists the future members, or the
@@ -83,32 +90,36 @@ export interface RingChangeView {
    */
   readonly current: readonly RingMember[];
   readonly other: readonly RingMember[] | null;
-  /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. */
-  readonly shards?: number;
   /** Each shard's replicas, as indexes into `current`. A sharded ring without it places slots by tokens. */
   readonly table?: ShardTable;
   /** The leader of each shard. It is empty for a shard that has no majority. */
   readonly shardLeaders: readonly string[];
 }
 
-export interface MemberView {
+/** The fields of a member in KV.RING that `/cluster` has too. */
+export interface MemberStatus {
   readonly id: string;
   /** The address that clients connect to. */
   readonly address: string;
   /** The member's cluster bus address, which is its name in the ring. */
   readonly bus: string;
   readonly rack: string;
-  readonly weight: number;
   /** `up`, `suspect` or `down`, as seen by the node that answered the request. */
   readonly state: string;
+  /** True if the member has a new disk and is still copying its data from other nodes. */
   readonly filling: boolean;
-  /** The member answers slowly, so the other nodes avoid it where they can. */
-  readonly slow: boolean;
   /** The member's role in the ring change in progress. It is `member` if the node has no special role. */
   readonly role: string;
   /** The offset of the member's clock in ms, if it exceeds the allowed drift. Otherwise 0. */
   readonly clockOffBy: number;
+  /** The member's RingKV version, or an empty string if it is not known yet. */
   readonly version: string;
+}
+
+export interface MemberView extends MemberStatus {
+  readonly weight: number;
+  /** The member answers slowly, so the other nodes avoid it where they can. */
+  readonly slow: boolean;
   /** The member's fraction of all slot replicas in the cluster, from 0 to 1. */
   readonly share: number;
   /** The fraction of the slots of which the member has a copy, from 0 to 1. */

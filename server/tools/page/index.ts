@@ -5,6 +5,8 @@ export {
   type ClusterView,
   GRAVITIES,
   type HintView,
+  type MemberStatus,
   type MemberView,
+  type RingStatus,
   type WorkView,
 } from './cluster-view.js';
