@@ -1,4 +1,4 @@
-import type { Entry, Range } from '../../storage/engine/index.js';
+import { type Entry, type Range, readRows } from '../../storage/engine/index.js';
 import type { LiveCounts } from '../../storage/indexes/index.js';
 import {
   type DataKey,
@@ -368,13 +368,8 @@ export class Candidates {
     visit: (row: Entry) => boolean,
     done: (error: Error | null, next: Buffer | undefined) => void,
   ): void {
-    const iterator = this.context.store.iterate(range);
-    const readMore = (): void =>
-      iterator.next(WINDOW_KEYS / 2, (error, rows, finished) => {
-        const last = rows.find((row) => !visit(row));
-        if (error === null && last === undefined && !finished) return readMore();
-        iterator.close(() => done(error, last && Buffer.concat([last.key, NEXT])));
-      });
-    readMore();
+    readRows(this.context.store.iterate(range), WINDOW_KEYS / 2, visit, (error, last) =>
+      done(error, last && Buffer.concat([last.key, NEXT])),
+    );
   }
 }

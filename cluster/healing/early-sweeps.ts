@@ -1,4 +1,4 @@
-import type { Entry } from '../../storage/engine/index.js';
+import { type Entry, readFirstRows } from '../../storage/engine/index.js';
 import {
   INTERNAL_DB,
   jsonRow,
@@ -72,13 +72,11 @@ export class EarlySweeps {
     this.resumeAt = Number.POSITIVE_INFINITY;
     const { from, to } = tombstoneRange(Number.MAX_VALUE, clock.now());
     const iterator = store.iterate({ from: this.cursor ?? from, to, keysOnly: true });
-    iterator.next(ROWS_AT_ONCE, (error, rows, areLast) =>
-      iterator.close(() => {
-        if (this.isStopped) return;
-        if (error !== null) this.resumeAt = clock.elapsed() + RETRY_MS;
-        else this.deleteAll(rows, (areDeleted) => this.ended(rows, areDeleted, areLast));
-      }),
-    );
+    readFirstRows(iterator, ROWS_AT_ONCE, (error, rows, areLast) => {
+      if (this.isStopped) return;
+      if (error !== null) this.resumeAt = clock.elapsed() + RETRY_MS;
+      else this.deleteAll(rows, (areDeleted) => this.ended(rows, areDeleted, areLast));
+    });
   }
 
   private ended(rows: readonly Entry[], areDeleted: boolean, areLast: boolean): void {

@@ -1,3 +1,4 @@
+import { readFirstRows } from '../../storage/engine/index.js';
 import {
   behindRow,
   expiryRange,
@@ -201,31 +202,29 @@ export class Sweeper {
    */
   private sweepIndex(from: Buffer, to: Buffer, until: number): void {
     const iterator = this.store.iterate({ from, to, keysOnly: true });
-    iterator.next(ROWS_PER_SLICE, (error, rows, finished) => {
-      iterator.close(() => {
-        if (error !== null || rows.length === 0) return this.endExpiring(error);
-        if (this.isHeld()) {
-          this.expects(0);
-          return this.endExpiring(null);
-        }
-        const all = rows.map(({ key }) => parseExpiryKey(key));
-        const delayedFrom = this.delays.from;
-        const due = all.filter(({ expireAt }) => expireAt <= until && expireAt < delayedFrom);
-        const isAhead = due.length < all.length;
-        if (isAhead) this.expects(all[due.length].expireAt);
-        if (due.length === 0) return this.endExpiring(null);
-        this.foundExpired = true;
-        const visit = (entry: RecordEntry, i: number): boolean => {
-          this.expire(entry, due[i].expireAt, rows[i].key);
-          return true;
-        };
-        const keys = due.map(({ data }) => data);
-        const settled = (failure: Error | null): void => {
-          if (finished || isAhead || failure !== null || this.stopped) this.endExpiring(failure);
-          else this.sweepIndex(behindRow(rows[rows.length - 1].key), to, until);
-        };
-        visitRecords(this.store, keys, visit, () => this.store.whenSettled(settled), true);
-      });
+    readFirstRows(iterator, ROWS_PER_SLICE, (error, rows, finished) => {
+      if (error !== null || rows.length === 0) return this.endExpiring(error);
+      if (this.isHeld()) {
+        this.expects(0);
+        return this.endExpiring(null);
+      }
+      const all = rows.map(({ key }) => parseExpiryKey(key));
+      const delayedFrom = this.delays.from;
+      const due = all.filter(({ expireAt }) => expireAt <= until && expireAt < delayedFrom);
+      const isAhead = due.length < all.length;
+      if (isAhead) this.expects(all[due.length].expireAt);
+      if (due.length === 0) return this.endExpiring(null);
+      this.foundExpired = true;
+      const visit = (entry: RecordEntry, i: number): boolean => {
+        this.expire(entry, due[i].expireAt, rows[i].key);
+        return true;
+      };
+      const keys = due.map(({ data }) => data);
+      const settled = (failure: Error | null): void => {
+        if (finished || isAhead || failure !== null || this.stopped) this.endExpiring(failure);
+        else this.sweepIndex(behindRow(rows[rows.length - 1].key), to, until);
+      };
+      visitRecords(this.store, keys, visit, () => this.store.whenSettled(settled), true);
     });
   }
 

@@ -19,3 +19,4 @@ export {
 export type { LoggedEngine } from './engine-logged.js';
 export { type DatabaseFile, isDatabaseFile } from './format/files.js';
 export { DISK_CALLBACKS } from './log-clock.js';
+export { readFirstRows, readRows } from './read-rows.js';

@@ -1,8 +1,10 @@
 // The two usual ways to use an iterator. Both close it before they call `done`.
 import type { Done, EngineIterator, Entry, RowsRead } from './engine.js';
 
+type Rows = Pick<EngineIterator, 'next' | 'close'>;
+
 /** Reads the first rows, as one call of `next` does. */
-export function readFirstRows(iterator: EngineIterator, most: number, done: RowsRead): void {
+export function readFirstRows(iterator: Rows, most: number, done: RowsRead): void {
   iterator.next(most, (error, rows, finished) => iterator.close(() => done(error, rows, finished)));
 }
 
@@ -11,7 +13,7 @@ export function readFirstRows(iterator: EngineIterator, most: number, done: Rows
  * read waits for `between`, which may end the walk with an error.
  */
 export function readRows(
-  iterator: EngineIterator,
+  iterator: Rows,
   atOnce: number,
   visit: (row: Entry) => unknown,
   done: (error: Error | null, stoppedAt: Entry | undefined) => void,

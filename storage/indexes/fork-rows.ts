@@ -1,4 +1,4 @@
-import type { Entry, Range } from '../engine/index.js';
+import { type Entry, readFirstRows } from '../engine/index.js';
 import {
   bodiesOf,
   elementRange,
@@ -48,9 +48,9 @@ export class ForkRows {
     reclaimer.hasForkIntents = false;
     // Wait for pending commits first, because one may carry the intent that has set the flag.
     this.store.whenSettled(() =>
-      this.read(forkRange(), INTENTS_AT_ONCE, (intents) => {
-        reclaimer.hasForkIntents ||= intents?.length !== 0;
-        this.visit([...(intents ?? [])]);
+      readFirstRows(this.store.iterate(forkRange()), INTENTS_AT_ONCE, (error, intents) => {
+        reclaimer.hasForkIntents ||= error !== null || intents.length > 0;
+        this.visit(intents);
       }),
     );
   }
@@ -70,10 +70,10 @@ export class ForkRows {
     const range = { ...elementRange(parseForkKey(intent.key).prefix), reverse: true, keysOnly: true };
     loadAll(store, [entry], () => {
       const hadFork = hasOpenFork(entry);
-      this.read(range, 1, (rows) =>
+      readFirstRows(store.iterate(range), 1, (failure, rows) =>
         store.whenSettled((error) => {
           const isQuiet = !hadFork && !hasOpenFork(entry);
-          if (rows !== undefined && error === null && isQuiet && this.isUnchanged(intent))
+          if (failure === null && error === null && isQuiet && this.isUnchanged(intent))
             this.free(entry, intent.key, rows.at(0)?.key);
           store.unpin(entry);
           this.visit(intents);
@@ -110,12 +110,6 @@ export class ForkRows {
       // The next pass reads the intent again.
       return false;
     }
-  }
-
-  /** Reads up to `most` rows from the start of the range. `done` gets undefined if the read fails. */
-  private read(range: Range, most: number, done: (rows: readonly Entry[] | undefined) => void): void {
-    const iterator = this.store.iterate(range);
-    iterator.next(most, (error, rows) => iterator.close(() => done(error === null ? rows : undefined)));
   }
 }
 

@@ -1,4 +1,4 @@
-import { isCorruption } from '../engine/index.js';
+import { type Entry, isCorruption, readRows } from '../engine/index.js';
 import { dataKey, hintKey, hintRange, parseHintKey, type RecordStore } from '../records/index.js';
 import { fnv1a } from '../values/index.js';
 
@@ -127,26 +127,19 @@ export class HintStore {
    */
   load(done: (error: Error | null) => void): void {
     const found = new Map<string, Hint[]>();
-    const iterator = this.store.iterate(hintRange());
-    const readMore = (): void => {
-      iterator.next(ROWS_PER_TRIP, (error, rows, finished) => {
-        for (const { key, value } of rows) {
-          const { target, data } = parseHintKey(key);
-          const hint = new Hint(idOf(data), data.slot, timeAt(value, 0), timeAt(value, 8));
-          const hints = found.get(target);
-          if (hints === undefined) found.set(target, [hint]);
-          else hints.push(hint);
-        }
-        if (error === null && !finished) return readMore();
-        iterator.close(() => {
-          const isOver = error === null || isCorruption(error);
-          if (isOver) for (const [target, hints] of found) this.install(target, hints);
-          this.loaded ||= isOver;
-          done(error);
-        });
-      });
+    const add = ({ key, value }: Entry): void => {
+      const { target, data } = parseHintKey(key);
+      const hint = new Hint(idOf(data), data.slot, timeAt(value, 0), timeAt(value, 8));
+      const hints = found.get(target);
+      if (hints === undefined) found.set(target, [hint]);
+      else hints.push(hint);
     };
-    readMore();
+    readRows(this.store.iterate(hintRange()), ROWS_PER_TRIP, add, (error) => {
+      const isOver = error === null || isCorruption(error);
+      if (isOver) for (const [target, hints] of found) this.install(target, hints);
+      this.loaded ||= isOver;
+      done(error);
+    });
   }
 
   /**

@@ -1,3 +1,4 @@
+import { type Entry, readRows } from '../engine/index.js';
 import { type DataKey, dataKey, quarantineKey, quarantineRange, type RecordStore } from '../records/index.js';
 import { crc32 } from '../values/index.js';
 
@@ -38,16 +39,11 @@ export class Quarantine {
 
   /** Loads the list of copies that earlier runs of the node stored. */
   start(): void {
-    const iterator = this.store.iterate(quarantineRange());
     const found: Held[] = [];
-    const readMore = (): void => {
-      iterator.next(ROWS_PER_TRIP, (error, rows, finished) => {
-        for (const { key, value } of rows) if (value.length >= TIME_BYTES) found.push(heldOf(key, value));
-        if (error === null && !finished) readMore();
-        else iterator.close(() => this.restore(found));
-      });
+    const add = ({ key, value }: Entry): void => {
+      if (value.length >= TIME_BYTES) found.push(heldOf(key, value));
     };
-    readMore();
+    readRows(this.store.iterate(quarantineRange()), ROWS_PER_TRIP, add, () => this.restore(found));
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Done, StorageEngine } from '../engine/index.js';
+import { type Done, type Entry, readRows, type StorageEngine } from '../engine/index.js';
 import { checked, metaKey, parseJsonRow, verifiedContent } from '../records/index.js';
 import { SLOTS, WriterTable } from '../values/index.js';
 import { LiveCounts } from './live-counts.js';
@@ -130,32 +130,22 @@ export function readSummaryLog(
 
 /** Applies the rows of a lap, and moves `place` behind them. */
 function replayLap(engine: StorageEngine, place: SummaryLogPlace, summaries: Summaries, done: Done): void {
-  const iterator = engine.iterate({
-    from: summaryRowKey(place.lane, 0),
-    to: summaryRowKey(place.lane + 1, 0),
-  });
-  const end: Done = (error) => iterator.close(() => done(error));
-  const readMore = (): void =>
-    iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
-      for (const { key, value } of rows) {
-        const row = verifiedContent(value);
-        if (
-          row === undefined ||
-          row.length < HEADER_BYTES ||
-          !key.equals(summaryRowKey(place.lane, place.index))
-        )
-          return end(new Error('a row of the summary log is damaged or missing'));
-        if (row.readUIntBE(0, 6) !== place.lap) return end(null);
-        place.index++;
-        place.cursor = row.readUInt32BE(6);
-        summaries.counts.isMeasured = row[10] === 1;
-        for (let at = HEADER_BYTES; at < row.length; at += ENTRY_BYTES[row[at]])
-          applyEntry(row, at, summaries);
-      }
-      if (error !== null || finished) end(error);
-      else readMore();
-    });
-  readMore();
+  const range = { from: summaryRowKey(place.lane, 0), to: summaryRowKey(place.lane + 1, 0) };
+  let isDamaged = false;
+  const apply = ({ key, value }: Entry): boolean => {
+    const row = verifiedContent(value);
+    isDamaged =
+      row === undefined || row.length < HEADER_BYTES || !key.equals(summaryRowKey(place.lane, place.index));
+    if (isDamaged || row?.readUIntBE(0, 6) !== place.lap) return false;
+    place.index++;
+    place.cursor = row.readUInt32BE(6);
+    summaries.counts.isMeasured = row[10] === 1;
+    for (let at = HEADER_BYTES; at < row.length; at += ENTRY_BYTES[row[at]]) applyEntry(row, at, summaries);
+    return true;
+  };
+  readRows(engine.iterate(range), ROWS_AT_ONCE, apply, (error) =>
+    done(isDamaged ? new Error('a row of the summary log is damaged or missing') : error),
+  );
 }
 
 function applyEntry(row: Buffer, at: number, summaries: Summaries): void {

@@ -1,4 +1,4 @@
-import type { EngineIterator, Entry, Range } from '../engine/index.js';
+import { type EngineIterator, type Entry, type Range, readRows } from '../engine/index.js';
 import {
   decodeElement,
   decodeHead,
@@ -135,14 +135,9 @@ function walk(
   continued: () => void,
   done: (error: Error | null, isWhole: boolean) => void,
 ): void {
-  const iterator = rows.iterate(range);
-  const readMore = (): void => {
-    iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
-      const isWhole = error === null && some.every(visit);
-      if (!isWhole || finished) return iterator.close(() => done(error, isWhole));
-      continued();
-      readMore();
-    });
-  };
-  readMore();
+  const end = (error: Error | null, stoppedAt?: Entry): void => done(error, error === null && !stoppedAt);
+  readRows(rows.iterate(range), ROWS_AT_ONCE, visit, end, (goOn) => {
+    continued();
+    goOn(null);
+  });
 }

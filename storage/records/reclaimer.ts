@@ -1,4 +1,4 @@
-import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index.js';
+import { type Done, type Entry, type Range, readRows, type StorageEngine } from '../engine/index.js';
 import { checked, verifiedContent } from './checked-row.js';
 import { droppedRange, elementRange, pageKey, parseDroppedKey } from './key-layout.js';
 
@@ -162,7 +162,7 @@ export class Reclaimer {
     this.scanTick = Number.POSITIVE_INFINITY;
     this.unscanned ??= droppedRange();
     const range = this.unscanned;
-    const found = (key: Buffer): void => {
+    const found = ({ key }: Entry): void => {
       this.unscanned = { ...range, from: Buffer.concat([key, Buffer.alloc(1)]) };
       if (!ownLists.has(key.latin1Slice())) this.add(Buffer.from(key), parseDroppedKey(key).body);
     };
@@ -170,7 +170,7 @@ export class Reclaimer {
       if (error === null || ownLists.size > MOST_OWN_LISTS) this.ownLists = undefined;
       else this.scanTick = this.ticks + GRACE.ticks;
     };
-    this.walk(range, found, (goOn) => goOn(null), end);
+    readRows(this.engine.iterate({ ...range, keysOnly: true }), ROWS_AT_ONCE, found, end);
   }
 
   private classify(freeList: FreeList): void {
@@ -239,20 +239,8 @@ export class Reclaimer {
       if (error === null) this.host.putRow(freeList.key, null);
       done(error);
     };
-    const remove = (key: Buffer): void => void this.host.putRow(key, null);
-    this.walk(elementRange(prefix), remove, (goOn) => this.host.whenSettled(goOn), end);
-  }
-
-  private walk(range: Range, visit: (key: Buffer) => void, pause: (goOn: Done) => void, done: Done): void {
-    const iterator: EngineIterator = this.engine.iterate({ ...range, keysOnly: true });
-    const readMore = (failure: Error | null): void => {
-      if (failure !== null) return iterator.close(() => done(failure));
-      iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
-        for (const { key } of rows) visit(key);
-        if (error !== null || finished) iterator.close(() => done(error));
-        else pause(readMore);
-      });
-    };
-    readMore(null);
+    const remove = ({ key }: Entry): void => void this.host.putRow(key, null);
+    const rows = this.engine.iterate({ ...elementRange(prefix), keysOnly: true });
+    readRows(rows, ROWS_AT_ONCE, remove, end, (goOn) => this.host.whenSettled(goOn));
   }
 }

@@ -1,5 +1,7 @@
 import {
   type Done,
+  type Entry,
+  readRows,
   SHORT_LIVED,
   type StorageEngine,
   type WriteBatch,
@@ -120,14 +122,9 @@ type Visitor = (slot: number, key: Buffer, body: Buffer | undefined) => void;
 
 function walk(engine: StorageEngine, prefix: number, visit: Visitor, done: Done): void {
   const rows = engine.iterate({ from: Buffer.from([prefix]), to: Buffer.from([prefix + 1]) });
-  const step = (): void => {
-    rows.next(ROWS_PER_SLICE, (error, entries, finished) => {
-      for (const { key, value } of entries)
-        if (key.length >= 3 && key.readUInt16BE(1) < SLOTS)
-          visit(key.readUInt16BE(1), key, verifiedContent(value));
-      if (error === null && !finished) step();
-      else rows.close(() => done(error));
-    });
+  const visitRow = ({ key, value }: Entry): void => {
+    if (key.length >= 3 && key.readUInt16BE(1) < SLOTS)
+      visit(key.readUInt16BE(1), key, verifiedContent(value));
   };
-  step();
+  readRows(rows, ROWS_PER_SLICE, visitRow, done);
 }

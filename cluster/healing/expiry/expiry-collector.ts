@@ -1,4 +1,4 @@
-import type { Entry } from '../../../storage/engine/index.js';
+import { type Entry, readFirstRows } from '../../../storage/engine/index.js';
 import type { LiveCounts } from '../../../storage/indexes/index.js';
 import {
   behindRow,
@@ -103,12 +103,10 @@ export class ExpiryCollector extends Collector<Candidate> {
     this.walking = true;
     const { to } = expiryRange(this.until);
     const iterator = this.context.store.iterate({ from, to, keysOnly: true, aheadBytes: AHEAD_BYTES });
-    iterator.next(ROWS_PER_ROUND, (error, rows, areLast) =>
-      iterator.close(() => {
-        if (error !== null || this.stopped) this.walking = false;
-        else this.pickCandidates(rows, areLast);
-      }),
-    );
+    readFirstRows(iterator, ROWS_PER_ROUND, (error, rows, areLast) => {
+      if (error !== null || this.stopped) this.walking = false;
+      else this.pickCandidates(rows, areLast);
+    });
   }
 
   private pickCandidates(rows: readonly Entry[], areLast: boolean): void {

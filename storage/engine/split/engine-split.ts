@@ -1,6 +1,7 @@
 import { dropBuffer, keepBuffer } from '../../values/index.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from '../engine.js';
 import { APART_BYTES } from '../packed-buffers.js';
+import { readRows } from '../read-rows.js';
 import { JoiningIterator, join, joinNow, PARTS_AT_ONCE } from './join.js';
 import { DIRECTORY_RANGE, SplitRow } from './split-row.js';
 
@@ -42,25 +43,20 @@ export class SplittingEngine implements StorageEngine {
     await this.database.open();
     this.inUse.clear();
     this.unused.clear();
-    const entries = this.database.iterate(DIRECTORY_RANGE);
-    const error = await new Promise<Error | null>((resolve) => this.load(entries, resolve));
-    await new Promise<void>((resolve) => entries.close(resolve));
+    const directory = this.database.iterate(DIRECTORY_RANGE);
+    const error = await new Promise<Error | null>((resolve) =>
+      readRows(directory, ENTRIES_AT_ONCE, ({ value }) => this.load(value), resolve),
+    );
     if (error === null) return;
     await this.database.close();
     throw error;
   }
 
-  private load(directory: EngineIterator, done: Done): void {
-    directory.next(ENTRIES_AT_ONCE, (error, entries, finished) => {
-      for (const { value } of entries) {
-        const [row, owner] = [SplitRow.of(value), SplitRow.ownerIn(value)];
-        if (owner === '') this.unused.set(row, 0);
-        else this.inUse.set(owner, [row]);
-        this.nextId = row.id + 1;
-      }
-      if (error !== null || finished) done(error);
-      else this.load(directory, done);
-    });
+  private load(entry: Buffer): void {
+    const [row, owner] = [SplitRow.of(entry), SplitRow.ownerIn(entry)];
+    if (owner === '') this.unused.set(row, 0);
+    else this.inUse.set(owner, [row]);
+    this.nextId = row.id + 1;
   }
 
   close(): Promise<void> {
