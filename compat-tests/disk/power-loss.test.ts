@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { isLoss } from '../../storage/engine/dropped-log.js';
 import { all } from '../../storage/engine/engine.test-support.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
+import { isLoss } from '../../storage/engine/recovery/dropped-log.js';
 import { LAST, type Load, rowsAfter } from '../harness/power/batches.js';
 import { CachedFolder, type Files } from '../harness/power/cached-folder.js';
 import { type FileEvent, hasStrace, trace } from '../harness/power/trace.js';

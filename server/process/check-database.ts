@@ -2,9 +2,9 @@ import { fork } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isLoss } from '../../storage/engine/dropped-log.js';
 import type { EngineIterator } from '../../storage/engine/engine.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
+import { isLoss } from '../../storage/engine/recovery/dropped-log.js';
 import { isStoppedCleanly } from '../../storage/folder/index.js';
 import { lossIn } from './disk-health.js';
 

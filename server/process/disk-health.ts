@@ -1,6 +1,6 @@
-import type { DroppedLog } from '../../storage/engine/dropped-log.js';
 import { isCorruption } from '../../storage/engine/engine.js';
 import type { EngineHealth, EngineWatch } from '../../storage/engine/engine-rocksdb.js';
+import type { DroppedLog } from '../../storage/engine/recovery/dropped-log.js';
 
 export interface DiskHealthEffects {
   readonly log: { error(text: string): void; fatal(text: string): void };

@@ -1,11 +1,11 @@
 import { assert } from '../invariants.js';
 import { AppendStalls } from './append-stalls.js';
-import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import type { LogFile } from './log-file.js';
 import { type ReadFrame, seqBefore, syncFrameFor } from './log-frame.js';
 import { LogReader } from './log-reader.js';
+import type { DroppedLog } from './recovery/dropped-log.js';
 
 export interface CommitLogOptions {
   /** The size in bytes that the active log file must reach before the log switches to its other file. */

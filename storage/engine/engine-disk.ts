@@ -1,10 +1,10 @@
 import { CommitLog, type CommitLogOptions } from './commit-log.js';
 import { absentLogFiles, hasCommitLog, openLogFiles } from './commit-log-files.js';
-import type { DroppedLog } from './dropped-log.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import { cutAtHole } from './recovery/cut-at-hole.js';
+import type { DroppedLog } from './recovery/dropped-log.js';
 import { SplittingEngine } from './split/engine-split.js';
 import { LOGGED_ROW } from './write-behind.js';
 

@@ -1,11 +1,11 @@
 import { assert } from '../invariants.js';
 import { keepShape } from '../keep-shape.js';
 import type { CommitLog } from './commit-log.js';
-import type { DroppedLog } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
 import { copyRows, LogFrame, type LoggedRow, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
+import type { DroppedLog } from './recovery/dropped-log.js';
 import { CLOSED } from './rocks-calls.js';
 import { LOGGED_ROW, parseLogged, putLogged, WriteBehind } from './write-behind.js';
 

@@ -2,10 +2,10 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { DroppedLog } from './dropped-log.js';
 import { isClosed, isCorruption } from './engine.js';
 import { all, bytes, close, next, text, write } from './engine.test-support.js';
 import { RocksEngine } from './engine-rocksdb.js';
+import type { DroppedLog } from './recovery/dropped-log.js';
 import { HeldIterator } from './rocks-iterator.js';
 import { rocksThread } from './rocks-thread.js';
 

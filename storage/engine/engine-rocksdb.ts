@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { keepShape } from '../keep-shape.js';
-import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
 import { makeFolderDurably } from './durable-names.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
 import { memoryOf, type Packed, Packer, pack, unpack } from './packed-buffers.js';
+import { type DroppedLog, droppedLog, forgetEvents } from './recovery/dropped-log.js';
 import { type Call, CLOSED } from './rocks-calls.js';
 import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
 import { type Replied, rocksThread } from './rocks-thread.js';

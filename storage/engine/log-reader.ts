@@ -1,4 +1,3 @@
-import type { DroppedLog } from './dropped-log.js';
 import type { LogFile } from './log-file.js';
 import {
   FRAME_HEADER_BYTES,
@@ -8,6 +7,7 @@ import {
   type ReadFrame,
   seqBefore,
 } from './log-frame.js';
+import type { DroppedLog } from './recovery/dropped-log.js';
 import { hasBlankSector } from './recovery/sectors.js';
 
 const AHEAD_BYTES = 1 << 20;

@@ -73,7 +73,7 @@ export class RespLink {
     return answer;
   }
 
-  /** Sends several commands, and resolves with an answer for each. Arguments and replies are latin1 strings. */
+  /** Sends several commands, and resolves with an answer for each. All strings are latin1. */
   async pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
     return (await this.send(pipelineBytes(commands), commands.length)).map((one) => decoded(one, 'latin1'));
   }

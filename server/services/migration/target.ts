@@ -17,7 +17,7 @@ export class MigrationTarget {
   private wasConnected = false;
   private allowedBytes = 0;
 
-  /** `timeoutMs` limits the time to connect, and later how long the socket may be idle while replies are due. */
+  /** `timeoutMs` limits the time to connect, and later the silence while replies are due. */
   constructor(host: string, port: number, timeoutMs: number) {
     const socket = connect({ host, port, noDelay: true }, () => {
       this.wasConnected = true;

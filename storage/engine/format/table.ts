@@ -27,7 +27,7 @@ interface Handle {
   readonly bytes: number;
 }
 
-/** Returns the size of a table's index and filter, or undefined if the file is incomplete, damaged or gone. */
+/** Returns the size of a table's index and filter, or undefined if the file is not whole and sound. */
 export function indexAndFilterBytes(path: string): number | undefined {
   let file: number | undefined;
   try {

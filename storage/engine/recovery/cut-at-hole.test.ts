@@ -12,11 +12,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { isOpenElsewhere } from '../database-lock.js';
-import { droppedLog, isLoss } from '../dropped-log.js';
 import { all, write } from '../engine.test-support.js';
 import { DiskEngine, type DiskOptions } from '../engine-disk.js';
 import { RocksEngine } from '../engine-rocksdb.js';
 import { cutAtHole } from './cut-at-hole.js';
+import { droppedLog, isLoss } from './dropped-log.js';
 
 vi.mock('../database-lock.js', { spy: true });
 
