@@ -95,11 +95,6 @@ export interface Transport {
    */
   writer(peer: PeerId, isEnd?: boolean, isPatient?: boolean): FrameWriter | undefined;
   /**
-   * Queues a copy of an already encoded message. Returns false if the peer is not connected, its queue is
-   * full, or the message is too long.
-   */
-  send(peer: PeerId, message: Buffer): boolean;
-  /**
    * Sends the queued messages, with one socket write per peer. If a peer's last write is still in progress,
    * its messages follow that write. The node calls this at the end of a turn, and for new rounds.
    */
@@ -114,7 +109,7 @@ export interface Transport {
   isFull(peer: PeerId): boolean;
   /**
    * Returns a counter of the signs of life on the current connection to the peer, or 0 if the peer is down.
-   * It rises when data or a busy peer's heartbeat arrives, and while reading is paused.
+   * It rises when data or a busy peer's heartbeat arrives, and while a long message is delayed.
    */
   signsOf(peer: PeerId): number;
   /**
@@ -127,12 +122,6 @@ export interface Transport {
    * an incoming one only partly received.
    */
   isHeldUp(peer: PeerId): boolean;
-  /**
-   * Stops reading from the peer until `resume` or a reconnection. Messages that were already read are still
-   * delivered.
-   */
-  pause(peer: PeerId): void;
-  resume(peer: PeerId): void;
   /**
    * Closes the connection, and calls `onDown` before returning. The peer is dialled again if its address is
    * known.

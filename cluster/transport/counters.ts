@@ -5,9 +5,9 @@ export interface Counters {
   bytesOut: number;
   bytesIn: number;
   messagesIn: number;
-  /** How often `writer` or `send` refused a message because the peer's queue was full. */
+  /** How often `writer` refused a message because the peer's queue was full. */
   queueFull: number;
-  /** How often `send` refused a message that was longer than `maxFrameBytes`. */
+  /** Always 0. It stays because `INFO` shows it. */
   tooLong: number;
   /**
    * The number of incoming connections that have begun the handshake between nodes, after any TLS handshake.

@@ -16,7 +16,7 @@ export interface TransportLimits {
    */
   readonly maxFrameBytes: number;
   /**
-   * `writer` and `send` refuse messages once this many bytes are queued for the peer. The last accepted
+   * `writer` refuses messages once this many bytes are queued for the peer. The last accepted
    * message may exceed the limit, and messages with `isEnd` ignore it (see `Transport.writer`).
    */
   readonly maxQueuedBytes: number;

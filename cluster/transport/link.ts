@@ -205,17 +205,6 @@ export class Link implements HandshakeHost {
     this.signs++;
   }
 
-  pause(): void {
-    this.paused = true;
-    this.socket.pause();
-  }
-
-  resume(): void {
-    this.paused = false;
-    this.silentTicks = 0;
-    this.socket.resume();
-  }
-
   /** Sends a control frame of the handshake. */
   control(type: number, payload: Buffer): void {
     this.send(controlFrame(type, payload));
@@ -309,9 +298,12 @@ export class Link implements HandshakeHost {
   private waitForRoom(): void {
     const type = this.splitter.longType;
     if (type === undefined || !this.isUp || !this.owner.delaysLong?.(type)) return;
-    this.pause();
+    this.paused = true;
+    this.socket.pause();
     this.owner.after(ROOM_POLL_MS, () => {
-      this.resume();
+      this.paused = false;
+      this.silentTicks = 0;
+      this.socket.resume();
       this.waitForRoom();
     });
   }

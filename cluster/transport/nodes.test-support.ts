@@ -72,8 +72,11 @@ export class TestNode {
     return this.transport.isUp(this.peerOf(other));
   }
 
-  send(to: TestNode, text: string): boolean {
-    return this.transport.send(this.peerOf(to), Buffer.from(text, 'latin1'));
+  send(to: TestNode, message: string | Buffer): boolean {
+    const out = this.transport.writer(this.peerOf(to));
+    out?.begin();
+    out?.bytes(typeof message === 'string' ? Buffer.from(message, 'latin1') : message);
+    return out?.end() ?? false;
   }
 
   count(event: string): number {

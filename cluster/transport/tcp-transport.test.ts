@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { LONG_BYTES } from '../../storage/values/index.js';
 import { QUIET } from '../kit.test-support.js';
 import { hasDuplicateNode } from './duplicate-node.js';
 import type { TransportLimits } from './limits.js';
@@ -268,7 +269,7 @@ describe('speed and bounds', () => {
     a.transport.connect(b.address);
     await connected(a, b);
     // The kernel cannot take this at once.
-    a.transport.send(1, Buffer.alloc(20_000_000));
+    a.send(b, Buffer.alloc(20_000_000));
     a.transport.flush();
     const before = a.transport.counters.writes;
     for (let i = 0; i < 50; i++) {
@@ -286,7 +287,7 @@ describe('speed and bounds', () => {
     await connected(a, b);
     const seen: number[] = [];
     b.onMessage = (_peer, _buffer, start, end) => seen.push(end - start) > 0;
-    a.transport.send(1, Buffer.alloc(10_000_000));
+    a.send(b, Buffer.alloc(10_000_000));
     a.transport.flush();
     a.send(b, 'behind');
     await a.transport.close();
@@ -305,7 +306,7 @@ describe('speed and bounds', () => {
       return true;
     };
     a.send(b, 'before');
-    a.transport.send(1, large);
+    a.send(b, large);
     a.send(b, 'behind');
     a.transport.flush();
     await until('all came', () => seen.length === 3);
@@ -333,26 +334,26 @@ describe('speed and bounds', () => {
     await until('the lone one came', () => b.messages.length === 3);
   });
 
-  it('refuses what is too long and what exceeds the queue, and says how often; both pass with time', async () => {
-    const bounds = { maxFrameBytes: 1000_000, maxQueuedBytes: 2_000_000 };
+  it('refuses what is too long and what exceeds the queue; a full queue is counted, and drains', async () => {
+    const bounds = { maxFrameBytes: 10_000_000, maxQueuedBytes: 20_000_000 };
     const [a, b] = [await node('a', undefined, bounds), await node('b', undefined, bounds)];
     a.transport.connect(b.address);
     await connected(a, b);
-    expect(a.transport.send(1, Buffer.alloc(1000_001))).toBe(false);
-    expect(a.transport.counters.tooLong).toBe(1);
-    b.transport.pause(b.peerOf(a));
+    expect(a.send(b, Buffer.alloc(10_000_001))).toBe(false);
+    b.delaysLong = () => true;
+    a.send(b, Buffer.alloc(LONG_BYTES + 1));
     const chunk = Buffer.alloc(100_000, 'x');
-    let sent = 0;
+    let sent = 1;
     // The kernel takes some megabytes before the queue grows.
-    while (sent < 1000 && a.transport.send(1, chunk)) {
+    while (sent < 1000 && a.send(b, chunk)) {
       sent++;
       a.transport.flush();
       await pause(0);
     }
     expect(sent).toBeLessThan(1000);
     expect(a.transport.counters.queueFull).toBe(1);
-    expect(a.transport.queuedBytes(1)).toBeGreaterThanOrEqual(2_000_000);
-    expect(a.transport.queuedBytes(1)).toBeLessThan(2_000_000 + 200_000);
+    expect(a.transport.queuedBytes(1)).toBeGreaterThanOrEqual(20_000_000);
+    expect(a.transport.queuedBytes(1)).toBeLessThan(20_000_000 + 200_000);
     expect(a.transport.isHeldUp(1)).toBe(true);
     expect([a.transport.writer(1), a.transport.writer(1, true)]).toEqual([undefined, expect.anything()]);
     // Longer than the heartbeat's patience: a paused link is not a dead one.
@@ -361,7 +362,7 @@ describe('speed and bounds', () => {
     expect(b.count('down')).toBe(0);
     expect(b.transport.signsOf(b.peerOf(a))).toBeGreaterThan(before + 5);
     expect(b.messages.length).toBeLessThan(sent);
-    b.transport.resume(b.peerOf(a));
+    b.delaysLong = () => false;
     await until('all came', () => b.messages.length === sent);
     expect(a.transport.queuedBytes(1)).toBe(0);
     expect([a.transport.isHeldUp(1), b.transport.isHeldUp(b.peerOf(a))]).toEqual([false, false]);

@@ -167,16 +167,6 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     return link.out;
   }
 
-  send(peer: PeerId, message: Buffer): boolean {
-    const writer = this.writer(peer);
-    if (writer === undefined) return false;
-    writer.begin();
-    writer.bytes(message);
-    if (writer.end()) return true;
-    this.counters.tooLong++;
-    return false;
-  }
-
   get hasGathered(): boolean {
     return this.gathered.isAnyDue;
   }
@@ -212,14 +202,6 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
 
   isHeldUp(peer: PeerId): boolean {
     return this.byPeer[peer]?.isHeldUp ?? false;
-  }
-
-  pause(peer: PeerId): void {
-    this.byPeer[peer]?.pause();
-  }
-
-  resume(peer: PeerId): void {
-    this.byPeer[peer]?.resume();
   }
 
   drop(peer: PeerId, reason: string): void {

@@ -51,7 +51,6 @@ export class End {
   peer = -1;
   up = false;
   closed = false;
-  paused = false;
   refused = false;
   /** Simulated time at which anything last arrived from the other side, including heartbeats. */
   heardAt: number;

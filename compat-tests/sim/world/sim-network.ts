@@ -248,11 +248,6 @@ export class SimNetwork {
     end.transport.ended(end, reason);
   }
 
-  resume(connection: Connection, end: End): void {
-    end.paused = false;
-    this.pump(connection, end);
-  }
-
   private open(from: Endpoint, target: Endpoint, hello: Buffer): void {
     for (const stale of [...this.connections]) {
       for (const end of stale.ends) {
@@ -295,8 +290,7 @@ export class SimNetwork {
         to.inbox.length = 0;
         return;
       }
-      if (to.paused || to.transport.frozen || this.isCut(from.transport.address, to.transport.address))
-        return;
+      if (to.transport.frozen || this.isCut(from.transport.address, to.transport.address)) return;
       this.arrive(connection, to, to.inbox.shift()!.parcel);
     }
   }

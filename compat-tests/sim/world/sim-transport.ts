@@ -77,14 +77,6 @@ export class SimTransport implements Transport, Endpoint {
     return link.out;
   }
 
-  send(peer: PeerId, message: Buffer): boolean {
-    const writer = this.writer(peer);
-    if (writer === undefined) return false;
-    writer.begin();
-    writer.bytes(message);
-    return writer.end();
-  }
-
   get hasGathered(): boolean {
     return this.gathered.isAnyDue;
   }
@@ -123,16 +115,6 @@ export class SimTransport implements Transport, Endpoint {
 
   isHeldUp(peer: PeerId): boolean {
     return this.links[peer]?.connection.isHeldUp === true;
-  }
-
-  pause(peer: PeerId): void {
-    const link = this.links[peer];
-    if (link !== undefined) link.end.paused = true;
-  }
-
-  resume(peer: PeerId): void {
-    const link = this.links[peer];
-    if (link !== undefined) this.network.resume(link.connection, link.end);
   }
 
   drop(peer: PeerId, reason: string): void {
