@@ -5,6 +5,7 @@ import { type Peers, SELF } from '../rpc/index.js';
 import { foundText, numbers, parse, parseFound, Query } from './keyspace-questions.js';
 import type { ScanRequest } from './listed-scan.js';
 import type { LocalKeyspace } from './local-keyspace.js';
+import type { Scanned } from './slot-runs.js';
 import type { StaleReplicas } from './stale-replicas.js';
 
 /**
@@ -46,8 +47,7 @@ export class CoordinatorWalks {
     const texts = parse<unknown>(rest);
     if (!Array.isArray(texts) || !texts.every((text) => typeof text === 'string')) return reply('');
     if (count === undefined || from >= LAST_CURSOR || !this.isCaughtUp()) return reply('');
-    const told = (failure: string | null, keys: string[], next: number): void =>
-      reply(failure === null ? foundText(next, keys) : '');
+    const told: Scanned = (failure, next, keys) => reply(failure === null ? foundText(next, keys) : '');
     this.local.scan({ db, from, end: SLOTS, count, type: type as VersionType | undefined, texts }, told);
   }
 

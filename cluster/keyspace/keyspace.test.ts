@@ -51,7 +51,7 @@ describe('a replica that does not yet know the ring of a request', () => {
     const told = { scan: '', size: '' };
     const slot = topology.isReplica.indexOf(0);
     keyspace.scan(0, slot * 2 ** 32, 10, (failure, _, [found]) => {
-      told.scan = `${now} ${failure ?? found.key}`;
+      told.scan = `${now} ${failure ?? found}`;
     });
     keyspace.slotSize(0, slot, (failure, size) => {
       told.size = `${now} ${failure ?? size}`;

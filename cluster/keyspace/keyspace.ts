@@ -18,7 +18,7 @@ import {
   Query,
 } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
-import { type Counted, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
+import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
 
@@ -30,10 +30,6 @@ const CHOICE = 50;
 /** The maximum number of keys requested per scan when listing the keys of a slot. */
 const SLOT_KEYS_PER_SCAN = 10_000;
 const ALL_SLOTS: readonly number[] = Array.from({ length: SLOTS }, (_, slot) => slot);
-
-export interface FoundKey {
-  readonly key: string;
-}
 
 type Failure = string | null;
 
@@ -91,19 +87,7 @@ export class ClusterKeyspace implements NodePart {
    * than replicas, a node holds only short runs of adjacent slots. If one run has too few keys and no type is
    * given, the following slots are requested from their nodes in parallel.
    */
-  scan(
-    db: number,
-    cursor: number,
-    count: number,
-    done: (f: Failure, next: number, items: FoundKey[]) => void,
-    filter: ScanFilter = {},
-  ): void {
-    const end: Scanned = (failure, next, keys) =>
-      done(
-        failure,
-        next,
-        keys.map((key) => ({ key })),
-      );
+  scan(db: number, cursor: number, count: number, end: Scanned, filter: ScanFilter = {}): void {
     if (filter.slots?.includes(0)) {
       const scanRun = (from: number, endSlot: number, left: number, scanned: Scanned): void =>
         this.scanBefore(endSlot, db, from, left, scanned, undefined, filter);
@@ -147,7 +131,7 @@ export class ClusterKeyspace implements NodePart {
     const found: string[] = [];
     let next = last * HASHES;
     let left = slotsOf.size;
-    const take = (failure: Failure, keys: readonly string[], upTo: number): void => {
+    const take: Scanned = (failure, upTo, keys) => {
       if (failure !== null) next = start;
       else if (upTo !== 0) next = Math.min(next, upTo);
       for (const key of keys) found.push(key);
@@ -160,8 +144,8 @@ export class ClusterKeyspace implements NodePart {
       else
         this.node.query(server, Query.ScanSlots, JSON.stringify([db, share, ...slots]), (answer) => {
           const parsed = answer === MOVED || answer === FILLING ? undefined : parseFound(answer);
-          if (parsed === undefined) take(MOVED, [], 0);
-          else take(null, parsed[1], parsed[0]);
+          if (parsed === undefined) take(MOVED, 0, []);
+          else take(null, ...parsed);
         });
     }
   }
@@ -197,7 +181,7 @@ export class ClusterKeyspace implements NodePart {
     if (server === NOBODY) return done(unreachable(slot), 0, []);
     const end = Math.min(endSlot, this.endOfRun(slot, server));
     if (server === SELF) {
-      this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, keys, next) => {
+      this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, next, keys) => {
         // After a read error or a ring change, retry if another replica has taken over some of these slots.
         const isDoubtful = failure !== null || this.node.topology.epoch !== epoch;
         if (isDoubtful && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
@@ -314,10 +298,9 @@ export class ClusterKeyspace implements NodePart {
       Math.floor(this.context.random.next() * SLOTS) * HASHES +
       Math.floor(this.context.random.next() * HASHES);
     const pickFrom = (cursor: number, mayWrap: boolean): void => {
-      const pick = (failure: Failure, next: number, items: FoundKey[]): void => {
+      const pick = (failure: Failure, next: number, keys: readonly string[]): void => {
         if (failure !== null) done(failure, undefined);
-        else if (items.length > 0)
-          done(null, items[Math.floor(this.context.random.next() * items.length)].key);
+        else if (keys.length > 0) done(null, keys[Math.floor(this.context.random.next() * keys.length)]);
         else if (next !== 0) pickFrom(next, mayWrap);
         else if (mayWrap) pickFrom(0, false);
         else done(null, undefined);
@@ -345,7 +328,7 @@ export class ClusterKeyspace implements NodePart {
       const objection = this.objection(slots, kind === Query.ScanAnyway);
       if (objection !== null) return reply(objection);
       const request = { db, from: slot * HASHES + hash, end, count, type: type as VersionType | undefined };
-      this.local.scan(request, (failure, keys, next) => {
+      this.local.scan(request, (failure, next, keys) => {
         if (failure === null && !this.hasLost(slots)) reply(foundText(next, keys));
         else reply(this.objection(slots, kind === Query.ScanAnyway) ?? '');
       });
@@ -354,7 +337,7 @@ export class ClusterKeyspace implements NodePart {
       if (count === undefined) return reply('');
       const objection = this.objection(slots, false);
       if (objection !== null) return reply(objection);
-      this.scanOwn(db, slots, count, (failure, keys, next) =>
+      this.scanOwn(db, slots, count, (failure, next, keys) =>
         reply(failure === null ? foundText(next, keys) : ''),
       );
     } else if (kind === Query.Size || kind === Query.SizeAnyway) {
@@ -401,10 +384,10 @@ export class ClusterKeyspace implements NodePart {
    * Scans local slots. It fails with `MOVED` if the ring changes during the scan, because the node might have
    * begun to drop their rows.
    */
-  private scanOwn(db: number, slots: readonly number[], count: number, done: LocalDone): void {
+  private scanOwn(db: number, slots: readonly number[], count: number, done: Scanned): void {
     const { epoch } = this.node.topology;
-    this.local.scanSlots(db, slots, count, (failure, keys, next) =>
-      done(this.node.topology.epoch === epoch ? failure : MOVED, keys, next),
+    this.local.scanSlots(db, slots, count, (failure, next, keys) =>
+      done(this.node.topology.epoch === epoch ? failure : MOVED, next, keys),
     );
   }
 

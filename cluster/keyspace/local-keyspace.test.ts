@@ -96,7 +96,7 @@ class Walks {
     filter: ScanFilter = {},
     found: string[] = [],
   ): string[] {
-    this.local.scan({ db, from, end: SLOTS, count, ...filter }, (failure, keys, next) => {
+    this.local.scan({ db, from, end: SLOTS, count, ...filter }, (failure, next, keys) => {
       expect(failure).toBeNull();
       found.push(...keys);
       if (next !== 0 && pages > 1) this.start(db, next, count, pages - 1, filter, found);

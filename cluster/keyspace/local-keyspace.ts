@@ -14,7 +14,7 @@ import { LongWork } from '../long-work.js';
 import { CachedNames } from './cached-names.js';
 import type { ExpiredKeys } from './expired-keys.js';
 import { containsAll, type ScanRequest, scanListed } from './listed-scan.js';
-import { scanRuns } from './slot-runs.js';
+import { type Scanned, scanRuns } from './slot-runs.js';
 
 /** A seek costs as much as reading so many rows. */
 const ROWS_PER_SEEK = 32;
@@ -35,9 +35,6 @@ export interface Counted {
   readonly isRight: boolean;
   whenCounted(run: () => void): void;
 }
-
-/** The callback of a local scan. `next` is the cursor to continue from. */
-export type LocalDone = (failure: string | null, keys: string[], next: number) => void;
 
 /** Lists and counts the keys on this node's own disk. */
 export class LocalKeyspace {
@@ -64,22 +61,22 @@ export class LocalKeyspace {
    * Lists keys from the database's list of names, and from the disk where the list has a gap. The next cursor
    * is 0 after the last slot of the keyspace.
    */
-  scan(request: ScanRequest, done: LocalDone): void {
+  scan(request: ScanRequest, done: Scanned): void {
     const { db, from, count } = request;
     const { names } = this.store;
     const hasPolicy = this.byPolicy?.concerns(db) === true;
     // Walks without a policy have skipped the slots whose keys only a policy shows.
     if (hasPolicy && !this.hadPolicy[db]) names.drop(db);
     this.hadPolicy[db] = hasPolicy;
-    const end: LocalDone = (failure, keys, next) => done(failure, keys, next >= LAST_CURSOR ? 0 : next);
+    const end: Scanned = (failure, next, keys) => done(failure, next >= LAST_CURSOR ? 0 : next, keys);
     if (this.nextSlot(request, Math.floor(from / HASHES)) === undefined)
-      return end(null, [], request.end * HASHES);
+      return end(null, request.end * HASHES, []);
     this.cached.whenListed(db, from, CACHED_PER_KEY * count, () =>
       names.use(db).covers(from) ? this.fromList(request, end) : this.fromDisk(request, end),
     );
   }
 
-  private fromList(request: ScanRequest, done: LocalDone): void {
+  private fromList(request: ScanRequest, done: Scanned): void {
     const { store } = this;
     const { failedSeq } = store;
     const { db, count, type } = request;
@@ -94,9 +91,9 @@ export class LocalKeyspace {
     };
     const end = (): void => {
       if (!isReadable || store.failedSeq !== failedSeq) return this.fromDisk(request, done);
-      if (!isAtGap) return done(null, keys, next);
-      this.fromDisk({ ...request, from: next, count: count - keys.length }, (failure, more, further) =>
-        done(failure, keys.concat(more), further),
+      if (!isAtGap) return done(null, next, keys);
+      this.fromDisk({ ...request, from: next, count: count - keys.length }, (failure, further, more) =>
+        done(failure, further, keys.concat(more)),
       );
     };
     // The list can be ahead of the log, so wait for pending writes. Then let other clients have a turn.
@@ -106,7 +103,7 @@ export class LocalKeyspace {
   }
 
   /** Walks the rows, and adds their names to the list. */
-  private fromDisk(request: ScanRequest, done: LocalDone): void {
+  private fromDisk(request: ScanRequest, done: Scanned): void {
     const { store, counted } = this;
     const { db, from, end, count, type, texts = [] } = request;
     // Wrong counts make the walk skip keys, which the list would lack for good.
@@ -117,11 +114,11 @@ export class LocalKeyspace {
       if (error === null)
         return done(
           null,
-          keys.filter((key) => containsAll(key, texts)),
           next,
+          keys.filter((key) => containsAll(key, texts)),
         );
       this.unreadable(error);
-      done(`ERR read failed: ${error.message}`, [], 0);
+      done(`ERR read failed: ${error.message}`, 0, []);
     };
     const slot = this.nextSlot(request, Math.floor(from / HASHES));
     if (slot === undefined) return scanned(null, [], null);
@@ -142,16 +139,15 @@ export class LocalKeyspace {
   }
 
   /** Lists about `count` keys of the given slots. The next cursor is 0 when the slots have no more keys. */
-  scanSlots(db: number, slots: readonly number[], count: number, done: LocalDone): void {
+  scanSlots(db: number, slots: readonly number[], count: number, done: Scanned): void {
     const marked = new Uint8Array(SLOTS);
     for (const slot of slots) if (!this.isEmpty(db, slot)) marked[slot] = 1;
     scanRuns(
       marked,
       0,
       count,
-      (from, end, left, scanned) =>
-        this.scan({ db, from, end, count: left }, (failure, keys, next) => scanned(failure, next, keys)),
-      (failure, next, keys) => done(failure, [...keys], next),
+      (from, end, left, scanned) => this.scan({ db, from, end, count: left }, scanned),
+      done,
     );
   }
 

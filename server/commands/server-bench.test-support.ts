@@ -11,7 +11,7 @@ import { Transaction } from '../execution/exec/transactions/transaction.js';
 import { ReplyWriter } from '../protocol/resp/reply.js';
 import { usersOf } from '../services/acl/configured.js';
 import { DenialLog } from '../services/acl/denial-log.js';
-import type { Keyspace, ScanItem } from '../services/call/keyspace.js';
+import type { Keyspace } from '../services/call/keyspace.js';
 import { Roles } from '../services/call/roles.js';
 import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../services/call/server-call.js';
 import { SlotMasters } from '../services/call/slot-masters.js';
@@ -174,10 +174,10 @@ export class FakeKeyspace implements Keyspace {
     db: number,
     cursor: number,
     count: number,
-    done: (error: string | null, next: number, items: ScanItem[]) => void,
+    done: (error: string | null, next: number, keys: string[]) => void,
   ): void {
     this.asked.push(['scan', db, cursor, count]);
-    const items = this.keys.slice(cursor, cursor + count).map((key) => ({ key }));
+    const items = this.keys.slice(cursor, cursor + count);
     const next = cursor + count;
     done(this.error, next < this.keys.length ? next : 0, items);
   }

@@ -421,7 +421,7 @@ export class SimInstance {
     done: (outcome: Outcome) => void,
   ): void {
     this.assembly.keyspace.scan(0, cursor, SCAN_COUNT, (failure, next, items) => {
-      const keys = [...found, ...items.map(({ key }) => key)];
+      const keys = [...found, ...items];
       if (failure !== null) done(failed(failure));
       else if (next === 0 || steps === 1) done({ failure: null, dots: [], sights: [], scanned: keys, next });
       else this.scan(next, steps - 1, keys, done);

@@ -1,6 +1,6 @@
 import { Failure } from '../../../cluster/rpc/index.js';
 import { joined } from '../../protocol/resp/index.js';
-import { type ScanItem, type ServerCall, walksOf } from '../../services/call/index.js';
+import { type ServerCall, walksOf } from '../../services/call/index.js';
 
 /** The number of keys that are deleted at the same time. */
 const KEYS_AT_ONCE = 1000;
@@ -17,9 +17,9 @@ export function flushOwnSlots(call: ServerCall, only: number | undefined, done: 
   const fail = (error: string): void =>
     done(`${error.replace(/;[^;]*$/, '')}; only some keys may have been deleted: repeat the command`);
   const goOn = (db: number, cursor: number): void =>
-    walks.scan(db, cursor, KEYS_AT_ONCE, (unlisted, next, items) => {
+    walks.scan(db, cursor, KEYS_AT_ONCE, (unlisted, next, keys) => {
       if (unlisted !== null) return fail(unlisted);
-      unlinkAll(call, db, items, (error) => {
+      unlinkAll(call, db, keys, (error) => {
         if (error !== null) fail(error);
         else if (next !== 0) goOn(db, next);
         else if (db < last) goOn(db + 1, 0);
@@ -32,14 +32,14 @@ export function flushOwnSlots(call: ServerCall, only: number | undefined, done: 
 function unlinkAll(
   { server, client, whole }: ServerCall,
   db: number,
-  items: readonly ScanItem[],
+  keys: readonly string[],
   done: Done,
 ): void {
-  let left = items.length + 1;
+  let left = keys.length + 1;
   let error: string | null = null;
   // The client cannot select another database, and a call takes its database when it starts.
   client.db = db;
-  for (const { key } of items)
+  for (const key of keys)
     server.execute(client, ['unlink', key], whole.writeLevel, (reply) => {
       error ??= Failure.inReply(joined(reply))?.line ?? null;
       if (--left === 0) done(error);

@@ -1,6 +1,6 @@
 import { globMatch, globTexts } from '../../protocol/formats/index.js';
 import { ReplyWriter } from '../../protocol/resp/index.js';
-import type { ScanItem, Walks } from '../../services/call/index.js';
+import type { Walks } from '../../services/call/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
 /** The number of keys to request in each call of `keyspace.scan`. */
@@ -45,9 +45,9 @@ export class FoundKeys {
     let cursor = 0;
     let running = false;
     let goOn = true;
-    const scanned = (error: string | null, next: number, items: readonly ScanItem[]): void => {
+    const scanned = (error: string | null, next: number, keys: readonly string[]): void => {
       if (error !== null) return done(error, 0);
-      for (const { key } of items) this.take(key);
+      for (const key of keys) this.take(key);
       cursor = next;
       if (next === 0 || this.areTooMany || this.bytes >= enoughBytes) done(null, next);
       else scanOn();

@@ -1,7 +1,7 @@
 import { typeNamed } from '../../../storage/values/index.js';
 import { globMatch, globTexts, parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
-import { type ScanItem, type ServerCommandSpec, walksOf } from '../../services/call/index.js';
+import { type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
@@ -33,16 +33,16 @@ export const scanCommand: ServerCommandSpec = {
     const type = options.type === undefined ? undefined : typeNamed(options.type);
     if (options.type !== undefined && type === undefined) return nothingFound(call.reply);
     const { reply, done } = call.later();
-    const tell = (error: string | null, next: number, items: readonly ScanItem[]): void => {
+    const tell = (error: string | null, next: number, found: readonly string[]): void => {
       if (error !== null) {
         reply.error(error);
         return done();
       }
-      const keys = items.filter((item) => wanted(options, item));
+      const keys = found.filter((key) => wanted(options, key));
       reply.array(2);
       reply.bulk(String(next));
       reply.array(keys.length);
-      for (const { key } of keys) reply.bulk(key);
+      for (const key of keys) reply.bulk(key);
       done();
     };
     const { db } = call;
@@ -142,6 +142,6 @@ export function parseScanOptions(
   return options;
 }
 
-function wanted({ pattern }: ScanOptions, { key }: ScanItem): boolean {
+function wanted({ pattern }: ScanOptions, key: string): boolean {
   return pattern === undefined || globMatch(pattern, key);
 }

@@ -1,6 +1,6 @@
 import type { ScanFilter } from '../../../cluster/keyspace/index.js';
 import { storedDatabases } from '../../../storage/records/index.js';
-import type { Keyspace, ScanItem } from '../../services/call/index.js';
+import type { Keyspace } from '../../services/call/index.js';
 
 type Failure = string | null;
 
@@ -94,7 +94,7 @@ export class Databases implements Keyspace {
     db: number,
     cursor: number,
     count: number,
-    done: (error: Failure, next: number, items: ScanItem[]) => void,
+    done: (error: Failure, next: number, keys: readonly string[]) => void,
     filter?: ScanFilter,
   ): void {
     this.store.whenCurrent(() => this.stored.scan(this.physical[db], cursor, count, done, filter));

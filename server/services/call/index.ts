@@ -19,7 +19,7 @@ export {
   TELL_IMPORT,
   withInternal,
 } from './followed-import.js';
-export type { Keyspace, ScanItem, Walks } from './keyspace.js';
+export type { Keyspace, Walks } from './keyspace.js';
 export { expectKind } from './kind-level.js';
 export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';

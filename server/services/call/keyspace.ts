@@ -1,10 +1,5 @@
 import type { ScanFilter } from '../../../cluster/keyspace/index.js';
 
-/** One key found by a scan. */
-export interface ScanItem {
-  readonly key: string;
-}
-
 /** The keys of the whole cluster, for KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHALL. */
 export interface Keyspace {
   /** Explains why no other node can join this one, and what to do about it. It is null if nodes can join. */
@@ -18,7 +13,7 @@ export interface Keyspace {
     db: number,
     cursor: number,
     count: number,
-    done: (error: string | null, next: number, items: ScanItem[]) => void,
+    done: (error: string | null, next: number, keys: readonly string[]) => void,
     filter?: ScanFilter,
   ): void;
   /** Counts the live keys. `slots` narrows this and `randomKey` as it does a scan. */

@@ -20,8 +20,7 @@ export function masterWalks(call: ServerCall): Walks {
       const isUntagged = call.row.spec.name !== 'scan' || (call.isInner && cursor < LAST_CURSOR);
       if (isUntagged) return keyspace.scan(db, cursor, count, done, { ...filter, slots });
       const { tag, covered, from } = scopeOf(call, cursor);
-      const tagged: typeof done = (error, next, items) =>
-        done(error, next && tag * LAST_CURSOR + next, items);
+      const tagged: typeof done = (error, next, keys) => done(error, next && tag * LAST_CURSOR + next, keys);
       keyspace.scan(db, from, count, tagged, { ...filter, slots: covered && slotsToScan(call, covered) });
     },
     size: (db, done) => keyspace.size(db, done, slots),

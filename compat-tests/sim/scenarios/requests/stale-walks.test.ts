@@ -68,7 +68,7 @@ it('a scan sends its texts to the coordinator, which leaves out the keys without
   scene.ask(scene.first, 'SET other 1');
   const found: string[] = [];
   const filter = { texts: ['the'] };
-  keyspace.scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items.map(({ key }) => key)), filter);
+  keyspace.scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items), filter);
   scene.world.runUntil(() => found.length > 0);
   expect(found.sort()).toEqual(['other']);
   expect(scene.ask(scene.second, 'KEYS ?the*')).toBe('[other]');

@@ -51,7 +51,7 @@ describe('walks of the keyspace', () => {
       keyspace.scan(0, cursor, 10, (failure, next, items) => {
         expect(failure).toBe(null);
         steps++;
-        for (const { key } of items) found.push(key);
+        found.push(...items);
         end = next === 0;
         if (!end) walk(next);
       });
@@ -76,9 +76,7 @@ describe('walks of the keyspace', () => {
       const { keyspace } = node.instance!.assembly;
       const told: unknown[] = [];
       keyspace.size(0, (failure, keys) => told.unshift(failure ?? keys));
-      keyspace.scan(0, 0, 10, (failure, _, items) =>
-        told.push(failure ?? items.map(({ key }) => key).sort()),
-      );
+      keyspace.scan(0, 0, 10, (failure, _, items) => told.push(failure ?? items.toSorted()));
       world.runUntil(() => told.length === 2, 10_000);
       return told;
     }

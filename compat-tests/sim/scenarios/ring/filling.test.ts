@@ -16,7 +16,7 @@ function walk(world: SimWorld, node: SimNode): readonly string[] {
   const from = (cursor: number): void =>
     node.instance!.assembly.keyspace.scan(0, cursor, 1000, (failure, next, items) => {
       if (failure !== null) throw new Error(failure);
-      found.push(...items.map(({ key }) => key));
+      found.push(...items);
       if (next === 0) over = true;
       else from(next);
     });
