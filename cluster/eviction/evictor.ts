@@ -1,7 +1,7 @@
 import { liveBytes } from '../../storage/indexes/index.js';
 import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
-import { type Coordinator, RequestKeys } from '../replication/index.js';
+import { type Coordinator, ownRequest } from '../replication/index.js';
 import { QUORUM } from '../ring/index.js';
 import { digestA, stateOf } from '../versions/index.js';
 import type { Candidate, Candidates } from './candidates.js';
@@ -183,21 +183,12 @@ export class Evictor {
   }
 
   /** Reads the key at QUORUM, so that read repair updates this node's copy. */
-  private repair({ db, slot, key }: Victim): void {
-    const keys = new RequestKeys();
-    keys.add(db, slot, key);
+  private repair(victim: Victim): void {
     const [run, finish] = [(): void => {}, (): void => {}];
     const now = this.context.clock.now();
-    this.coordinator.begin({
-      keys,
-      isWrite: false,
-      serial: false,
-      readLevel: QUORUM,
-      writeLevel: QUORUM,
-      now,
-      run,
-      finish,
-    });
+    this.coordinator.begin(
+      ownRequest([victim], { now, isWrite: false, readLevel: QUORUM, writeLevel: QUORUM, run, finish }),
+    );
   }
 
   private end(batch: Batch): void {

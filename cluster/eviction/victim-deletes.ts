@@ -7,14 +7,8 @@ import {
   unpackStrings,
 } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import {
-  type Coordinator,
-  type Operation,
-  type Request,
-  RequestKeys,
-  type StoredKey,
-} from '../replication/index.js';
-import { DEFAULT, type Level, NOBODY, slotOf, writesThroughRegisters } from '../ring/index.js';
+import { type Coordinator, type Operation, ownRequest, type StoredKey } from '../replication/index.js';
+import { DEFAULT, NOBODY, slotOf, writesThroughRegisters } from '../ring/index.js';
 import type { CallDone, Failure, PeerId } from '../rpc/index.js';
 import { digestA, stateOf } from '../versions/index.js';
 import { liveVersion } from './policy.js';
@@ -92,7 +86,7 @@ export class VictimDeletes {
    * Whether the deletes run through consensus. That is so in a cluster that is unsharded or has sharded
    * itself, if the default write level needs at least a majority.
    */
-  isStep(): boolean {
+  private isStep(): boolean {
     const levels = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
     const topology = this.context.topology();
     return writesThroughRegisters(topology) && this.node.coordinator.aboveMajority(levels) >= 0;
@@ -102,7 +96,7 @@ export class VictimDeletes {
    * Writes the victim's tombstone so that it hides no concurrent write from another side of a partition. That
    * write may have no expiry, and so may be exempt from eviction.
    */
-  writeTombstone(operation: Operation, index: number): void {
+  private writeTombstone(operation: Operation, index: number): void {
     this.node.coordinator.write(operation, index, TOMBSTONE, NEVER_WRITTEN, 0);
   }
 
@@ -136,8 +130,25 @@ export class VictimDeletes {
     const part = summed(writes.length, (count, hasFailed) =>
       done(count, hasFailed || own.length < victims.length),
     );
-    for (const some of writes)
-      this.node.coordinator.begin(new Delete(this, some, serial, this.context.clock.now(), part));
+    for (const some of writes) this.write(some, serial, part);
+  }
+
+  private write(victims: readonly Victim[], serial: boolean, done: Deleted): void {
+    let deleted: Victim[] = [];
+    const run = (operation: Operation): void => {
+      deleted = [];
+      for (const [index, victim] of victims.entries()) {
+        if (!this.isAsChosen(victim, operation.record(index))) continue;
+        this.writeTombstone(operation, index);
+        deleted.push(victim);
+      }
+    };
+    const finish = (failure: Failure | null): void => {
+      if (failure !== null) return done(0, true);
+      for (const victim of deleted) this.onEvicted(victim);
+      done(deleted.length, false);
+    };
+    this.node.coordinator.begin(ownRequest(victims, { now: this.context.clock.now(), serial, run, finish }));
   }
 }
 
@@ -149,37 +160,4 @@ function summed(parts: number, done: Deleted): Deleted {
     anyFailed ||= hasFailed;
     if (--left === 0) done(all, anyFailed);
   };
-}
-
-class Delete implements Request {
-  readonly keys = new RequestKeys();
-  readonly isWrite = true;
-  readonly readLevel: Level = DEFAULT;
-  readonly writeLevel: Level = DEFAULT;
-  private deleted: Victim[] = [];
-
-  constructor(
-    private readonly deletes: VictimDeletes,
-    private readonly victims: readonly Victim[],
-    readonly serial: boolean,
-    public now: number,
-    private readonly done: Deleted,
-  ) {
-    for (const { db, slot, key } of victims) this.keys.add(db, slot, key);
-  }
-
-  run(operation: Operation): void {
-    this.deleted = [];
-    for (const [index, victim] of this.victims.entries()) {
-      if (!this.deletes.isAsChosen(victim, operation.record(index))) continue;
-      this.deletes.writeTombstone(operation, index);
-      this.deleted.push(victim);
-    }
-  }
-
-  finish(failure: Failure | null): void {
-    if (failure !== null) return this.done(0, true);
-    for (const victim of this.deleted) this.deletes.onEvicted(victim);
-    this.done(this.deleted.length, false);
-  }
 }

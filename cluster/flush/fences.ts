@@ -4,7 +4,7 @@
 
 import { INTERNAL_DB } from '../../storage/records/index.js';
 import { SLOTS, TOMBSTONE } from '../../storage/values/index.js';
-import { type Coordinator, RequestKeys } from '../replication/index.js';
+import { type Coordinator, type Operation, ownRequest } from '../replication/index.js';
 import { QUORUM, type Topology, tagOf } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 
@@ -39,13 +39,12 @@ export function fence(
     areChosen &&= failure === null;
     if (--left === 0) done(areChosen);
   };
+  const run = (operation: Operation): void => coordinator.write(operation, 0, TOMBSTONE, '', 0);
   for (const register of registers) {
-    const keys = new RequestKeys();
-    keys.add(INTERNAL_DB, register, `${tagOf(register)}fence`);
-    coordinator.begin({
-      ...{ keys, now, finish, isWrite: true, serial: true, readLevel: QUORUM, writeLevel: QUORUM },
-      run: (operation) => coordinator.write(operation, 0, TOMBSTONE, '', 0),
-    });
+    const key = { db: INTERNAL_DB, slot: register, key: `${tagOf(register)}fence` };
+    coordinator.begin(
+      ownRequest([key], { now, serial: true, readLevel: QUORUM, writeLevel: QUORUM, run, finish }),
+    );
   }
   finish(null);
 }

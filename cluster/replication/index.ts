@@ -30,6 +30,7 @@ export { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
 export { askAgain, NotAtHand, Operation, type Request, type Route } from './operation.js';
 export { Overlay } from './overlay.js';
+export { ownRequest } from './own-request.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';
