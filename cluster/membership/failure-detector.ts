@@ -1,5 +1,5 @@
 import type { Random } from '../environment.js';
-import { grown, type PeerId, type RequestNumbers, sample } from '../rpc/index.js';
+import { type PeerId, type RequestNumbers, sample } from '../rpc/index.js';
 import { PhiDetector } from './phi-detector.js';
 
 /**
@@ -53,11 +53,31 @@ export interface DetectorEffects {
  */
 interface IndirectProbe {
   readonly number: number;
-  readonly peer: PeerId;
   readonly askedAt: number;
   readonly asked: number;
   heard: boolean;
   unheard: number;
+}
+
+/** What the detector knows of one member. Times are on the detector's clock. */
+class Watched {
+  isConnected = false;
+  isSilent = false;
+  /** True if the peer reports that it cannot hear this node. */
+  isDeaf = false;
+  isUsed = false;
+  signs = 0;
+  returning = 0;
+  probe: IndirectProbe | undefined;
+
+  constructor(
+    readonly peer: PeerId,
+    readonly phi: PhiDetector,
+    /** When the peer last became unusable, or when monitoring began. */
+    public lostAt: number,
+    /** The time before which it is not probed indirectly. */
+    readonly sparedUntil: number,
+  ) {}
 }
 
 /**
@@ -73,24 +93,10 @@ interface IndirectProbe {
  * too busy to tick, does not blame its peers for the gap.
  */
 export class FailureDetector {
-  private readonly phi: PhiDetector;
   /** The detector's clock in ms. It advances only with ticks, so it excludes this node's own pauses. */
   private awake = 0;
-  /** Indexed by peer: 1 if the peer is a member that the detector monitors. */
-  private watched = new Uint8Array();
-  private connected = new Uint8Array();
-  private silent = new Uint8Array();
-  /** Indexed by peer: 1 if the peer reports that it cannot hear this node. */
-  private deaf = new Uint8Array();
-  private used = new Uint8Array();
-  /** Indexed by peer: when it last became unusable, or when monitoring began, on the detector's clock. */
-  private lostAt = new Float64Array();
-  /** Indexed by peer: the time before which it is not probed indirectly. */
-  private sparedUntil = new Float64Array();
-  private signCounts = new Float64Array();
-  private returning = new Uint8Array();
-  private readonly indirectProbes = new Map<PeerId, IndirectProbe>();
-  private readonly byNumber = new Map<number, IndirectProbe>();
+  /** Indexed by peer. The numbers may have gaps. */
+  private readonly watched: (Watched | undefined)[] = [];
 
   constructor(
     private readonly options: {
@@ -103,98 +109,80 @@ export class FailureDetector {
       readonly requests: RequestNumbers;
     },
     private readonly effects: DetectorEffects,
-  ) {
-    this.phi = new PhiDetector(options.heartbeatMs);
-  }
+  ) {}
 
   /** Starts to monitor a new member. If it is already connected, the caller must call `linkUp` next. */
   watch(peer: PeerId): void {
-    this.makeRoom(peer + 1);
-    this.watched[peer] = 1;
-    this.lostAt[peer] = this.awake;
     // Members known at startup get no grace period, because the node has already tried to reach them.
-    this.sparedUntil[peer] = this.awake === 0 ? 0 : this.awake + NEWCOMER_MS;
+    const sparedUntil = this.awake === 0 ? 0 : this.awake + NEWCOMER_MS;
+    this.watched[peer] = new Watched(
+      peer,
+      new PhiDetector(this.options.heartbeatMs),
+      this.awake,
+      sparedUntil,
+    );
   }
 
   /** Stops monitoring a peer that has left the ring, without reporting it as unusable. */
   unwatch(peer: PeerId): void {
-    this.watched[peer] = 0;
-    this.connected[peer] = 0;
-    this.used[peer] = 0;
-    this.silent[peer] = 0;
-    this.deaf[peer] = 0;
-    this.returning[peer] = 0;
-    const indirect = this.indirectProbes.get(peer);
-    if (indirect !== undefined) this.close(indirect);
-  }
-
-  private makeRoom(peers: number): void {
-    this.phi.grow(peers);
-    this.watched = grown(this.watched, peers);
-    this.connected = grown(this.connected, peers);
-    this.silent = grown(this.silent, peers);
-    this.deaf = grown(this.deaf, peers);
-    this.used = grown(this.used, peers);
-    this.lostAt = grown(this.lostAt, peers);
-    this.sparedUntil = grown(this.sparedUntil, peers);
-    this.signCounts = grown(this.signCounts, peers);
-    this.returning = grown(this.returning, peers);
+    this.watched[peer] = undefined;
   }
 
   isUsable(peer: PeerId): boolean {
-    return this.used[peer] === 1;
+    return this.watched[peer]?.isUsed === true;
   }
 
   /** Whether the peer is connected and messages arrive from it. It may still be unable to hear this node. */
   hears(peer: PeerId): boolean {
-    return this.connected[peer] === 1 && this.silent[peer] === 0;
+    const one = this.watched[peer];
+    return one?.isConnected === true && !one.isSilent;
   }
 
   /** Whether the peer is connected but has fallen silent. */
   missesSigns(peer: PeerId): boolean {
-    return this.connected[peer] === 1 && this.silent[peer] === 1;
+    const one = this.watched[peer];
+    return one?.isConnected === true && one.isSilent;
   }
 
   phiOf(peer: PeerId): number {
-    return this.watched[peer] === 1 ? this.phi.phi(peer, this.awake) : 0;
+    return this.watched[peer]?.phi.phi(this.awake) ?? 0;
   }
 
   /** Returns the peers that this node can send requests to, in no particular order. */
   usablePeers(): PeerId[] {
-    const list: PeerId[] = [];
-    for (let peer = 0; peer < this.used.length; peer++) if (this.used[peer] === 1) list.push(peer);
-    return list;
+    return this.watched.filter((one) => one?.isUsed === true).map((one) => one!.peer);
   }
 
   unusablePeers(): PeerId[] {
-    const list: PeerId[] = [];
-    for (let peer = 0; peer < this.watched.length; peer++)
-      if (this.watched[peer] === 1 && this.used[peer] === 0) list.push(peer);
-    return list;
+    return this.watched.filter((one) => one?.isUsed === false).map((one) => one!.peer);
   }
 
   /** Marks the peer as connected. The handshake has just shown that the connection works both ways. */
   linkUp(peer: PeerId): void {
-    if (this.watched[peer] !== 1) return;
-    this.phi.greet(peer, this.awake);
-    this.connected[peer] = 1;
-    this.silent[peer] = 0;
-    this.deaf[peer] = 0;
-    this.signCounts[peer] = this.effects.signs(peer);
-    this.judge(peer);
+    const one = this.watched[peer];
+    if (one === undefined) return;
+    one.phi.greet(this.awake);
+    one.isConnected = true;
+    one.isSilent = false;
+    one.isDeaf = false;
+    one.signs = this.effects.signs(peer);
+    this.judge(one);
   }
 
   linkDown(peer: PeerId): void {
-    if (this.watched[peer] !== 1) return;
-    this.connected[peer] = 0;
-    this.judge(peer);
-    this.probeIndirectly(peer);
+    const one = this.watched[peer];
+    if (one === undefined) return;
+    one.isConnected = false;
+    this.judge(one);
+    this.probeIndirectly(one);
   }
 
   /** Records the peer's report of whether it can hear this node. */
   heardBy(peer: PeerId, hears: boolean): void {
-    this.deaf[peer] = hears ? 0 : 1;
-    this.judge(peer);
+    const one = this.watched[peer];
+    if (one === undefined) return;
+    one.isDeaf = !hears;
+    this.judge(one);
   }
 
   /**
@@ -202,10 +190,10 @@ export class FailureDetector {
    * member. Returns false if the number belongs to no open probe of this detector.
    */
   answered(number: number, heard: boolean): boolean {
-    const indirect = this.byNumber.get(number);
-    if (indirect === undefined) return false;
-    if (heard) indirect.heard = true;
-    else indirect.unheard++;
+    const probe = this.watched.find((one) => one?.probe?.number === number)?.probe;
+    if (probe === undefined) return false;
+    if (heard) probe.heard = true;
+    else probe.unheard++;
     return true;
   }
 
@@ -219,99 +207,82 @@ export class FailureDetector {
 
   /** Whether every member is usable, and none can become suspect before the next beat. */
   get isCalm(): boolean {
-    const { watched, used } = this;
-    for (let peer = 0; peer < watched.length; peer++)
-      if (watched[peer] === 1 && (used[peer] === 0 || !this.vouchesFor(peer))) return false;
-    return this.options.threshold() >= BEAT_PHI;
+    if (this.options.threshold() < BEAT_PHI) return false;
+    return this.watched.every((one) => one === undefined || (one.isUsed && this.vouchesFor(one.peer)));
   }
 
   /** Advances the detector's clock and checks all peers. Call it once every `tickMs`. */
   tick(ms = this.options.tickMs): void {
     this.awake += ms;
     const threshold = this.options.threshold();
-    for (let peer = 0; peer < this.watched.length; peer++) {
-      if (this.watched[peer] === 0) continue;
-      if (this.connected[peer] === 0) this.probeIndirectly(peer);
-      else this.listen(peer, threshold);
+    for (const one of this.watched) {
+      if (one === undefined) continue;
+      if (one.isConnected) this.listen(one, threshold);
+      else this.probeIndirectly(one);
     }
   }
 
-  private listen(peer: PeerId, threshold: number): void {
-    const signs = this.effects.signs(peer);
-    if (signs !== this.signCounts[peer]) {
-      this.signCounts[peer] = signs;
-      this.phi.heard(peer, this.awake);
-      if (this.silent[peer] === 1 && ++this.returning[peer] >= SIGNS_OF_RETURN) this.setSilent(peer, 0);
+  private listen(one: Watched, threshold: number): void {
+    const signs = this.effects.signs(one.peer);
+    if (signs !== one.signs) {
+      one.signs = signs;
+      one.phi.heard(this.awake);
+      if (one.isSilent && ++one.returning >= SIGNS_OF_RETURN) this.setSilent(one, false);
       return;
     }
-    if (this.phi.silence(peer, this.awake) <= this.phi.normalSilenceMs) return;
-    const phi = this.phi.phi(peer, this.awake);
+    if (one.phi.silence(this.awake) <= one.phi.normalSilenceMs) return;
+    const phi = one.phi.phi(this.awake);
     if (phi < ASK_PHI) return;
     if (phi >= threshold) {
-      this.returning[peer] = 0;
-      if (this.silent[peer] === 0) this.setSilent(peer, 1);
+      one.returning = 0;
+      if (!one.isSilent) this.setSilent(one, true);
     }
-    this.probeIndirectly(peer);
+    this.probeIndirectly(one);
   }
 
-  private setSilent(peer: PeerId, silent: 0 | 1): void {
-    this.silent[peer] = silent;
-    this.effects.hearing(peer);
-    this.judge(peer);
+  private setSilent(one: Watched, isSilent: boolean): void {
+    one.isSilent = isSilent;
+    this.effects.hearing(one.peer);
+    this.judge(one);
   }
 
-  private judge(peer: PeerId): void {
-    const usable = this.hears(peer) && this.deaf[peer] === 0;
-    if (usable === (this.used[peer] === 1)) return;
-    this.used[peer] = usable ? 1 : 0;
-    if (!usable) this.lostAt[peer] = this.awake;
-    this.effects.usable(peer, usable);
+  private judge(one: Watched): void {
+    const usable = this.hears(one.peer) && !one.isDeaf;
+    if (usable === one.isUsed) return;
+    one.isUsed = usable;
+    if (!usable) one.lostAt = this.awake;
+    this.effects.usable(one.peer, usable);
   }
 
   /**
    * Starts or repeats an indirect probe of the peer if one is due, or declares the peer down if the answers
    * to the running probe justify that.
    */
-  private probeIndirectly(peer: PeerId): void {
-    if (this.effects.isDown(peer) || this.awake < this.sparedUntil[peer]) return;
-    const indirect = this.indirectProbes.get(peer);
-    if (indirect === undefined) {
-      this.ask(peer);
-      return;
-    }
-    const waited = this.awake - indirect.askedAt;
-    if (waited >= ANSWER_MS && !indirect.heard && !this.hears(peer) && this.provesDown(indirect)) {
-      this.close(indirect);
+  private probeIndirectly(one: Watched): void {
+    const { peer, probe } = one;
+    if (this.effects.isDown(peer) || this.awake < one.sparedUntil) return;
+    if (probe === undefined) return this.ask(one);
+    const waited = this.awake - probe.askedAt;
+    if (waited >= ANSWER_MS && !probe.heard && !this.hears(peer) && this.provesDown(one, probe)) {
+      one.probe = undefined;
       this.effects.down(peer);
-    } else if (waited >= ASK_AGAIN_MS) this.ask(peer);
+    } else if (waited >= ASK_AGAIN_MS) this.ask(one);
   }
 
-  private provesDown({ peer, asked, unheard }: IndirectProbe): boolean {
+  private provesDown({ lostAt }: Watched, { asked, unheard }: IndirectProbe): boolean {
     if (unheard > 0) return true;
     // If members were asked and none answered, this node may be the one that is cut off, so it accuses no
     // peer.
-    return asked === 0 && this.awake - this.lostAt[peer] >= ALONE_MS;
+    return asked === 0 && this.awake - lostAt >= ALONE_MS;
   }
 
-  private ask(peer: PeerId): void {
-    const old = this.indirectProbes.get(peer);
-    if (old !== undefined) this.close(old);
-    const helpers = sample(
-      this.usablePeers().filter((one) => one !== peer),
-      ASKED,
-      this.options.random,
-    );
+  private ask(one: Watched): void {
+    const { peer } = one;
+    const others = this.usablePeers().filter((other) => other !== peer);
+    const helpers = sample(others, ASKED, this.options.random);
     const number = this.options.requests.next();
-    const askedAt = this.awake;
-    const indirect = { number, peer, askedAt, asked: helpers.length, heard: false, unheard: 0 };
-    this.indirectProbes.set(peer, indirect);
-    this.byNumber.set(number, indirect);
-    if (this.connected[peer] === 1) this.effects.probe(peer, number);
+    one.probe = { number, askedAt: this.awake, asked: helpers.length, heard: false, unheard: 0 };
+    if (one.isConnected) this.effects.probe(peer, number);
     for (const helper of helpers) this.effects.askFor(helper, peer, number);
-  }
-
-  private close({ peer, number }: IndirectProbe): void {
-    this.indirectProbes.delete(peer);
-    this.byNumber.delete(number);
   }
 }

@@ -1,5 +1,5 @@
 import { fnv1a } from '../../storage/values/index.js';
-import { grown, type PeerId } from '../rpc/index.js';
+import type { PeerId } from '../rpc/index.js';
 
 /**
  * A member state whose generation (start time) is more than this many ms in the future is ignored as corrupt,
@@ -43,13 +43,10 @@ export class GossipTable {
   /** A checksum over all entries, in two halves. Equal tables have equal checksums. */
   sumA = 0;
   sumB = 0;
-  /** Indexed by member number: 1 if the number belongs to a member. The numbers may have gaps. */
-  private present = new Uint8Array();
-  private generations = new Float64Array();
-  private versions = new Uint32Array();
-  private downs = new Uint8Array();
-  private hashes = new Uint32Array();
-  private readonly facts: string[] = [];
+  /** Indexed by member number. The numbers may have gaps. */
+  private readonly states: (MemberState | undefined)[] = [];
+  /** The hash of each member's name. */
+  private readonly hashes: number[] = [];
 
   constructor(
     private readonly self: PeerId,
@@ -63,52 +60,41 @@ export class GossipTable {
 
   /** Adds a member whose state is not known yet. */
   add(member: PeerId, name: string): void {
-    const size = member + 1;
-    this.present = grown(this.present, size);
-    this.generations = grown(this.generations, size);
-    this.versions = grown(this.versions, size);
-    this.downs = grown(this.downs, size);
-    this.hashes = grown(this.hashes, size);
     this.hashes[member] = fnv1a(name);
-    this.facts[member] = '';
-    this.present[member] = 1;
+    this.states[member] = unknown(member);
   }
 
   /** Removes a member. Later gossip about it is ignored. */
   remove(member: PeerId): void {
-    this.set({ member, generation: 0, version: 0, down: false, facts: '' });
-    this.present[member] = 0;
+    this.set(unknown(member));
+    this.states[member] = undefined;
   }
 
   has(member: PeerId): boolean {
-    return this.present[member] === 1;
+    return this.states[member] !== undefined;
   }
 
   /** The numbers of all members, including this node. */
   get members(): PeerId[] {
-    return [...this.present.keys()].filter((member) => this.has(member));
+    return [...this.states.keys()].filter((member) => this.has(member));
   }
 
   digest(member: PeerId): Digest {
-    return {
-      member,
-      generation: this.generations[member],
-      version: this.versions[member],
-      down: this.isDown(member),
-    };
+    const { generation, version, down } = this.state(member);
+    return { member, generation, version, down };
   }
 
   state(member: PeerId): MemberState {
-    return { ...this.digest(member), facts: this.facts[member] };
+    return this.states[member] ?? unknown(member);
   }
 
   /** Returns the member's gossiped facts, or an empty string if none are known. */
   factsOf(member: PeerId): string {
-    return this.facts[member] ?? '';
+    return this.state(member).facts;
   }
 
   isDown(member: PeerId): boolean {
-    return this.downs[member] === 1;
+    return this.state(member).down;
   }
 
   digests(): Digest[] {
@@ -119,11 +105,9 @@ export class GossipTable {
    * Returns a negative number if the digest is newer than this table's entry, a positive one if it is older,
    * and 0 if they are equal.
    */
-  compare(digest: Digest): number {
-    const { member } = digest;
-    if (this.generations[member] !== digest.generation) return this.generations[member] - digest.generation;
-    if (this.versions[member] !== digest.version) return this.versions[member] - digest.version;
-    return this.downs[member] - (digest.down ? 1 : 0);
+  compare({ member, generation, version, down }: Digest): number {
+    const own = this.state(member);
+    return own.generation - generation || own.version - version || Number(own.down) - Number(down);
   }
 
   /** Sets this node's own facts, and raises its version if they have changed. */
@@ -162,20 +146,22 @@ export class GossipTable {
 
   private set({ member, generation, version, down, facts }: MemberState): void {
     this.addToSums(member, -1);
-    this.generations[member] = generation;
-    this.versions[member] = version;
-    this.downs[member] = down ? 1 : 0;
-    this.facts[member] = facts;
+    // A version has 32 bits on the wire.
+    this.states[member] = { member, generation, version: version >>> 0, down, facts };
     this.addToSums(member, 1);
   }
 
   private addToSums(member: PeerId, sign: 1 | -1): void {
-    const generation = this.generations[member];
+    const { generation, version, down } = this.state(member);
     const one = mix(mix(this.hashes[member], generation), generation / 0x1_0000_0000);
-    const two = mix(one, this.versions[member] * 2 + this.downs[member]);
+    const two = mix(one, version * 2 + Number(down));
     this.sumA = (this.sumA + sign * two) >>> 0;
     this.sumB = (this.sumB + sign * mix(two, one)) >>> 0;
   }
+}
+
+function unknown(member: PeerId): MemberState {
+  return { member, generation: 0, version: 0, down: false, facts: '' };
 }
 
 /** Mixes a value into a hash with murmur3's finaliser. */

@@ -1,5 +1,3 @@
-import { grown } from '../rpc/index.js';
-
 /**
  * Number of heartbeat intervals that are kept for each peer. At five heartbeats a second they cover twenty
  * seconds.
@@ -14,7 +12,7 @@ const CERTAIN = 999;
  * silence is, given how regularly it was heard before. A phi of 8 means that a live peer would be silent this
  * long once in 10^8 times.
  *
- * One detector serves all peers of a node. Times are in ms, on any clock that the caller chooses.
+ * Each peer has its own detector. Times are in ms, on any clock that the caller chooses.
  */
 export class PhiDetector {
   /** A silence up to this long is normal, with a phi far below 1. */
@@ -33,14 +31,14 @@ export class PhiDetector {
    * normal.
    */
   private readonly longestMs: number;
-  private last = new Float64Array();
-  private sampledAt = new Float64Array();
-  /** Indexed by peer: the longest silence since the last sample was taken. */
-  private worst = new Float64Array();
-  private window = new Uint16Array();
-  private samples = new Uint32Array();
-  private sum = new Float64Array();
-  private sumOfSquares = new Float64Array();
+  private last = 0;
+  private sampledAt = 0;
+  /** The longest silence since the last sample was taken. */
+  private worst = 0;
+  private readonly window = new Uint16Array(WINDOW);
+  private samples = 0;
+  private sum = 0;
+  private sumOfSquares = 0;
 
   constructor(
     /** Interval at which an idle peer sends heartbeats, in ms. */
@@ -52,30 +50,19 @@ export class PhiDetector {
     this.normalSilenceMs = expectedMs + this.pauseMs;
   }
 
-  /** Grows the arrays to hold all peer numbers below `peers`. */
-  grow(peers: number): void {
-    this.last = grown(this.last, peers);
-    this.sampledAt = grown(this.sampledAt, peers);
-    this.worst = grown(this.worst, peers);
-    this.window = grown(this.window, peers * WINDOW);
-    this.samples = grown(this.samples, peers);
-    this.sum = grown(this.sum, peers);
-    this.sumOfSquares = grown(this.sumOfSquares, peers);
-  }
-
   /** Returns the time since the peer was last heard. */
-  silence(peer: number, now: number): number {
-    return now - this.last[peer];
+  silence(now: number): number {
+    return now - this.last;
   }
 
   /**
    * Counts the peer's silence from `now`, because it has just connected. Its past heartbeat intervals are
    * kept.
    */
-  greet(peer: number, now: number): void {
-    this.last[peer] = now;
-    this.sampledAt[peer] = now;
-    this.worst[peer] = 0;
+  greet(now: number): void {
+    this.last = now;
+    this.sampledAt = now;
+    this.worst = 0;
   }
 
   /**
@@ -83,36 +70,36 @@ export class PhiDetector {
    * previous sample, but at least the interval itself. So the end of heavy traffic does not look like a
    * failure.
    */
-  heard(peer: number, now: number): void {
-    const silence = now - this.last[peer];
-    this.last[peer] = now;
-    if (silence > this.worst[peer]) this.worst[peer] = silence;
-    if (now - this.sampledAt[peer] < this.expectedMs) return;
-    this.sample(peer, Math.min(Math.max(this.worst[peer], this.expectedMs), this.longestMs));
-    this.worst[peer] = 0;
-    this.sampledAt[peer] = now;
+  heard(now: number): void {
+    const silence = now - this.last;
+    this.last = now;
+    if (silence > this.worst) this.worst = silence;
+    if (now - this.sampledAt < this.expectedMs) return;
+    this.sample(Math.min(Math.max(this.worst, this.expectedMs), this.longestMs));
+    this.worst = 0;
+    this.sampledAt = now;
   }
 
   /** Returns -log10 of the probability that a live peer would be silent for as long as this peer has been. */
-  phi(peer: number, now: number): number {
-    const count = Math.min(this.samples[peer], WINDOW);
-    const mean = count === 0 ? this.expectedMs : this.sum[peer] / count;
-    const variance = count === 0 ? 0 : Math.max(0, this.sumOfSquares[peer] / count - mean * mean);
+  phi(now: number): number {
+    const count = Math.min(this.samples, WINDOW);
+    const mean = count === 0 ? this.expectedMs : this.sum / count;
+    const variance = count === 0 ? 0 : Math.max(0, this.sumOfSquares / count - mean * mean);
     const deviation = Math.max(Math.sqrt(variance), this.minDeviationMs);
-    const y = (this.silence(peer, now) - mean - this.pauseMs) / deviation;
+    const y = (this.silence(now) - mean - this.pauseMs) / deviation;
     // The logistic approximation of the normal distribution's tail: 1 / (1 + e^x).
     const x = y * (1.5976 + 0.070566 * y * y);
     const phi = x > 30 ? x / Math.LN10 : Math.log10(1 + Math.exp(x));
     return Math.min(phi, CERTAIN);
   }
 
-  private sample(peer: number, interval: number): void {
+  private sample(interval: number): void {
     const rounded = Math.round(interval);
-    const at = peer * WINDOW + (this.samples[peer] % WINDOW);
-    const old = this.samples[peer] >= WINDOW ? this.window[at] : 0;
+    const at = this.samples % WINDOW;
+    const old = this.window[at];
     this.window[at] = rounded;
-    this.samples[peer]++;
-    this.sum[peer] += rounded - old;
-    this.sumOfSquares[peer] += rounded * rounded - old * old;
+    this.samples++;
+    this.sum += rounded - old;
+    this.sumOfSquares += rounded * rounded - old * old;
   }
 }

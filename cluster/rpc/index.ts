@@ -8,7 +8,6 @@ export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';
 export { FrameWriter } from './frame-writer.js';
 export { GatheredLinks, type GatheringLink, PATIENT_MS } from './gathered-links.js';
-export { grown } from './grow-array.js';
 export type { IncomingCall } from './incoming-calls.js';
 export { Lanes } from './lanes.js';
 export { Message } from './messages.js';

@@ -1,10 +1,14 @@
-import { grown } from '../../../../../cluster/rpc/index.js';
-
 type Numbers = Uint8Array | Int32Array | Float64Array;
 
-/** Like `grown`, but by a quarter, because unused elements count against the cache's size. */
+/**
+ * Returns the array if it has at least `length` elements, or else a longer copy padded with zeros. It grows
+ * by only a quarter, because unused elements count against the cache's size.
+ */
 export function grownSparingly<T extends Numbers>(array: T, length: number): T {
-  return length <= array.length ? array : grown(array, length, Math.ceil(1.25 * length) + 8);
+  if (length <= array.length) return array;
+  const longer = new (array.constructor as new (length: number) => T)(Math.ceil(1.25 * length) + 8);
+  longer.set(array);
+  return longer;
 }
 
 /** A piece covers so many words of 32 numbers. */
