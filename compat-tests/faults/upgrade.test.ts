@@ -220,3 +220,28 @@ it.runIf(OLDER && BUILD_0_25)(
     for (const node of nodes) expect(node.process.output).not.toMatch(/garbled|unknown type/);
   },
 );
+
+it.runIf(OLDER).each(['leader', 'follower'])(
+  'a tracking client hears of a key that its script has read, if only the %s is upgraded',
+  async (upgraded) => {
+    const cluster = await RingCluster.start(3, { sharding: 'no' }, undefined, mainOf(OLDER!));
+    onTestFinished(() => cluster.stop());
+    const [node] = cluster.nodes;
+    await restart(node, MAIN);
+    for (const one of cluster.nodes) await becomes(one, ['KV.NODES'], ALL_UP);
+    const leader = upgraded === 'leader' ? node : cluster.nodes[1];
+    const follower = upgraded === 'leader' ? cluster.nodes[1] : node;
+    for (const one of cluster.nodes)
+      if (one !== leader) expect(await one.command('CONFIG', 'SET', 'replica-priority', '0')).toBe('+OK\r\n');
+    await until(async () => (await leaderFirst(cluster.nodes))[0] === leader);
+    const client = await follower.connect();
+    await client.pipeline([
+      ['HELLO', '3'],
+      ['CLIENT', 'TRACKING', 'ON'],
+    ]);
+    const script = "redis.call('INCR', 'n') return redis.call('GET', 'read')";
+    expect(await client.command('EVAL', script, '0')).toBe('_\r\n');
+    await leader.command('SET', 'read', 'new');
+    await until(async () => /invalidate.*read/s.test(await client.command('PING')));
+  },
+);
