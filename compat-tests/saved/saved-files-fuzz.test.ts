@@ -3,8 +3,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
+import { readAof } from '../../server/services/rdb/aof/read-aof.js';
 import { ReadError } from '../../server/services/rdb/file/read-error.js';
-import { openSaved, type SavedItem } from '../../server/services/rdb/saved/open-saved.js';
+import { contentOf } from '../../server/services/rdb/saved/content.js';
+import type { SavedItem } from '../../server/services/rdb/saved/open-saved.js';
 import { encode } from '../harness/connection.js';
 import { IS_LONG } from '../harness/long.js';
 import { TestProcess } from '../harness/process.js';
@@ -65,7 +67,7 @@ function mutated(original: Buffer, { below }: Seeded): Buffer {
 
 async function outcomeOf(source: AsyncIterable<Buffer>): ReturnType<typeof collected> {
   async function* batches(): AsyncGenerator<SavedItem[]> {
-    yield* (await openSaved(source)).read({ maxStringBytes: MAX_STRING_BYTES });
+    yield* readAof((await contentOf(source)).chunks, { maxStringBytes: MAX_STRING_BYTES });
   }
   return collected(batches());
 }

@@ -8,6 +8,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readAof } from '../../server/services/rdb/aof/read-aof.js';
 import { readCommands } from '../../server/services/rdb/aof/read-commands.js';
 import { readRdb } from '../../server/services/rdb/file/read-rdb.js';
+import { contentOf } from '../../server/services/rdb/saved/content.js';
 import { openSaved, type SavedItem } from '../../server/services/rdb/saved/open-saved.js';
 import { encode } from '../harness/connection.js';
 import { freePorts } from '../harness/ports.js';
@@ -45,8 +46,10 @@ async function run(server: RedisServer, commands: readonly string[][]): Promise<
   connection.close();
 }
 
-async function itemsOf(from: Parameters<typeof openSaved>[0]): Promise<SavedItem[]> {
-  const { items, error } = await collected((await openSaved(from)).read());
+async function itemsOf(from: string | AsyncIterable<Buffer>): Promise<SavedItem[]> {
+  const batches =
+    typeof from === 'string' ? (await openSaved(from)).read() : readAof((await contentOf(from)).chunks);
+  const { items, error } = await collected(batches);
   if (error !== undefined) throw error;
   return items;
 }

@@ -255,7 +255,7 @@ export class FirstLoad {
       this.expectRunning();
       if (performance.now() < nextAt) return;
       nextAt = performance.now() + PROGRESS_EVERY_MS;
-      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes ?? 0));
+      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes));
       this.host.log.info({ keys, commands }, `${verb}: ${percent}%`);
     };
   }

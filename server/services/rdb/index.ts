@@ -26,7 +26,7 @@ export { commandsOfOwnField, decodeOwnField, indexCommands, type Sibling } from 
 export { type RdbFormat, RdbWriter } from './rdb-writer.js';
 export { type DumpedCollection, Reader, readValue, stringAt } from './reader.js';
 export { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from './saved/folder.js';
-export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js';
+export { openSaved, SavedData, type SavedFile, type SavedItem } from './saved/open-saved.js';
 export { splitStream, withoutProducers } from './stream.js';
 export { STREAM_TYPES } from './stream-decoder.js';
 export { VERSION_WITH_STREAMS } from './stream-encoder.js';

@@ -1,5 +1,5 @@
 import { size } from '../../protocol/formats/index.js';
-import { readRdb, type SavedData } from '../../services/rdb/index.js';
+import { readRdb, SavedData, type SavedFile } from '../../services/rdb/index.js';
 import type { ProgressLine } from '../operator/index.js';
 import { SourceReplica } from './replica.js';
 import { Source } from './source.js';
@@ -34,25 +34,14 @@ export async function copyOfServer(
   );
   await Promise.all(replicas.map((replica) => replica.receiveOnlyCopy())).finally(() => clearInterval(timer));
   await mustBeSettled();
-  let bytesRead = 0;
-  const counted = async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void> {
-    for await (const chunk of chunks) {
-      bytesRead += chunk.length;
-      yield chunk;
-    }
-  };
-  const file = `the copy of ${nameOf(address)}`;
-  return {
-    description: shards.length === 1 ? file : `the copies of ${shards.length} masters`,
-    file,
-    hasClusterConfig: !source.isStandalone,
-    totalBytes: received(),
-    get bytesRead() {
-      return bytesRead;
-    },
-    async *read(options) {
-      bytesRead = 0;
-      for (const { copy } of replicas) yield* readRdb(counted(copy.peek()), options);
-    },
-  };
+  const files = replicas.map(
+    ({ shard, copy }): SavedFile => ({
+      name: `the copy of ${nameOf(shard.address)}`,
+      bytes: copy.length,
+      read: (counted, options) => readRdb(counted(copy.peek()), options),
+    }),
+  );
+  const description =
+    shards.length === 1 ? `the copy of ${nameOf(address)}` : `the copies of ${shards.length} masters`;
+  return new SavedData(description, files, !source.isStandalone);
 }

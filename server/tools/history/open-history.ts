@@ -14,7 +14,7 @@ import {
   type Span,
   spanOf,
 } from './generation.js';
-import { Moment } from './moment.js';
+import { openMoment } from './moment.js';
 import { secondText } from './second-text.js';
 import { secondOf } from './typed-time.js';
 import { withClockChecked } from './unchecked-logs.js';
@@ -61,7 +61,7 @@ export async function openHistory(
       if (set !== sets.at(-1))
         say(`the restore cannot be noted in ${set.last.path}, which stays until you delete it: ${message}`);
     });
-  return Object.assign(new Moment(found, when, second), { onLoaded });
+  return Object.assign(openMoment(found, when, second), { onLoaded });
 }
 
 async function newestOf(

@@ -73,7 +73,7 @@ class SavedImport {
     const target = await Target.open(address);
     const data: SourceData =
       typeof source === 'string' ? await this.open(source) : await source(this.progress);
-    this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
+    this.say(`reading ${data.description} (${size(data.totalBytes)})`);
     const checked = await this.check(data, target);
     const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
     checked.rehearsal.note([...(existing === 'replace' ? await emptyingCommands(target) : []), ...users]);
@@ -202,7 +202,7 @@ class SavedImport {
 
   private progressOf(verb: string, data: SavedData): SavedOptions['progress'] {
     return ({ keys, commands }) => {
-      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes ?? 0));
+      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes));
       this.progress.show(`${verb}: ${percent}%, ${keys} keys${commands > 0 ? `, ${commands} commands` : ''}`);
     };
   }
