@@ -30,12 +30,7 @@ import type { Argv } from './target.js';
 import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
 
-/** A collection of up to this many bytes is accepted even if it exceeds the memory limit for collections. */
-const ALWAYS_BYTES = 1 << 20;
-/**
- * A collection that takes more memory than this is written in parts, unless it is a stream or the target
- * limits the size of collections.
- */
+/** A collection that takes more memory than this is written in parts, unless it is a stream. */
 const PART_BYTES = 2 << 20;
 /**
  * Upper limit on the memory for one part of a collection. Up to this limit a part may be as large as all
@@ -181,7 +176,7 @@ export class Loader {
 
   private piece(item: RdbKey): Promise<void> | undefined {
     const { value, isFirst, isLast } = item;
-    const { valueBytes, collectionBytes } = this.writer.limits;
+    const { valueBytes } = this.writer.limits;
     if ('payload' in value) return this.text(item, value);
     if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {
@@ -191,11 +186,10 @@ export class Loader {
     }
     this.count += value.elements.length;
     const memory = this.bytes + this.count * ELEMENT_OVERHEAD;
-    const most = Math.min(collectionBytes, value.type === STREAM ? MOST_STREAM_BYTES : collectionBytes);
-    const fits = memory <= most || this.bytes <= ALWAYS_BYTES;
+    const fits = memory <= (value.type === STREAM ? MOST_STREAM_BYTES : Number.MAX_SAFE_INTEGER);
     if (fits) for (const element of value.elements) this.elements.push(element);
     const { written, elements } = this;
-    const mayCut = fits && value.type !== STREAM && collectionBytes === Number.MAX_SAFE_INTEGER;
+    const mayCut = fits && value.type !== STREAM;
     const before = written?.memory ?? 0;
     const { partBytes = MOST_PART_BYTES } = this.options;
     const isFull = memory - before > Math.max(PART_BYTES, Math.min(before, partBytes, MOST_PART_BYTES));
@@ -210,11 +204,7 @@ export class Loader {
     }
     this.written = undefined;
     if (fits) return this.key(item, held, undefined, written);
-    const remedy =
-      most < collectionBytes
-        ? 'give Node.js a larger heap (--max-old-space-size in NODE_OPTIONS)'
-        : 'upgrade all nodes of the target';
-    const tooLarge = `it needs about ${size(memory)} of memory, but the limit is ${size(most)}: ${remedy}`;
+    const tooLarge = `it needs about ${size(memory)} of memory, but the limit is ${size(MOST_STREAM_BYTES)}: give Node.js a larger heap (--max-old-space-size in NODE_OPTIONS)`;
     const leaveOut = (): Promise<void> | undefined =>
       this.key(item, held, Number.isFinite(memory) ? tooLarge : TOO_LONG);
     return written === undefined ? leaveOut() : this.takeBack(item.db, item.key).then(leaveOut);

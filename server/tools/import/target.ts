@@ -30,7 +30,6 @@ export interface Limits {
   readonly mode: 'single' | 'unsharded' | 'sharded';
   readonly databases: number;
   readonly valueBytes: number;
-  readonly collectionBytes: number;
   readonly siblings: number;
   /** True if the target's `maxmemory-policy` is an LRU or LFU policy. */
   readonly evicts: boolean;
@@ -225,7 +224,6 @@ export class Target {
       mode: fields.get('mode') as Limits['mode'],
       databases: Number(fields.get('databases')),
       valueBytes: Number(fields.get('max-value-bytes')),
-      collectionBytes: Number(fields.get('max-collection-bytes')),
       siblings: Number(fields.get('max-siblings')),
       evicts: /-l[rf]u$/.test(String(fields.get('maxmemory-policy'))),
       slotPrefixes: String(fields.get('slot-prefixes')),
