@@ -1,5 +1,14 @@
-import type { EngineIterator, Entry } from '../engine/index.js';
-import { allElements, bodyKey, type DataKey, parseElementKey, type RecordStore } from '../records/index.js';
+import { type Done, type Entry, readRows } from '../engine/index.js';
+import {
+  allElements,
+  bodyKey,
+  type DataKey,
+  elementRange,
+  parseElementKey,
+  RangeView,
+  type RecordStore,
+  walkOf,
+} from '../records/index.js';
 import {
   ageOf,
   bytesByHead,
@@ -34,81 +43,47 @@ export function liveBytes(keyBytes: number, record: KeyRecord): number {
   return KEY_OVERHEAD + keyBytes + (isHead(version) ? (bytesByHead(version) ?? 0) : bytesOf(version));
 }
 
-interface Body {
-  readonly db: number;
-  /** The key prefix of the rows that hold the collection's elements. */
-  readonly prefix: Buffer;
-  readonly head: Version;
-  bytes: number;
-  expires: boolean;
-}
-
-/**
- * Measures large collections that store one row per element. It runs alongside a scan of the records at the
- * same moment, since both are in the same key order.
- */
+/** Measures large collections that store one row per element, as of the moment at which it is created. */
 export class BodyWalk {
-  private readonly iterator: EngineIterator;
-  /**
-   * The collections that are still to be measured. `catchUp` sorts them in reverse key order, and takes the
-   * last.
-   */
-  private bodies: Body[] = [];
-  private rows: readonly Entry[] = [];
-  private at = 0;
-  private finished = false;
+  private readonly view: RangeView;
+  private readonly queue: (readonly [row: DataKey, head: Version])[] = [];
 
   constructor(
     private readonly store: RecordStore,
     private readonly measured: (db: number, bytes: number) => void,
   ) {
-    this.iterator = store.iterate(allElements());
+    this.view = new RangeView(store, allElements());
   }
 
-  /** Queues for measuring a collection whose head record the scan has reached. */
+  /** Queues for measuring a collection whose head record a scan of the same moment has reached. */
   add(row: DataKey, head: Version): void {
-    const prefix = bodyKey(row, decodeHead(head, this.store.writers).body);
-    this.bodies.push({ db: row.db, prefix, head, bytes: 0, expires: false });
+    this.queue.push([row, head]);
   }
 
-  /** Measures all queued collections, and skips the rows of other collections that come before them. */
-  catchUp(done: (error: Error | null) => void): void {
-    this.bodies.sort((a, b) => b.prefix.compare(a.prefix));
-    while (this.bodies.length > 0) {
-      if (this.at === this.rows.length && !this.finished) return this.fetch(done);
-      const body = this.bodies.at(-1)!;
-      const row: Entry | undefined = this.rows[this.at];
-      const order = row === undefined ? -1 : body.prefix.compare(row.key.subarray(0, body.prefix.length));
-      if (order === 0) this.count(body, row);
-      if (order < 0) this.end(this.bodies.pop()!);
-      else this.at++;
-    }
-    done(null);
-  }
-
-  close(done: () => void): void {
-    this.iterator.close(done);
-  }
-
-  private fetch(done: (error: Error | null) => void): void {
-    this.iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+  /** Measures all queued collections. */
+  catchUp(done: Done): void {
+    const next = this.queue.shift();
+    if (next === undefined) return done(null);
+    const { store } = this;
+    const [row, version] = next;
+    const head = decodeHead(version, store.writers);
+    let bytes = 0;
+    let expires = false;
+    const count = ({ key, value }: Entry): void => {
+      const { name, place } = parseElementKey(key);
+      const element = decodeElement(name, place, value, store.writers);
+      if (element === undefined || ageOf(element) <= store.flushedUpTo(row.db)) return;
+      bytes += elementBytes(name, element);
+      expires ||= element.expireAt !== 0;
+    };
+    readRows(walkOf(this.view, elementRange(bodyKey(row, head.body))), ROWS_AT_ONCE, count, (error) => {
       if (error !== null) return done(error);
-      this.rows = rows;
-      this.at = 0;
-      this.finished = finished;
+      this.measured(row.db, headerBytes(head, expires) + bytes);
       this.catchUp(done);
     });
   }
 
-  private count(body: Body, { key, value }: Entry): void {
-    const { name, place } = parseElementKey(key);
-    const element = decodeElement(name, place, value, this.store.writers);
-    if (element === undefined || ageOf(element) <= this.store.flushedUpTo(body.db)) return;
-    body.bytes += elementBytes(name, element);
-    body.expires ||= element.expireAt !== 0;
-  }
-
-  private end({ db, head, bytes, expires }: Body): void {
-    this.measured(db, headerBytes(decodeHead(head, this.store.writers), expires) + bytes);
+  close(): void {
+    this.view.close();
   }
 }

@@ -234,6 +234,7 @@ export class Recounter {
     counts.mayBeTooHigh = false;
     const before = this.summaries.copy();
     const tally = new Tally(this.store, this.summaries.blank(), ahead, withBodies);
+    const { bodies } = tally;
     const visit = (row: DataKey, value: Buffer): boolean => {
       uncached.tell(row);
       const record = tally.add(row, value);
@@ -241,6 +242,7 @@ export class Recounter {
       return true;
     };
     const end = (error: Error | null): void => {
+      bodies?.close();
       this.busy = false;
       this.counters.recounts++;
       if (error !== null) this.retry(error, now);
@@ -252,16 +254,8 @@ export class Recounter {
       }
       this.ended();
     };
-    const { bodies } = tally;
     const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) };
-    if (bodies === undefined) return walkRows(this.store, range, visit, end);
-    walkRows(
-      this.store,
-      range,
-      visit,
-      (error) => bodies.close(() => end(error)),
-      (goOn) => bodies.catchUp(goOn),
-    );
+    walkRows(this.store, range, visit, end, bodies && ((goOn) => bodies.catchUp(goOn)));
   }
 
   /** Counts what flushes have left of their databases, and reads no other database. */

@@ -70,7 +70,7 @@ export { GRACE } from './reclaimer.js';
 export type { Certainty, WhenCertain } from './record-cache.js';
 export { FREE_FLAG, LOST_TEXT, type LoadWaiter, RecordEntry } from './record-cache.js';
 export { RecordStore } from './record-store.js';
-export { behindRow, type RowReader, RowView } from './row-view.js';
+export { behindRow, RangeView, type RowReader, RowView, walkOf } from './row-view.js';
 export { SnapshotBodies } from './snapshot-bodies.js';
 export { PIECES, StagedBody } from './staged-body.js';
 export type { RecordObserver, StoreTap } from './store-listener.js';

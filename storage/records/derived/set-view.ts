@@ -1,6 +1,5 @@
 import {
   CORRUPT,
-  decodeHead,
   decodeRecord,
   fnv1a,
   headOf,
@@ -8,7 +7,7 @@ import {
   payloadBytes,
   SLOTS,
 } from '../../values/index.js';
-import { type BodyRead, fileOf, readWholeBody } from '../body-reads.js';
+import { bodiesOf } from '../bodies.js';
 import { type DataKey, dataKey, dataKeyFrom } from '../key-layout.js';
 import type { RecordStore } from '../record-store.js';
 import { behindRow, RangeView } from '../row-view.js';
@@ -80,22 +79,11 @@ export class SetView {
 
   private withBodies(key: DataKey, record: KeyRecord | null, done: RecordRead): void {
     if (record === null) return done(null);
-    const { store } = this;
-    const head = headOf(record);
-    if (head === undefined) return done(record);
-    const goOn: BodyRead = (_, whole) => (whole ? this.withBodies(key, whole, done) : done(undefined));
-    const decoded = decodeHead(head, store.writers);
-    if (decoded.pages === undefined) return readWholeBody(store, key, record, head, store.writers, goOn);
-    store.bodies.open(
-      fileOf(store.bodies, key, decoded),
-      record,
-      head,
-      decoded.pages,
-      (error, whole, paged) => {
-        // Only the record store may write to the body.
-        paged.isCurrent = false;
-        goOn(error, whole);
-      },
-    );
+    if (headOf(record) === undefined) return done(record);
+    this.store.bodies.read(key, record, (_, whole, body) => {
+      // Only the record store may write to a body.
+      for (const { paged } of bodiesOf(body)) if (paged !== undefined) paged.isCurrent = false;
+      done(whole);
+    });
   }
 }
