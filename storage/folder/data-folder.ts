@@ -5,6 +5,7 @@ import { isOpenElsewhere } from '../engine/database-lock.js';
 import { makeFolderDurably, renameDurably } from '../engine/durable-names.js';
 import { COPY_FOLDER, settleCopyFolders } from './copy-folders.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
+import { processExists } from './whole-file.js';
 
 /**
  * Every folder that is opened gets at least this format (CONTRIBUTING.md). It is the newest one that 0.32.10
@@ -455,11 +456,7 @@ async function lock(dir: string): Promise<() => Promise<void>> {
  * be reused after a reboot.
  */
 async function isRunning(pid: number, birth: string | undefined): Promise<boolean> {
-  try {
-    process.kill(pid, 0);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
-  }
+  if (!processExists(pid)) return false;
   const now = await startTimeOf(pid);
   return now === undefined || birth === undefined || birth === '' || now === birth;
 }

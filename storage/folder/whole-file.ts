@@ -88,11 +88,11 @@ async function removeIfAbandoned(folder: string, name: string): Promise<void> {
   const [, machine, pid, start] = DRAFT.exec(name) ?? [];
   if (machine === undefined || start === START) return;
   const path = join(folder, name);
-  const hasEnded = machine === MACHINE && (Number(pid) === process.pid || !isRunning(Number(pid)));
+  const hasEnded = machine === MACHINE && (Number(pid) === process.pid || !processExists(Number(pid)));
   if (hasEnded || Date.now() - (await stat(path)).mtimeMs > ABANDONED_MS) await rm(path);
 }
 
-function isRunning(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {

@@ -1,7 +1,6 @@
 import { type Done, type Entry, isCorruption, type Range } from '../engine/index.js';
 import {
   allDerived,
-  behindAll,
   behindRow,
   type DataKey,
   DERIVED_PREFIX_BYTES,
@@ -12,7 +11,7 @@ import {
   UNSURE,
   visitRecords,
 } from '../records/index.js';
-import { fnv1a, payloadBytes } from '../values/index.js';
+import { behind, fnv1a, payloadBytes } from '../values/index.js';
 import { allSlots, type SlotSet, walkSlots } from './slot-walk.js';
 
 /** One step reads so many rows, and waits for a commit after so many bytes of records. Tests lower both. */
@@ -150,7 +149,7 @@ export class DerivedUpkeep {
       if (isCorruption(error!)) derived.damaged(set);
       done(error);
     };
-    this.read({ from: pass.from, to: set.rowKey(behindAll(UNSURE)) }, failed, (rows, next) => {
+    this.read({ from: pass.from, to: set.rowKey(behind(UNSURE)) }, failed, (rows, next) => {
       const keys = rows.map(({ key, value }) => ({
         db: set.definition.db,
         slot: Number(value.latin1Slice()),
@@ -204,7 +203,7 @@ export class DerivedUpkeep {
       }
       store.whenSettled((error) => {
         if (error !== null) return done(error);
-        advance(pass, next && live.has(prefix) ? Buffer.from(behindAll(prefix), 'latin1') : next);
+        advance(pass, next && live.has(prefix) ? Buffer.from(behind(prefix), 'latin1') : next);
         if (pass.isOver && pass.cause === store.derived.garbage) {
           this.removedRows = this.removing;
           store.derived.garbage = 0;

@@ -15,7 +15,6 @@ export type { Outline } from './commit/outline.js';
 export type { UnloggedRecord } from './commit/raw-rows.js';
 export type { CommitHooks, SyncMode } from './commit-host.js';
 export {
-  behindAll,
   type Derivation,
   type DerivedSet,
   MANIFEST,

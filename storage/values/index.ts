@@ -69,7 +69,6 @@ export {
 } from './collections/element.js';
 export { changed, gathered, ordered } from './collections/element-draft.js';
 export {
-  checksumOf,
   decodeElement,
   packDifferences,
   unpackDifferences,

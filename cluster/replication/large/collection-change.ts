@@ -2,9 +2,9 @@ import { largeOf, largeSiblings, PIECES, type RecordEntry } from '../../../stora
 import {
   bytesOf,
   type Context,
-  checksumOf,
   collectionOf,
   collectionVersion,
+  crc32,
   type Difference,
   Element,
   firstFieldExpiry,
@@ -307,7 +307,7 @@ function encode(
   at = bytes.writeUInt16BE(next.context.indexOf(after.writer) >> 1, bytes.writeDoubleBE(after.expireAt, at));
   at = writeContext(collectionContext, writers, bytes, writeContext(next.context, writers, bytes, at));
   writeStamps(after, bytes, at);
-  bytes.writeUInt32BE(checksumOf(bytes.subarray(4), keyHash), 0);
+  bytes.writeUInt32BE(crc32(bytes.subarray(4), keyHash), 0);
   return bytes;
 }
 
@@ -326,7 +326,7 @@ export function decodeChange(
   keyHash: number,
   writers: WriterTable,
 ): CollectionChange | undefined {
-  if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32BE(0) !== checksumOf(bytes.subarray(4), keyHash))
+  if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32BE(0) !== crc32(bytes.subarray(4), keyHash))
     return undefined;
   const type = bytes[12] & ~(STAMPED | EDITS);
   if (!isVersionType(type) || !(isCollection(type) || isText(type))) return undefined;

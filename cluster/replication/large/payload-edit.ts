@@ -1,6 +1,6 @@
 // Writes a payload as an edit of an earlier one, so that a change carries only the bytes that differ.
 
-import { checksumOf, checksumOfText, textBuffer } from '../../../storage/values/index.js';
+import { checksumOfText, crc32, textBuffer } from '../../../storage/values/index.js';
 
 /**
  * An edit builds the new payload from pieces, each a part of the old payload and then some new bytes. Frozen:
@@ -57,7 +57,7 @@ export function withEdit(before: string, edit: string): string | undefined {
     at = added + bytes.readUInt32BE(at + 8);
     end += bytes.copy(out, end, added, at);
   }
-  return end === out.length && checksumOf(out, 0) === bytes.readUInt32BE(4) ? out.latin1Slice() : undefined;
+  return end === out.length && crc32(out, 0) === bytes.readUInt32BE(4) ? out.latin1Slice() : undefined;
 }
 
 function encode(pieces: readonly Piece[], after: string): string {

@@ -5,7 +5,6 @@ import { type Task, wait } from '../../../cluster/long-work.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { isClosed, isCorruption, type RowsRead } from '../../../storage/engine/index.js';
 import {
-  behindAll,
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
   type TermChanges,
@@ -13,6 +12,7 @@ import {
   UNSURE,
   whenCommitted,
 } from '../../../storage/records/index.js';
+import { behind } from '../../../storage/values/index.js';
 import { CommandError, Refusal } from '../../protocol/resp/index.js';
 import { type Clauses, KEY_OVERHEAD, TOO_MANY_KEYS } from './query.js';
 import { Interrupted, type QueryWorld } from './world.js';
@@ -138,7 +138,7 @@ class RowReader {
     const { store } = this.world;
     const name = clause.names.at(-1)!;
     const count = Math.min(ROWS.most, Math.max(ROWS.first, 4 * clause.rows));
-    const range = set.range(name + clause.from, behindAll(name));
+    const range = set.range(name + clause.from, behind(name));
     const [error, rows, isAtEnd] = yield* wait<Parameters<RowsRead>>((resume) => {
       const iterator = store.iterate({ ...range, keysOnly: true, aheadBytes: count * USUAL_ROW_BYTES });
       iterator.next(count, (...result) => {

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Unreachable } from '../../protocol/link/index.js';
 import { addressOfMember, type NodeAddress, NodeLink } from './node-link.js';
+import { onAny } from './patience.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
@@ -59,24 +60,16 @@ export class RingWatch {
 
   private async ask(): Promise<RingView> {
     try {
-      this.link ??= await this.openAny();
+      this.link ??= await onAny(
+        [this.first, ...this.others],
+        (one) => NodeLink.open(one),
+        () => true,
+      );
       return ringView(await this.link.commandWith('VOTES', 'KV.RING'));
     } catch (error) {
       if (error instanceof Unreachable) this.link = undefined;
       throw error;
     }
-  }
-
-  private async openAny(): Promise<NodeLink> {
-    let failure: unknown;
-    for (const address of [this.first, ...this.others]) {
-      try {
-        return await NodeLink.open(address);
-      } catch (error) {
-        failure ??= error;
-      }
-    }
-    throw failure;
   }
 
   private noted(view: RingView): RingView {

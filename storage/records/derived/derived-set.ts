@@ -182,10 +182,3 @@ export function parseManifest(row: Buffer | undefined): Derivation | undefined {
   const [counts, digest] = strings[0].split(' ');
   return { rows, counts: counts.split(',').map(Number), digest };
 }
-
-/** Returns the lowest string above all that begin with `prefix`, which must have a byte below 255. */
-export function behindAll(prefix: string): string {
-  let end = prefix.length - 1;
-  while (prefix[end] === '\xff') end--;
-  return prefix.slice(0, end) + String.fromCharCode(prefix.charCodeAt(end) + 1);
-}

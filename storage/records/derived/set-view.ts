@@ -1,4 +1,5 @@
 import {
+  behind,
   CORRUPT,
   decodeRecord,
   fnv1a,
@@ -11,7 +12,7 @@ import { bodiesOf } from '../bodies.js';
 import { type DataKey, dataKey, dataKeyFrom } from '../key-layout.js';
 import type { RecordStore } from '../record-store.js';
 import { behindRow, RangeView } from '../row-view.js';
-import { behindAll, type DerivedSet, MANIFEST, UNSURE } from './derived-set.js';
+import { type DerivedSet, MANIFEST, UNSURE } from './derived-set.js';
 
 /** The record is undefined if it is damaged or cannot be read. */
 type RecordRead = (record: KeyRecord | null | undefined) => void;
@@ -37,7 +38,7 @@ export class SetView {
     private readonly store: RecordStore,
     set: DerivedSet,
   ) {
-    this.keys = new RangeView(store, set.range(MANIFEST, behindAll(UNSURE)));
+    this.keys = new RangeView(store, set.range(MANIFEST, behind(UNSURE)));
     const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS), aheadBytes: 1, seeks: true };
     this.records = store.engine
       .iterateMany(range, MOST_READS)

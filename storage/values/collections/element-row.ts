@@ -1,4 +1,4 @@
-import { checksum, crc32 } from '../bytes/checksum.js';
+import { checksum } from '../bytes/checksum.js';
 import type { Version } from '../key-record.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, STRING } from '../version-type.js';
@@ -90,14 +90,6 @@ export function unpackDifferences(
     differences.push({ name, element });
   }
   return differences;
-}
-
-/**
- * The CRC-32 of a block of bytes that is sent or stored as a whole. `seed` ties it to the place where it
- * belongs.
- */
-export function checksumOf(bytes: Buffer, seed: number): number {
-  return crc32(bytes, seed);
 }
 
 /** Decodes one element of a large collection. Returns undefined if it is damaged. */

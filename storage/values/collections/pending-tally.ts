@@ -4,6 +4,7 @@
 // it is right for every version, merge and folder, and a write does nothing for it. After a change only the
 // new nodes are counted.
 
+import { copyOf } from '../string-list.js';
 import { countWork } from '../work.js';
 import { deliveryOfRun, idsOfRun, lastOfRun, sizeOfRun } from './delivery-runs.js';
 import { MinHeap } from './min-heap.js';
@@ -37,7 +38,11 @@ export class Tally {
 
   add({ consumer, time }: Delivery, count: number): void {
     const before = this.byConsumer.get(consumer);
-    this.byConsumer.set(before === undefined ? copyOf(consumer) : consumer, (before ?? 0) + count);
+    // A name that was cut from a page would keep the whole page in memory.
+    this.byConsumer.set(
+      before === undefined ? consumer && copyOf(consumer) : consumer,
+      (before ?? 0) + count,
+    );
     this.count += count;
     this.oldest = Math.min(this.oldest, time);
   }
@@ -304,9 +309,4 @@ function mayMatch({ count, byConsumer, oldest }: Tally, { consumer, until }: Pen
 
 export function isOlder(a: Pick<Pending, 'time' | 'id'>, b: Pick<Pending, 'time' | 'id'>): boolean {
   return a.time === b.time ? a.id < b.id : a.time < b.time;
-}
-
-/** A name that was cut from a page would keep the whole page in memory. */
-function copyOf(name: string | undefined): string | undefined {
-  return name && Buffer.from(name, 'latin1').toString('latin1');
 }

@@ -1,4 +1,4 @@
-import { behindAll } from '../../../../storage/records/index.js';
+import { behind } from '../../../../storage/values/index.js';
 import { distance } from '../../../protocol/formats/index.js';
 import type {
   GeoNode,
@@ -155,8 +155,8 @@ export class Planner {
   private range({ field, min, max, excludesMin, excludesMax }: RangeNode): Candidates {
     const [first, last] = [min, max].map((bound) => startOf(field) + sortable(bound));
     return this.scan({
-      from: excludesMin ? behindAll(first) : first,
-      to: excludesMax ? last : behindAll(last),
+      from: excludesMin ? behind(first) : first,
+      to: excludesMax ? last : behind(last),
       nameBytes: () => first.length,
     });
   }

@@ -3,7 +3,6 @@ import { type LongWork, type Task, wait } from '../../../../cluster/long-work.js
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { type Entry, isClosed, isCorruption, type RowsRead } from '../../../../storage/engine/index.js';
 import {
-  behindAll,
   DERIVED_PREFIX_BYTES,
   type DerivedSet,
   OldRecords,
@@ -17,6 +16,7 @@ import {
   whenCommitted,
 } from '../../../../storage/records/index.js';
 import type { KeyRecord } from '../../../../storage/values/index.js';
+import { behind } from '../../../../storage/values/index.js';
 import { CommandError, Refusal } from '../../../protocol/resp/index.js';
 import {
   type Document,
@@ -324,7 +324,7 @@ export class Cursor {
 
   /** Skips the further rows with the name of the last row. */
   skip(name: string): void {
-    if (!this.isDone) this.at = behindAll(name);
+    if (!this.isDone) this.at = behind(name);
   }
 }
 

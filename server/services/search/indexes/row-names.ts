@@ -11,8 +11,7 @@
 //
 // A term ends with two zeros. If it is long or has a zero, it is cut there, and ends with 0, 1 and its hash.
 
-import { behindAll } from '../../../../storage/records/index.js';
-import { fnv1a } from '../../../../storage/values/index.js';
+import { behind, fnv1a } from '../../../../storage/values/index.js';
 import type { Field } from '../query/index.js';
 
 /** Raise this when the rows of a document change, also through its terms. Each node then fills anew. */
@@ -79,7 +78,7 @@ export function termIn(start: string, name: string): string | undefined {
 
 /** Returns the rows with this name. */
 export function spanOf(name: string): Span {
-  return { from: name, to: behindAll(name), nameBytes: () => name.length };
+  return { from: name, to: behind(name), nameBytes: () => name.length };
 }
 
 /** Returns the rows of all terms that begin with `prefix`. */
