@@ -56,19 +56,6 @@ describe('the row cache', () => {
     expect([found, found.context]).toEqual([entry.record, [3, 1e15, 1, 7]]);
   });
 
-  it('prefetches past evicted rows and the ends of segments, and changes no lookup', () => {
-    const rows = new RowCache(() => 2 * MB);
-    const entries = Array.from({ length: 40_000 }, (_, i) => entryOf(`key:${i}`));
-    rows.prefetch(entries);
-    for (const { key } of entries) leave(rows, key, key.repeat(10));
-    const payloads = () => entries.map((entry) => rows.find(entry)?.payload);
-    const before = payloads();
-    expect([before[0], before.at(-1)]).toEqual([undefined, 'key:39999'.repeat(10)]);
-    rows.prefetch(entries);
-    expect(rows.touched).not.toBe(0);
-    expect(payloads()).toEqual(before);
-  });
-
   it('gives up the oldest when it is full, and takes no more than it may', () => {
     let most = 4 * MB;
     const rows = new RowCache(() => most);

@@ -1,5 +1,5 @@
 import { keepShape } from '../keep-shape.js';
-import { fnv1a, type KeyRecord, SingleRecord, STRING, type VersionType } from '../values/index.js';
+import { type KeyRecord, SingleRecord, STRING, type VersionType } from '../values/index.js';
 
 /** The fields of a record cache entry that the row cache needs. */
 interface Entry {
@@ -41,9 +41,6 @@ const [HASH, KIND, WRITER, LENGTHS] = [6, 7, 8, 9];
 const MOST_WRITERS = 100;
 /** The `KIND` word of an invalidated row, which lookups skip. */
 const GONE = 0xffffffff;
-/** `prefetch` reads one byte of each of the processor's cache lines, up to the length of a usual row. */
-const LINE_BYTES = 64;
-const PREFETCHED_BYTES = 5 * LINE_BYTES;
 const NOWHERE = 0;
 const NONE: readonly number[] = [];
 
@@ -67,8 +64,6 @@ interface Segment {
  */
 export class RowCache {
   hits = 0;
-  /** A digest of what `prefetch` has read. If nothing kept it, the compiler would drop the reads. */
-  touched = 0;
   private segments: Segment[] = [];
   /** For each hash chain, the position of its newest row. */
   private chains = new Float64Array(1);
@@ -80,30 +75,6 @@ export class RowCache {
 
   get bytes(): number {
     return this.segments.length * SEGMENT_BYTES;
-  }
-
-  /**
-   * Brings the rows of these keys into the processor's cache. A lookup waits for memory at each link of its
-   * chain. Here no pass of a loop depends on the one before, so the processor waits for many keys at once.
-   */
-  prefetch(keys: readonly Pick<Key, 'key'>[]): void {
-    if (this.segments.length === 0) return;
-    const places = new Float64Array(keys.length);
-    for (let i = 0; i < keys.length; i++) places[i] = this.chainOf(fnv1a(keys[i].key));
-    for (let i = 0; i < keys.length; i++) places[i] = this.chains[places[i]];
-    // Most keys are in the first or the second row of their chain.
-    for (let i = 0; i < keys.length; i++) places[i] = this.touch(places[i]);
-    for (let i = 0; i < keys.length; i++) this.touch(places[i]);
-  }
-
-  /** Returns the place of the next row in the chain. */
-  private touch(place: number): number {
-    if (place < this.oldest) return NOWHERE;
-    const { bytes, numbers } = this.segmentOf(place);
-    const at = offsetOf(place);
-    for (let ahead = LINE_BYTES; ahead < PREFETCHED_BYTES; ahead += LINE_BYTES)
-      this.touched ^= bytes[offsetOf(at + ahead)];
-    return numbers[(at >> 3) + OLDER];
   }
 
   /** Looks up the record for a newly created entry. Returns undefined on a miss. */

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { RecordEntry } from './record-cache.js';
 import { StoreBench } from './record-store.test-support.js';
 import { visitRecords } from './visit-records.js';
@@ -67,12 +67,4 @@ it('stops when the visitor has seen enough, and ends for an empty list', () => {
   expect([seen, shown, bench.store.cachedRecords]).toEqual([3, ['k0', 'k1', 'k2'], 0]);
   visit([]);
   expect(seen).toBe(0);
-});
-
-it('prefetches the row of each key once, in groups', () => {
-  const keys = written('k', 600, 10);
-  const prefetch = vi.spyOn(bench.store.rows, 'prefetch');
-  visit(keys);
-  expect(prefetch.mock.calls.flatMap(([group]) => group)).toEqual(keys);
-  expect(prefetch.mock.calls.length).toBeLessThan(10);
 });

@@ -10,8 +10,6 @@ import type { RecordStore } from './record-store.js';
 const FIRST_LOADS = 4;
 const MAX_LOADS = 64;
 const BYTES_AT_ONCE = 1 << 20;
-/** The rows of this many keys fit into the processor's nearer caches. */
-const PREFETCHED_KEYS = 128;
 
 /**
  * Loads these keys and calls `visit` for each entry in order, once its record is loaded or has failed.
@@ -36,9 +34,7 @@ export function visitRecords(
     const entries: RecordEntry[] = [];
     const missing: RecordEntry[] = [];
     while (visited + entries.length < keys.length && missing.length < room) {
-      const at = visited + entries.length;
-      if (at % PREFETCHED_KEYS === 0) store.rows.prefetch(keys.slice(at, at + PREFETCHED_KEYS));
-      const { db, slot, key } = keys[at];
+      const { db, slot, key } = keys[visited + entries.length];
       const entry = store.pin(db, slot, key);
       entries.push(entry);
       if (entry.record === undefined) missing.push(entry);
