@@ -214,8 +214,6 @@ export function decodeRecord(
   const siblingCount = bytes.readUInt16BE(at + 2);
   at += 4;
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
-  if (contextCount === 1 && siblingCount === 1 && (bytes[at + CONTEXT_ENTRY_BYTES + 2] & FORMS) === 0)
-    return decodeSingle(writers, bytes, at, end, isOwn, isOutline);
   // Allocate exact lengths: V8 gives a pushed-to array room for 17 items, and these arrays stay in the cache.
   const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
@@ -257,32 +255,6 @@ const BLANK = ' '.repeat(MOST_OUTLINED_BYTES);
 
 function payloadOf(bytes: Buffer, start: number, end: number, isBlank: boolean): string {
   return isBlank ? BLANK.slice(0, end - start) : bytes.latin1Slice(start, end);
-}
-
-/** Fast path that decodes a record with one writer and one version, starting at offset `at`. */
-function decodeSingle(
-  writers: WriterTable,
-  bytes: Buffer,
-  at: number,
-  end: number,
-  isOwn: boolean,
-  isOutline: boolean,
-): KeyRecord | typeof CORRUPT {
-  const writer = writers.indexAt(bytes, at);
-  const upTo = bytes.readDoubleBE(at + WRITER_BYTES);
-  const version = at + CONTEXT_ENTRY_BYTES;
-  const type = bytes[version + 2] & ~STAMPED;
-  const stampsAt = type === bytes[version + 2] ? end : end - STAMPS_BYTES;
-  const payload = version + SIBLING_BYTES;
-  const hasForm =
-    bytes.readUInt16BE(version) === 0 && payload + bytes.readUInt32BE(version + 19) === stampsAt;
-  if (!hasForm || !isReadable(type, stampsAt - payload, bytes[payload], isOwn)) return CORRUPT;
-  const hlc = bytes.readDoubleBE(version + 3);
-  const expireAt = bytes.readDoubleBE(version + 11);
-  const text = payloadOf(bytes, payload, stampsAt, isOutline && type === STRING);
-  const stamps = stampsAt === end ? undefined : readStamps(bytes, stampsAt);
-  if (hlc === upTo) return new SingleRecord(writer, hlc, type, expireAt, text, stamps);
-  return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text, stamps }]);
 }
 
 /**
