@@ -44,7 +44,8 @@ export interface SummaryLogWorld {
  * the summary log's size depends on the number of leaves, not of keys, and no commit has to save all of them.
  */
 export class SummaryLog implements CommitHooks, SummaryListener {
-  private readonly leaves = new ChangedLeaves();
+  /** The leaves that the gathering commit changes, counted over all databases. */
+  private readonly leaves = new Set<number>();
   private readonly flushed: number[] = [];
   private readonly row = new SummaryRowWriter();
   private readonly tails = [0, 1].map((lane) => new LaneTail(lane, (key) => this.world.hasRow(key)));
@@ -137,8 +138,7 @@ export class SummaryLog implements CommitHooks, SummaryListener {
     const { row } = this;
     for (const db of this.flushed) row.cleared(db);
     let lastDb = -1;
-    for (let i = 0; i < this.leaves.size; i++) {
-      const leaf = this.leaves.list[i];
+    for (const leaf of this.leaves) {
       const db = Math.floor(leaf / LEAVES_PER_DB);
       if (db !== lastDb) row.totals(db, this.summaries);
       lastDb = db;
@@ -183,34 +183,5 @@ export class SummaryLog implements CommitHooks, SummaryListener {
       trees.leafB(db, slot, leaf) | 0,
       counts.slot(db, slot),
     );
-  }
-}
-
-/**
- * The leaves that the gathering commit changes, counted over all databases. A `Set` would allocate for each.
- */
-class ChangedLeaves {
-  readonly list: number[] = [];
-  size = 0;
-  /** One bit for each leaf. */
-  private bits = new Uint8Array(0);
-
-  add(leaf: number): void {
-    const at = leaf >> 3;
-    const bit = 1 << (leaf & 7);
-    if (at >= this.bits.length) this.grow(2 * at + 1);
-    if ((this.bits[at] & bit) !== 0) return;
-    this.bits[at] |= bit;
-    this.list[this.size++] = leaf;
-  }
-
-  clear(): void {
-    while (this.size > 0) this.bits[this.list[--this.size] >> 3] = 0;
-  }
-
-  private grow(length: number): void {
-    const bits = new Uint8Array(length);
-    bits.set(this.bits);
-    this.bits = bits;
   }
 }
