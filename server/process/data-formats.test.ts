@@ -2,11 +2,13 @@ import '../types/index.js';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { type DataFolder, openDataFolder } from '../../storage/folder/data-folder.js';
 import { HintStore } from '../../storage/indexes/hint-store.js';
+import { liveBytes } from '../../storage/indexes/live-bytes.js';
 import { LiveCounts } from '../../storage/indexes/live-counts.js';
+import { Recounter } from '../../storage/indexes/recount.js';
 import { SlotTrees } from '../../storage/indexes/slot-trees.js';
 import { Summaries } from '../../storage/indexes/summaries.js';
 import { type DataKey, dataKeyFrom, parseDataKey, SLOTS } from '../../storage/records/key-layout.js';
@@ -14,7 +16,7 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
-import { NamedElements } from '../../storage/values/index.js';
+import { NamedElements, standing, TOMBSTONE } from '../../storage/values/index.js';
 import { textOf, visible } from '../../storage/values/record.js';
 import { isCollection, isKind, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
@@ -187,6 +189,28 @@ it.each([
   await folder.markClean();
   await folder.close();
   expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({ format: 7 });
+});
+
+it.each(['collections', 'format-3'])('a recount of %s measures collections as a load does', async (name) => {
+  unpackFolder(name, dir);
+  const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
+  const engine = new DiskEngine(folder.databasePath);
+  await engine.open();
+  const writers = new WriterTable();
+  const counts = new LiveCounts(SLOTS, writers);
+  const summaries = new Summaries(counts, new SlotTrees(SLOTS, { a: () => 0, b: () => 0 }));
+  const recounter = new Recounter(storeOn(engine, writers, folder), summaries, () => {});
+  recounter.start(undefined);
+  await new Promise<void>((counted) => recounter.whenCounted(counted));
+  expect(counts.isMeasured).toBe(false);
+  recounter.tick(1, true);
+  await vi.waitUntil(() => counts.isMeasured, { timeout: 5000 });
+  const loaded = await contentOf(engine, folder, ({ db, key, record }, ownWriters) =>
+    db === 0 && standing(record!, ownWriters)!.type !== TOMBSTONE ? liveBytes(key.length, record!) : 0,
+  );
+  await engine.close();
+  await folder.close();
+  expect(counts.bytes).toBe((Object.values(loaded) as number[]).reduce((sum, bytes) => sum + bytes));
 });
 
 function dumped({ key, record }: RecordEntry, writers: WriterTable): unknown {
