@@ -359,11 +359,9 @@ export class Node {
     if (!this.ready || !this.members.mayAsk(peer, type)) return this.decline(peer, type, body);
     switch (type) {
       case Message.Write:
-        return this.replica.onWrite(peer, body);
       case Message.WriteHinted:
-        return this.replica.onWriteHinted(peer, body);
       case Message.WriteChange:
-        return this.replica.onWriteChange(peer, body);
+        return this.replica.onWrite(peer, body, type);
       case Message.CopyTold:
         return this.replica.bases.copies.onTold(peer, body);
       case Message.WriteEnd:
@@ -382,9 +380,8 @@ export class Node {
       case Message.Repair:
         return this.replica.onRepair(body);
       case Message.Hint:
-        return this.replica.onHint(peer, body);
       case Message.HintOffer:
-        return this.replica.onHintOffer(peer, body);
+        return this.replica.onHint(peer, body, type);
       case Message.Forward:
         return this.calls.onForward(peer, body);
       case Message.Query:

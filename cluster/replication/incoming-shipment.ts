@@ -1,5 +1,8 @@
 import { HintAnswer } from './hints.js';
 
+/** This offset is added to the ids of hints, so that they cannot collide with the ids of shipments. */
+export const FIRST_HINT = 2 ** 32;
+
 /**
  * The reply to a command that this node forwarded. The client gets it once this node has logged the write.
  */
@@ -33,7 +36,8 @@ export class IncomingShipment {
   answers: DueAnswer[] | null = null;
 
   constructor(
-    readonly isHint: boolean,
+    readonly peer: number,
+    readonly id: number,
     /**
      * The ring epoch in which the coordinator began the shipment. It is infinite for a hint, which is valid
      * under any ring.
@@ -42,6 +46,10 @@ export class IncomingShipment {
     /** When the shipment's first message arrived, by `Clock.elapsed`. */
     readonly startedMs: number,
   ) {}
+
+  get isHint(): boolean {
+    return this.id >= FIRST_HINT;
+  }
 
   /** The answer to send back. Only hints are answered with `Damaged`; a coordinator just needs yes or no. */
   get answer(): HintAnswer {

@@ -1,12 +1,12 @@
-import type { LoadWaiter, RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { loadAll, type RecordEntry, type RecordStore } from '../../storage/records/index.js';
 import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { type FrameReader, Message, renewed } from '../rpc/index.js';
+import { type FrameReader, Message, renewed, SELF } from '../rpc/index.js';
 import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import { DiskBackpressure } from './disk-backpressure.js';
 import { HintAnswer, type Hints } from './hints.js';
-import { IncomingShipment } from './incoming-shipment.js';
+import { FIRST_HINT, IncomingShipment } from './incoming-shipment.js';
 import { BorrowedRecords } from './large/borrowed-records.js';
 import { type CollectionChange, coversChange, decodeChange, isOffer } from './large/collection-change.js';
 import { MissingBases } from './large/missing-bases.js';
@@ -29,8 +29,6 @@ const MAX_OPEN_SHIPMENTS = 4096;
  * or else 1 plus that number.
  */
 const MOST_TOLD = 254;
-/** This offset is added to the ids of hints, so that they cannot collide with the ids of shipments. */
-const FIRST_HINT = 2 ** 32;
 
 /**
  * Receives records from coordinators, merges them into the local ones, and acknowledges each shipment (a
@@ -57,7 +55,7 @@ export class Replica {
    */
   answered: (peer: number, call: number, answer: string) => void = () => {};
   private readonly incoming = new Map<number, Map<number, IncomingShipment>>();
-  private acksDue: { peer: number; shipmentId: number; shipment: IncomingShipment }[] = [];
+  private acksDue: IncomingShipment[] = [];
   readonly backpressure: DiskBackpressure;
   private readonly store: RecordStore;
 
@@ -81,131 +79,34 @@ export class Replica {
     this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);
   }
 
-  /** Handles one record of a shipment. Returns false if the message is malformed or names an invalid slot. */
-  onWrite(peer: number, body: FrameReader): boolean {
-    const shipmentId = body.u32();
-    const epoch = body.u32();
-    const shipment = this.shipmentOf(peer, shipmentId, epoch);
-    if (this.context.topology().isPast(epoch)) return shipment.refuse();
-    return this.takeRecord(body, peer, shipmentId, shipment, null);
-  }
-
   /**
-   * Handles a record that this node stores as the fallback for a replica that is down. The message names that
-   * replica.
+   * Handles one record of a shipment, or the change of a large one. If the message names a replica, this node
+   * is the fallback for that one. Returns false if the message is malformed or names an invalid slot.
    */
-  onWriteHinted(peer: number, body: FrameReader): boolean {
+  onWrite(peer: number, body: FrameReader, type: number = Message.Write): boolean {
+    const topology = this.context.topology();
     const shipmentId = body.u32();
     const epoch = body.u32();
-    const replica = this.context.topology().numberOf(body.latin1());
-    const shipment = this.shipmentOf(peer, shipmentId, epoch);
+    const replica = type === Message.Write ? '' : body.latin1();
     if (!body.ok) return false;
+    const shipment = this.shipmentOf(peer, shipmentId, epoch);
+    const hintFor = replica === '' ? NO_HINT : topology.numberOf(replica);
     // The replica's name is unknown here if that node has only just joined.
-    if (this.context.topology().isPast(epoch) || replica === undefined) return shipment.refuse();
-    return this.takeRecord(body, peer, shipmentId, shipment, replica);
+    if (topology.isPast(epoch) || hintFor === undefined) return shipment.refuse();
+    return this.take(body, shipment, type === Message.WriteChange, hintFor);
   }
 
   /**
    * Handles a hint: a record that this node missed while it was away. The sender keeps the hint until this
-   * node has logged the record.
+   * node has logged the record. Of a large collection it only offers the versions, and this node copies the
+   * elements that it lacks.
    */
-  onHint(peer: number, body: FrameReader): boolean {
-    const id = FIRST_HINT + body.u32();
-    const shipment = this.shipmentOf(peer, id);
-    if (!this.takeRecord(body, peer, id, shipment, null)) return false;
+  onHint(peer: number, body: FrameReader, type: number = Message.Hint): boolean {
+    const shipment = this.shipmentOf(peer, FIRST_HINT + body.u32());
+    if (!this.take(body, shipment, type === Message.HintOffer, NO_HINT)) return false;
     shipment.expected = 1;
-    this.settle(peer, id, shipment);
+    this.settle(shipment);
     return true;
-  }
-
-  /** Handles a change of a large collection, sent as a record of a shipment. */
-  onWriteChange(peer: number, body: FrameReader): boolean {
-    const shipmentId = body.u32();
-    const epoch = body.u32();
-    const replica = body.latin1();
-    const db = body.u8();
-    const slot = body.u16();
-    const key = body.latin1();
-    const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
-    const shipment = this.shipmentOf(peer, shipmentId, epoch);
-    if (change === undefined || slot >= SLOTS) return false;
-    const hintFor = replica === '' ? NO_HINT : this.context.topology().numberOf(replica);
-    if (this.context.topology().isPast(epoch) || hintFor === undefined) return shipment.refuse();
-    this.loadFor(change, this.store.pin(db, slot, key), peer, shipmentId, shipment, hintFor);
-    return true;
-  }
-
-  /**
-   * Handles a hint for a large collection, which only names its versions. If this node lacks them, it copies
-   * the elements from the sender.
-   */
-  onHintOffer(peer: number, body: FrameReader): boolean {
-    const id = FIRST_HINT + body.u32();
-    const db = body.u8();
-    const slot = body.u16();
-    const key = body.latin1();
-    const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
-    const shipment = this.shipmentOf(peer, id);
-    if (change === undefined || slot >= SLOTS) return false;
-    shipment.expected = 1;
-    if (this.context.topology().isReplica[slot] === 0) shipment.refuse();
-    else this.loadFor(change, this.store.pin(db, slot, key), peer, id, shipment, NO_HINT);
-    this.settle(peer, id, shipment);
-    return true;
-  }
-
-  private loadFor(
-    change: CollectionChange,
-    entry: RecordEntry,
-    peer: number,
-    shipmentId: number,
-    shipment: IncomingShipment,
-    hintFor: number,
-  ): void {
-    shipment.received++;
-    if (this.turnsAway(shipment) || !this.admitClock(change)) {
-      shipment.ok = false;
-      return this.store.unpin(entry);
-    }
-    shipment.loading++;
-    const loaded = (): void => this.takeChange(peer, shipmentId, shipment, entry, change, hintFor);
-    if (entry.record !== undefined) loaded();
-    else this.store.loadWhole(entry, { loaded });
-  }
-
-  /**
-   * Applies a change of a large collection to the loaded entry. If this node lacks the record that the change
-   * builds on, fetches the sender's record and tries once more, with `isLast` set.
-   */
-  private takeChange(
-    peer: number,
-    shipmentId: number,
-    shipment: IncomingShipment,
-    entry: RecordEntry,
-    change: CollectionChange,
-    hintFor: number,
-    isLast = false,
-  ): void {
-    const { record } = entry;
-    const isPast = this.context.topology().isPast(shipment.epoch);
-    if (record !== undefined && !isPast) {
-      const next = coversChange(record, change) ? record : this.recent.changed(entry, change);
-      if (next === undefined && !isLast) {
-        const again = () => this.takeChange(peer, shipmentId, shipment, entry, change, hintFor, true);
-        return this.bases.wait(peer, entry, { resume: again, follows: !isOffer(change) });
-      }
-      if (next !== undefined) this.takeIn(entry, next!, shipment, hintFor);
-      else {
-        shipment.ok = false;
-        this.store.unpin(entry);
-      }
-    } else {
-      shipment.ok = false;
-      shipment.isDamaged ||= entry.corrupt;
-      this.store.unpin(entry);
-    }
-    shipment.loading--;
-    this.settle(peer, shipmentId, shipment);
   }
 
   onWriteEnd(peer: number, body: FrameReader): boolean {
@@ -214,7 +115,7 @@ export class Replica {
     const shipment = this.shipmentOf(peer, shipmentId);
     if (!body.finished) return false;
     shipment.expected = records;
-    this.settle(peer, shipmentId, shipment);
+    this.settle(shipment);
     return true;
   }
 
@@ -228,7 +129,7 @@ export class Replica {
     if (!body.finished) return false;
     const shipment =
       this.incoming.get(peer)?.get(shipmentId) ??
-      this.acksDue.find((due) => due.shipmentId === shipmentId && due.peer === peer)?.shipment;
+      this.acksDue.find((due) => due.id === shipmentId && due.peer === peer);
     // The shipment is already acknowledged or dropped, so leave the client's reply to the coordinator.
     if (shipment === undefined) return true;
     shipment.answers ??= [];
@@ -247,7 +148,8 @@ export class Replica {
 
   /** Handles a read repair: a record that a read on another node found to be missing here. */
   onRepair(body: FrameReader): boolean {
-    return this.takeRecord(body, -1, 0, undefined, null);
+    // It counts as a hint whose end never comes, so nobody gets an acknowledgement.
+    return this.take(body, new IncomingShipment(SELF, FIRST_HINT, NEVER_PAST, 0), false, NO_HINT);
   }
 
   /**
@@ -288,9 +190,9 @@ export class Replica {
     if (this.acksDue.length === 0) return;
     const due = this.acksDue;
     this.acksDue = [];
-    for (const ack of due) {
-      if (ack.shipment.seq > seq) this.acksDue.push(ack);
-      else this.confirm(ack.peer, ack.shipmentId, ack.shipment);
+    for (const shipment of due) {
+      if (shipment.seq > seq) this.acksDue.push(shipment);
+      else this.confirm(shipment);
     }
   }
 
@@ -300,103 +202,105 @@ export class Replica {
    */
   private failAppliedShipments(): void {
     for (const open of this.incoming.values()) for (const shipment of open.values()) shipment.failIfApplied();
-    for (const { shipment } of this.acksDue) shipment.failIfApplied();
+    for (const shipment of this.acksDue) shipment.failIfApplied();
   }
 
   /**
    * Whether to refuse a record because the local disk is behind. The first record decides for its whole
    * shipment. A refused shipment is sent again later, or arrives as hints.
    */
-  private turnsAway(shipment: IncomingShipment | undefined): boolean {
+  private turnsAway(shipment: IncomingShipment): boolean {
     if (this.isProvisional && !this.backpressure.isHeld()) return true;
-    if (shipment === undefined) return this.backpressure.isFull;
     if (shipment.received === 1) shipment.isTurnedAway = this.backpressure.isFull;
     return shipment.isTurnedAway;
   }
 
-  private takeRecord(
-    body: FrameReader,
-    peer: number,
-    shipmentId: number,
-    shipment: IncomingShipment | undefined,
-    fallbackFor: number | null,
-  ): boolean {
+  private take(body: FrameReader, shipment: IncomingShipment, isChange: boolean, hintFor: number): boolean {
+    const { store, backpressure } = this;
     const db = body.u8();
     const slot = body.u16();
     const key = body.latin1();
     const bytes = body.bytes(body.left);
-    if (!body.ok || slot >= SLOTS) return false;
-    const record = decodeRecord(fnv1a(key), this.store.writers, bytes, 0, bytes.length);
-    if (record === CORRUPT) return false;
-    if (shipment !== undefined) shipment.received++;
-    if (this.turnsAway(shipment) || !this.admitClock(record)) {
-      if (shipment !== undefined) shipment.ok = false;
-      return true;
-    }
-    const topology = this.context.topology();
-    // Refuse repairs and hints for a slot of which this node is no longer a replica. Nothing would ever move
-    // the record on from here.
-    if (topology.isReplica[slot] === 0 && (shipment === undefined || shipment.isHint)) {
-      if (shipment !== undefined) shipment.ok = false;
-      return true;
-    }
-    const entry = this.store.pin(db, slot, key);
-    const replica = fallbackFor ?? NO_HINT;
-    if (entry.record !== undefined) {
-      this.takeIn(entry, record, shipment, replica, bytes);
-      return true;
-    }
-    if (shipment !== undefined) shipment.loading++;
     const { length } = bytes;
-    this.backpressure.loadingBytes += length;
-    const waiter: LoadWaiter = {
-      loaded: () => {
-        this.backpressure.loadingBytes -= length;
-        // Do not overwrite a local record that could not be read: it may hold newer versions.
-        const isRead = entry.record !== undefined;
-        const isDamaged = !isRead && entry.corrupt;
-        if (isRead) this.takeIn(entry, record, shipment, replica);
-        else this.store.unpin(entry);
-        if (shipment === undefined) return;
-        // The ring may have advanced during the load. The slot's new owners may then have done their final
-        // check without this record, so do not confirm it.
-        if (!isRead || this.context.topology().isPast(shipment.epoch)) shipment.ok = false;
-        if (isDamaged) shipment.isDamaged = true;
-        shipment.loading--;
-        this.settle(peer, shipmentId, shipment);
-      },
+    if (!body.ok || slot >= SLOTS) return false;
+    const sent = isChange
+      ? decodeChange(bytes, fnv1a(key), store.writers)
+      : decodeRecord(fnv1a(key), store.writers, bytes, 0, length);
+    if (sent === undefined || sent === CORRUPT) return false;
+    shipment.received++;
+    // Nothing would ever move a repair or a hint on from a node that is no longer a replica of its slot.
+    const isStray = shipment.isHint && this.context.topology().isReplica[slot] === 0;
+    if (this.turnsAway(shipment) || !this.admitClock(sent) || isStray) {
+      shipment.ok = false;
+      return true;
+    }
+    const entry = store.pin(db, slot, key);
+    if (entry.record !== undefined && !('differences' in sent)) {
+      this.apply(entry, sent, shipment, hintFor, bytes);
+      return true;
+    }
+    shipment.loading++;
+    backpressure.loadingBytes += length;
+    const loaded = (): void => {
+      backpressure.loadingBytes -= length;
+      this.takeLoaded(entry, sent, shipment, hintFor);
     };
-    this.store.loadWhole(entry, waiter);
+    loadAll(store, [entry], loaded, true);
     return true;
+  }
+
+  /**
+   * Applies a record or a change once the entry's load has ended. If this node lacks the record that a change
+   * builds on, it fetches the sender's record and tries once more, with `isLast` set.
+   */
+  private takeLoaded(
+    entry: RecordEntry,
+    sent: KeyRecord | CollectionChange,
+    shipment: IncomingShipment,
+    hintFor: number,
+    isLast = false,
+  ): void {
+    const { record } = entry;
+    let next: KeyRecord | undefined;
+    // A local record that could not be read may hold newer versions, and must not be overwritten. And if the
+    // ring has advanced meanwhile, the slot's new owners may have done their final check without this record.
+    if (record === undefined || this.context.topology().isPast(shipment.epoch))
+      shipment.isDamaged ||= entry.corrupt;
+    else if (!('differences' in sent)) next = sent;
+    else {
+      next = coversChange(record, sent) ? record! : this.recent.changed(entry, sent);
+      if (next === undefined && !isLast) {
+        const resume = (): void => this.takeLoaded(entry, sent, shipment, hintFor, true);
+        return this.bases.wait(shipment.peer, entry, { resume, follows: !isOffer(sent) });
+      }
+    }
+    if (next !== undefined) this.apply(entry, next, shipment, hintFor);
+    else {
+      shipment.ok = false;
+      this.store.unpin(entry);
+    }
+    shipment.loading--;
+    this.settle(shipment);
   }
 
   /**
    * Applies the record and stores its hint, if it needs one. Both happen in one turn, so they are logged
    * together or not at all.
    */
-  private takeIn(
-    entry: RecordEntry,
-    incoming: KeyRecord,
-    shipment: IncomingShipment | undefined,
-    hintFor: number,
-    encoded?: Buffer,
-  ): void {
-    if (hintFor === NO_HINT || this.keepHint(hintFor, entry, shipment!))
-      this.apply(entry, incoming, shipment, encoded);
-    else this.store.unpin(entry);
-  }
-
   private apply(
     entry: RecordEntry,
     incoming: KeyRecord,
-    shipment: IncomingShipment | undefined,
-    encoded: Buffer | undefined,
+    shipment: IncomingShipment,
+    hintFor: number,
+    encoded?: Buffer,
   ): void {
-    if (applyRecord(this.store, entry, incoming, encoded)) this.counters.applied++;
-    if (shipment?.isHint === false) this.written++;
-    // Wait for the log even if nothing changed: the same version may have arrived a moment ago and not be
-    // logged yet.
-    if (shipment !== undefined && entry.dirtySeq > shipment.seq) shipment.seq = entry.dirtySeq;
+    if (hintFor === NO_HINT || this.keepHint(hintFor, entry, shipment)) {
+      if (applyRecord(this.store, entry, incoming, encoded)) this.counters.applied++;
+      if (!shipment.isHint) this.written++;
+      // Wait for the log even if nothing changed: the same version may have arrived a moment ago and not be
+      // logged yet.
+      if (entry.dirtySeq > shipment.seq) shipment.seq = entry.dirtySeq;
+    }
     this.store.unpin(entry);
   }
 
@@ -421,16 +325,17 @@ export class Replica {
     return false;
   }
 
-  private settle(peer: number, shipmentId: number, shipment: IncomingShipment): void {
+  private settle(shipment: IncomingShipment): void {
     if (shipment.expected < 0 || shipment.loading > 0) return;
+    const { peer, id } = shipment;
     const open = this.incoming.get(peer);
     // The shipment may have been dropped meanwhile, because it expired or its sender is down.
-    if (open?.get(shipmentId) !== shipment) return;
-    open.delete(shipmentId);
-    if (shipment.isTurnedAway && !shipment.isHint && this.backpressure.defer(peer, shipmentId)) return;
+    if (open?.get(id) !== shipment) return;
+    open.delete(id);
+    if (shipment.isTurnedAway && !shipment.isHint && this.backpressure.defer(peer, id)) return;
     if (shipment.received !== shipment.expected) shipment.ok = false;
-    if (shipment.seq <= this.store.committedSeq) return this.confirm(peer, shipmentId, shipment);
-    this.acksDue.push({ peer, shipmentId, shipment });
+    if (shipment.seq <= this.store.committedSeq) return this.confirm(shipment);
+    this.acksDue.push(shipment);
     this.store.hurry();
   }
 
@@ -438,10 +343,10 @@ export class Replica {
    * Acknowledges the shipment. First delivers the client replies that came with it, as many as the
    * acknowledgement can report.
    */
-  private confirm(peer: number, shipmentId: number, shipment: IncomingShipment): void {
+  private confirm(shipment: IncomingShipment): void {
     const answers = shipment.ok ? (shipment.answers ?? []).slice(0, MOST_TOLD) : [];
-    for (const { call, text } of answers) this.answered(peer, call, text);
-    this.acknowledge(peer, shipmentId, shipment.answer + answers.length);
+    for (const { call, text } of answers) this.answered(shipment.peer, call, text);
+    this.acknowledge(shipment.peer, shipment.id, shipment.answer + answers.length);
   }
 
   private acknowledge(peer: number, shipmentId: number, answer: number): void {
@@ -463,7 +368,7 @@ export class Replica {
     let shipment = open.get(shipmentId);
     if (shipment === undefined) {
       if (open.size >= MAX_OPEN_SHIPMENTS) open.delete(open.keys().next().value!);
-      shipment = new IncomingShipment(shipmentId >= FIRST_HINT, epoch, this.context.clock.elapsed());
+      shipment = new IncomingShipment(peer, shipmentId, epoch, this.context.clock.elapsed());
       open.set(shipmentId, shipment);
     }
     return shipment;

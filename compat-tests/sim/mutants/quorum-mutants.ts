@@ -94,13 +94,13 @@ export const quorumMutants: readonly Mutant[] = [
     faults: ['crash', 'crash of all', 'slow disk'],
     plan: { settings: { sloppy: false, writeQuorum: ALL, readQuorum: 1 } },
     make: () =>
-      replace<Replica, [number, number, { seq: number }], void>(
+      replace<Replica, [{ seq: number }], void>(
         Replica.prototype,
         'settle',
         (original) =>
-          function (peer, id, shipment) {
+          function (shipment) {
             shipment.seq = 0;
-            original.call(this, peer, id, shipment);
+            original.call(this, shipment);
           },
       ),
   },
@@ -110,13 +110,13 @@ export const quorumMutants: readonly Mutant[] = [
     faults: ['lost, late and repeated messages', 'crash', 'partition'],
     plan: { settings: { sloppy: false } },
     make: () =>
-      replace<Replica, [number, number, { expected: number; received: number }], void>(
+      replace<Replica, [{ expected: number; received: number }], void>(
         Replica.prototype,
         'settle',
         (original) =>
-          function (peer, id, shipment) {
+          function (shipment) {
             if (shipment.expected >= 0) shipment.expected = shipment.received;
-            original.call(this, peer, id, shipment);
+            original.call(this, shipment);
           },
       ),
   },
