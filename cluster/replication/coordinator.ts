@@ -17,7 +17,7 @@ import { answersAlone, mayWrite, reachLocal } from './local-copy.js';
 import { Operation, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
-import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
+import { clockRefusal, othersSuffice, quorumRefusal } from './quorum-precheck.js';
 import { QuorumReads } from './reads/quorum-reads.js';
 import { Sequencer } from './sequencer.js';
 import { Shipments } from './shipments.js';
@@ -80,13 +80,12 @@ export class Coordinator extends Versioning {
   private readonly sweepWaits: SweepWaits;
   private readonly commitWaiters = new CommitWaiters();
   private readonly progress: CoordinatorContext['progress'];
-  private readonly precheck: QuorumPrecheck;
 
   constructor(
     context: CoordinatorContext,
     hlc: HybridClock,
     own: OwnWriters,
-    hints: Hints,
+    private readonly hints: Hints,
     options: CoordinatorOptions,
     /** Sets a timer that calls `reads.checkLate` after `LOOK_MS`. */
     scheduleCheck: () => void,
@@ -100,7 +99,7 @@ export class Coordinator extends Versioning {
     const { store, topology, clock, progress } = context;
     this.progress = progress;
     const room = new PeerRoom(context);
-    this.precheck = new QuorumPrecheck(topology, room, hints);
+    const resume = (operation: Operation): void => this.fetched(operation);
     const elapsedMs = () => this.elapsedMs();
     this.shipments = new Shipments(context, hints, room, elapsedMs, (operation) => this.neededBy(operation));
     this.reads = new QuorumReads(
@@ -111,16 +110,13 @@ export class Coordinator extends Versioning {
       options.requestTimeout,
       scheduleCheck,
     );
-    const { precheck, shipments, reads } = this;
-    this.flow = new WriteFlow(context, { room, precheck, shipments, reads }, (operation) =>
-      this.fetched(operation),
-    );
+    this.flow = new WriteFlow(context, room, this.shipments, this.reads, resume);
     this.holds = new Holds(store, (operation) => this.beginLate(operation), clock);
-    this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
+    this.sequencer = new Sequencer(clock, progress, resume);
     this.coldPages = new ColdPages(store, clock);
     this.sweepWaits = new SweepWaits(context);
     this.ledger = new MemoryLedger(clock);
-    this.replyRoom = new ReplyRoom(context, this.ledger, options, (operation) => this.fetched(operation));
+    this.replyRoom = new ReplyRoom(context, this.ledger, options, resume);
     this.pause = new WritePause(clock, progress);
     this.freshnessGates = new FreshnessGates(
       store,
@@ -128,7 +124,7 @@ export class Coordinator extends Versioning {
       progress,
       (operation) => this.setDeadline(operation),
       topology,
-      (operation) => this.fetched(operation),
+      resume,
       this.counters,
       noticeAbsence,
       clock,
@@ -259,14 +255,15 @@ export class Coordinator extends Versioning {
     const { request, hasDiskTrouble } = operation;
     if (hasDiskTrouble) operation.failure ??= lostWhileWaiting(operation);
     operation.failure ??=
-      this.precheck.refusal(operation) ?? clockRefusal(operation, this.topology(), this.hlc, this.clock);
+      quorumRefusal(operation, this.topology(), this.hints) ??
+      clockRefusal(operation, this.topology(), this.hlc, this.clock);
     if (operation.failure !== null) {
       this.sequencer.ends(operation);
       this.release(operation);
       return operation.fail(operation.failure);
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
-    if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
+    if (operation.isWrite && this.flow.delays(operation)) return this.setDeadline(operation);
     if (operation.isWrite) {
       this.beforePlainWrite?.();
       this.needsReplicas(operation.needed);
@@ -390,9 +387,9 @@ export class Coordinator extends Versioning {
     this.counters.timeouts += this.shipments.expire(now, cutoff, this.options.requestTimeout());
     this.reads.expire(now, cutoff);
     this.freshnessGates.expire(cutoff);
-    this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.waiters.expire(cutoff);
+    this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.expire(cutoff);
     this.flow.checkRoom();
-    this.flow.waiters.wake();
+    this.flow.wake();
     this.replyRoom.tick();
   }
 
@@ -461,7 +458,7 @@ export class Coordinator extends Versioning {
 
   private fetchForWrite(operation: Operation, topology: Topology): void {
     operation.needed = this.neededBy(operation);
-    operation.failure = this.precheck.refusal(operation);
+    operation.failure = quorumRefusal(operation, topology, this.hints);
     if (operation.failure !== null) return;
     for (let i = 0; i < operation.count; i++) this.fetchToWrite(operation, i, topology);
     if (this.store.writeError !== null && operation.failure === null) this.checkDisk(operation, topology);

@@ -1,6 +1,6 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import { dropBuffer, type KeyRecord, payloadBytes } from '../../storage/values/index.js';
-import type { Fallback } from '../ring/index.js';
+import type { Fallback, ReplicaSet } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
@@ -244,18 +244,17 @@ export class Shipments {
    * Returns how long the oldest shipment has waited for the peer's answer, in ms, or 0 if none is waiting.
    */
   waitsFor(peer: number): number {
-    if (this.room.openShipments(peer) === 0) return 0;
-    for (const shipment of this.sent.values())
-      if (takesPart(shipment, peer) && !shipment.acks.hasAnswered(peer))
-        return this.elapsedMs() - shipment.sentMs;
-    return 0;
+    return this.room.openShipments(peer) === 0 ? 0 : this.owedFor(peer);
   }
 
   /** Like `waitsFor`, but also for deferred shipments, and for this node's own disk. */
   owedFor(member: number): number {
     const isSelf = member === this.context.topology().self;
     for (const shipment of this.sent.values())
-      if ((isSelf ? shipment.countsSelf : takesPart(shipment, member)) && !shipment.acks.hasAnswered(member))
+      if (
+        (isSelf ? shipment.countsSelf : takesPart(shipment.set, member)) &&
+        !shipment.acks.hasAnswered(member)
+      )
         return this.elapsedMs() - shipment.sentMs;
     return 0;
   }
@@ -267,7 +266,7 @@ export class Shipments {
   /** Counts a member that is down as having refused all shipments that it has not answered. */
   peerDown(peer: number): void {
     for (const shipment of [...this.sent.values()])
-      if (takesPart(shipment, peer)) this.answer(shipment, peer, false);
+      if (takesPart(shipment.set, peer)) this.answer(shipment, peer, false);
   }
 
   /**
@@ -319,12 +318,12 @@ export class Shipments {
     return shipment;
   }
 
-  private sendRecord(shipment: Shipment, entry: RecordEntry, bytes: Buffer): void {
+  private sendRecord(shipment: Shipment, entry: RecordEntry, bytes: Buffer, isChange = false): void {
     const { self } = this.context.topology();
     this.countRecord(shipment);
-    for (const peer of shipment.set.peers) this.send(peer, null, shipment, entry, bytes);
+    for (const peer of shipment.set.peers) this.send(peer, null, shipment, entry, bytes, isChange);
     for (const place of shipment.set.fallbacks)
-      if (place.member !== self) this.send(place.member, place, shipment, entry, bytes);
+      if (place.member !== self) this.send(place.member, place, shipment, entry, bytes, isChange);
   }
 
   /** Sends a write of a large collection, normally as one change per sibling. */
@@ -332,13 +331,8 @@ export class Shipments {
     const { peers, fallbacks } = shipment.set;
     // Do not compute the changes if there is no peer to send them to.
     if (peers.length + fallbacks.length === 0) return;
-    const { self } = this.context.topology();
     const send = ({ form, bytes }: Travelling): void => {
-      this.countRecord(shipment);
-      const isChange = form === 'change';
-      for (const peer of peers) this.send(peer, null, shipment, entry, bytes, isChange);
-      for (const place of fallbacks)
-        if (place.member !== self) this.send(place.member, place, shipment, entry, bytes, isChange);
+      this.sendRecord(shipment, entry, bytes, form === 'change');
       dropBuffer(bytes);
     };
     this.sender.written(entry.record!, base, entry.hash, send, stateOf(entry).proposals !== null);
@@ -385,7 +379,7 @@ export class Shipments {
     { id, epoch, cutOff, deferred }: Shipment,
     entry: RecordEntry,
     bytes: Buffer,
-    isChange = false,
+    isChange: boolean,
   ): void {
     if (cutOff.has(peer) || deferred.includes(peer)) return;
     const out = this.isOpen(peer) ? this.context.transport.writer(peer, true) : undefined;
@@ -470,8 +464,8 @@ function participants({ set }: Shipment): number[] {
   return [...set.peers, ...set.fallbacks.map(({ member }) => member)];
 }
 
-function takesPart(shipment: Shipment, peer: number): boolean {
-  return shipment.set.peers.includes(peer) || shipment.set.fallbacks.some(({ member }) => member === peer);
+export function takesPart({ peers, fallbacks }: ReplicaSet, peer: number): boolean {
+  return peers.includes(peer) || fallbacks.some(({ member }) => member === peer);
 }
 
 /**
