@@ -1,8 +1,9 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import { visible } from '../../../storage/values/index.js';
 import { highestHlc, parseMarks } from '../../versions/index.js';
+import type { Task } from '../task.js';
 import type { Batch } from './batch.js';
-import { pinInternal } from './internal-keys.js';
+import { pinInternal, pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import type { LeaderWorld } from './leader-world.js';
 
 /**
@@ -59,4 +60,17 @@ export class Chain {
     batch.put(next, marksText);
     batch.put(root, String(this.generation + 1));
   }
+}
+
+/** The internal keys that a batch uses. `all` has the entries of both kinds. */
+export interface InternalKeys {
+  readonly chain: Chain;
+  readonly replyLogEntries: ReplyLogEntries;
+  readonly all: readonly RecordEntry[];
+}
+
+export function pinInternalKeys(store: RecordStore, register: number, tasks: readonly Task[]): InternalKeys {
+  const chain = new Chain(store, register);
+  const replyLogEntries = pinReplyLogs(store, tasks, register);
+  return { chain, replyLogEntries, all: [...chain.entries, ...replyLogEntries.values()] };
 }

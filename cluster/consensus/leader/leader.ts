@@ -11,7 +11,7 @@ import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING, tooFewVoters } from '../ref
 import { blockedByUnloaded, entriesOf, needing, notApplied, outOfDoubt, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CatchUp } from './catch-up.js';
-import type { Chain } from './chain.js';
+import { type Chain, type InternalKeys, pinInternalKeys } from './chain.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel, yieldLongScript } from './duel.js';
 import { HeldTasks } from './held-tasks.js';
@@ -316,6 +316,12 @@ export abstract class Leader {
     const before = this.kept;
     this.kept = entries;
     for (const entry of before) this.world.store.unpin(entry);
+  }
+
+  protected keepInternal(tasks: readonly Task[]): InternalKeys {
+    const internal = pinInternalKeys(this.world.store, this.register, tasks);
+    this.keep(internal.all);
+    return internal;
   }
 
   /**

@@ -5,9 +5,10 @@ import { lacksWriters } from '../../rpc/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task } from '../task.js';
-import { Chain } from './chain.js';
+import type { BatchState } from './batch.js';
+import type { Chain } from './chain.js';
 import { ReadBatch, TenureCheck } from './early-reads.js';
-import { pinReplyLogs } from './internal-keys.js';
+import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
@@ -226,8 +227,7 @@ export class ShardLeader extends Leader {
   }
 
   private readEarly(): void {
-    const { world, replyLogs } = this;
-    const { isBlocked, lacks } = this.heldTasks;
+    const { world } = this;
     this.hasNewReads = false;
     // Unless the leader is steady, its records may lack a write that is or will be chosen. The reads then
     // keep their places, and run in a normal batch.
@@ -235,14 +235,7 @@ export class ShardLeader extends Leader {
       return;
     const tasks = this.queue.first();
     const replyLogEntries = pinReplyLogs(world.store, tasks, this.register);
-    const batch = new ReadBatch(world, tasks, {
-      register: this.register,
-      replyLogs,
-      replyLogEntries,
-      knows: this.knowsSettled,
-      isBlocked,
-      lacks,
-    });
+    const batch = new ReadBatch(world, tasks, this.batchState(replyLogEntries, this.knowsSettled));
     this.run(batch, tasks);
     for (const entry of replyLogEntries.values()) world.store.unpin(entry);
     this.confirm(batch.waiting);
@@ -250,6 +243,11 @@ export class ShardLeader extends Leader {
 
   get expectsLongBatch(): boolean {
     return !this.busy && this.queue.waiting.length * this.taskMs >= LONG_BATCH_MS;
+  }
+
+  private batchState(replyLogEntries: ReplyLogEntries, knows: BatchState['knows']): BatchState {
+    const { isBlocked, lacks } = this.heldTasks;
+    return { register: this.register, replyLogs: this.replyLogs, replyLogEntries, knows, isBlocked, lacks };
   }
 
   private run(batch: ShardBatch, tasks: readonly Task[]): void {
@@ -385,10 +383,7 @@ export class ShardLeader extends Leader {
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const chain = new Chain(world.store, this.register);
-    const replyLogEntries = pinReplyLogs(world.store, first, this.register);
-    const own = [...chain.entries, ...replyLogEntries.values()];
-    this.keep(own);
+    const { chain, replyLogEntries, all: own } = this.keepInternal(first);
     if (this.cannotFollow(chain)) return;
     // Decide this first: a fetch of missing records may lose the tenure before it returns.
     const isLinkAlone = first.length === 0 && own.every(this.knows);
@@ -396,21 +391,13 @@ export class ShardLeader extends Leader {
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
     const { replyLogs, lagging } = this;
-    const { isBlocked, lacks } = this.heldTasks;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
-    const batch = new ShardBatch(world, tasks, {
-      register: this.register,
-      replyLogs,
-      replyLogEntries,
-      knows,
-      isBlocked,
-      lacks,
-    });
+    const batch = new ShardBatch(world, tasks, this.batchState(replyLogEntries, knows));
     this.run(batch, tasks);
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > batch.again.length;
     if (batch.waiting.length > 0 || isLinkAlone) this.conclude(batch, chain);

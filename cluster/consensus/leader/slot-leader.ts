@@ -2,9 +2,8 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { slotRegistersSeeAllWrites } from '../../ring/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
-import type { Batch } from './batch.js';
-import { Chain } from './chain.js';
-import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
+import type { Batch, BatchState } from './batch.js';
+import type { Chain, InternalKeys } from './chain.js';
 import { Leader } from './leader.js';
 import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
@@ -16,13 +15,6 @@ import { SlotStepBatch } from './slot-step-batch.js';
  */
 const CATCH_UP_AFTER = 8;
 const PIPELINED_MISS = 4;
-
-/** The internal keys that a batch uses. `all` has the entries of both kinds. */
-interface InternalKeys {
-  readonly chain: Chain;
-  readonly replyLogEntries: ReplyLogEntries;
-  readonly all: readonly RecordEntry[];
-}
 
 /**
  * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per tenure,
@@ -98,30 +90,43 @@ export class SlotLeader extends Leader {
     return [];
   }
 
-  private runSteps(tasks: readonly Task[], othersWait: boolean): void {
-    const { world, knows, stepLacks: lacks } = this;
-    const { isBlocked } = this.heldTasks;
-    if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const { chain, replyLogEntries, all } = this.keepInternal(tasks);
-    if (this.cannotFollow(chain)) return;
-    const unknown = [...all, ...entriesOf(tasks)].filter((entry) => !knows(entry));
-    if (unknown.length > 0) return this.askFor(unknown);
-    if (this.mustWait(tasks)) return;
-    this.isTurnOfSteps = false;
+  /**
+   * Takes the tasks out of the queue for a batch, and returns its internal keys. Returns undefined if they
+   * cannot run yet. `stale` are reads for which a majority must be asked although their keys are known.
+   */
+  private admit(
+    tasks: readonly Task[],
+    needsVote: boolean,
+    stale: readonly Task[],
+  ): InternalKeys | undefined {
+    // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
+    if (needsVote && this.world.store.writeError !== null) return void this.handOn(NO_VOTES);
+    const internal = this.keepInternal(tasks);
+    if (this.cannotFollow(internal.chain)) return undefined;
+    const unknown = [...entriesOf(tasks), ...internal.all].filter((entry) => !this.knows(entry));
+    if (unknown.length > 0 || stale.length > 0)
+      return void this.askFor([...new Set([...unknown, ...entriesOf(stale)])]);
+    if (this.mustWait(tasks)) return undefined;
     this.queue.takeOut(tasks);
-    const batch = new SlotStepBatch(world, tasks, {
-      register: this.register,
-      replyLogs: new Map(),
-      replyLogEntries,
-      knows,
-      isBlocked,
-      lacks,
-    });
+    return internal;
+  }
+
+  private batchState({ replyLogEntries }: InternalKeys, lacks: BatchState['lacks']): BatchState {
+    const { register, knows, heldTasks } = this;
+    return { register, replyLogs: new Map(), replyLogEntries, knows, isBlocked: heldTasks.isBlocked, lacks };
+  }
+
+  private runSteps(tasks: readonly Task[], othersWait: boolean): void {
+    const { world } = this;
+    const internal = this.admit(tasks, true, []);
+    if (internal === undefined) return;
+    this.isTurnOfSteps = false;
+    const batch = new SlotStepBatch(world, tasks, this.batchState(internal, this.stepLacks));
     batch.run();
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > 0;
     this.queue.putFirst(batch.again);
     if (batch.isTooLarge) this.refuseLast(batch);
-    else if (batch.waiting.length > 0) this.proposeAll(batch, chain);
+    else if (batch.waiting.length > 0) this.proposeAll(batch, internal.chain);
     else if (othersWait || this.scanningSteps.length > 0 || batch.again.length < tasks.length)
       world.plan(this);
   }
@@ -132,14 +137,6 @@ export class SlotLeader extends Leader {
     this.world.end(waiting.pop()!, TOO_LARGE);
     this.queue.putFirst(waiting);
     this.world.plan(this);
-  }
-
-  private keepInternal(tasks: readonly Task[]): InternalKeys {
-    const chain = new Chain(this.world.store, this.register);
-    const replyLogEntries = pinReplyLogs(this.world.store, tasks, this.register);
-    const all = [...chain.entries, ...replyLogEntries.values()];
-    this.keep(all);
-    return { chain, replyLogEntries, all };
   }
 
   private readonly stepLacks = (task: Task): void => {
@@ -157,35 +154,20 @@ export class SlotLeader extends Leader {
   }
 
   private runOthers(tasks: readonly Task[]): void {
-    const { world, knows } = this;
-    const { isBlocked, lacks } = this.heldTasks;
-    // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
-    if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
-      return this.handOn(NO_VOTES);
-    const { chain, replyLogEntries, all } = this.keepInternal(tasks);
-    if (this.cannotFollow(chain)) return;
-    const unknown = new Set([...entriesOf(tasks), ...all].filter((one) => !knows(one)));
+    const { world } = this;
     // A read is answered only after a majority has confirmed the tenure since the read arrived.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
-    const stale = open.length === tasks.length || open.some((task) => task.passedOver);
-    if (stale) for (const entry of entriesOf(open)) unknown.add(entry);
-    if (unknown.size > 0 || stale) return this.askFor([...unknown]);
-    if (this.mustWait(tasks)) return;
+    const isStale = open.length === tasks.length || open.some((task) => task.passedOver);
+    const writes = tasks.some((task) => !task.readsOnly);
+    const internal = this.admit(tasks, writes, isStale ? open : []);
+    if (internal === undefined) return;
     this.isTurnOfSteps = true;
-    this.queue.takeOut(tasks);
-    const batch = new SlotBatch(world, tasks, {
-      register: this.register,
-      replyLogs: new Map(),
-      replyLogEntries,
-      knows,
-      isBlocked,
-      lacks,
-    });
+    const batch = new SlotBatch(world, tasks, this.batchState(internal, this.heldTasks.lacks));
     batch.run();
     this.queue.putFirst(batch.again);
     this.queue.putAside(batch.beaten);
     if (batch.isTooLarge) return this.refuseLast(batch);
-    if (batch.written.size > 0) return this.proposeAll(batch, chain);
+    if (batch.written.size > 0) return this.proposeAll(batch, internal.chain);
     // `SlotBatch.place` has let only confirmed tasks through, and none of their records needed a rewrite.
     for (const task of batch.waiting) world.end(task, null);
     if (!batch.lacksRoom) this.advance();
