@@ -1,31 +1,23 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import type { Ballot } from '../../paxos/index.js';
-import type { Suspension } from '../../replication/index.js';
-import type { Task } from '../task.js';
+import type { Hold, Suspension } from '../../replication/index.js';
+import { Failure } from '../../rpc/index.js';
+import { stateOf } from '../../versions/index.js';
+import { isInOrder, isRead, type Task } from '../task.js';
 import { noteLongRun } from './duel.js';
-import { HeldKeys } from './held-keys.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
-import { SuspendedTask } from './suspended-task.js';
-
-/** The leader's methods that its held tasks use. */
-interface HeldTasksHost {
-  ballot(): Ballot;
-  /** Whether the entry is known to hold the key's latest record under the current tenure. */
-  knows(entry: RecordEntry): boolean;
-  /** Reports that the task has needed a key that the leader did not know. */
-  missed(task: Task): void;
-  plan(): void;
-}
+import { type HeldTasksHost, SuspendedTask } from './suspended-task.js';
 
 /**
  * Keeps tasks out of a leader's rounds while they wait for something other than votes: for data that their
- * last run lacked, for their own suspended run, or for keys that a long script holds.
+ * last run lacked, for their own suspended run, or for keys that a long script on this node holds. That script
+ * may be one of the leader's tasks, or part of a plain transaction.
  */
 export class HeldTasks {
   /** The task whose run goes on between the rounds, or has finished and waits for its round. */
   suspended: SuspendedTask | null = null;
-  private readonly keys: HeldKeys;
+  /** The hold that calls `wake` when it ends or begins to refuse. */
+  private awaited: Hold | null = null;
   private isWoken = false;
 
   constructor(
@@ -33,15 +25,29 @@ export class HeldTasks {
     private readonly world: LeaderWorld,
     private readonly queue: RetryQueue,
     private readonly host: HeldTasksHost,
-  ) {
-    this.keys = new HeldKeys(world, () => this.wake());
-  }
+  ) {}
 
-  /** Call between batches. Returns woken tasks to the queue, and sets aside those that must wait. */
+  /**
+   * Call between batches. Returns woken tasks to the queue, and sets aside those that must wait, with the
+   * later steps of their connections. If a script has run for too long, the tasks that it blocks fail instead.
+   */
   park(): void {
     if (this.isWoken) this.queue.unpark();
     this.isWoken = false;
-    this.keys.park(this.queue, this.suspended !== null);
+    const hold = this.world.currentHold();
+    if (hold === null) return;
+    const { refusal } = hold;
+    const refused: Task[] = [];
+    this.queue.park((task) => {
+      if (task.isHeld) return this.suspended !== null;
+      if (!this.blocks(task, task.entries)) return false;
+      // An error would not tell the sender of a retry whether an earlier attempt was applied.
+      if (refusal === null || task.operation.request.step?.id.isRetry) return true;
+      refused.push(task);
+      return false;
+    });
+    if (refused.length > 0)
+      for (const task of this.queue.takeOut(refused)) this.world.end(task, Failure.of(refusal!));
   }
 
   /** Makes the leader look again at all its tasks, including the parked ones. */
@@ -51,8 +57,28 @@ export class HeldTasks {
     this.host.plan();
   }
 
-  readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean =>
-    this.keys.blocks(task, entries);
+  /**
+   * Whether the task must wait because one of these keys is held. In a slot's register a read of an unstable
+   * key waits too, because the leader would propose that key's record again.
+   */
+  private blocks(task: Task, entries: readonly RecordEntry[]): boolean {
+    const { world } = this;
+    const hold = world.currentHold();
+    if (hold === null || hold === task.operation.hold) return false;
+    const { hasSteps } = world.topology();
+    const writes = hasSteps ? !isRead(task.operation) : task.operation.isWrite || isInOrder(task);
+    const now = world.now();
+    // Other reads are ordered before the script. But a reader must not find a key expired that the script
+    // still sees alive, and may extend.
+    const isBlocked = entries.some(
+      (entry) =>
+        hold.covers(entry) && (writes || hold.hides(entry, now) || (!hasSteps && stateOf(entry).unstable)),
+    );
+    if (isBlocked) this.await(hold);
+    return isBlocked;
+  }
+
+  readonly isBlocked = (task: Task, entries: readonly RecordEntry[]): boolean => this.blocks(task, entries);
 
   /**
    * Holds the task in its place in the queue until the data that its last run lacked has been fetched, or
@@ -70,7 +96,7 @@ export class HeldTasks {
 
   private suspend(task: Task, suspension: Suspension): void {
     const { host, world } = this;
-    this.suspended = new SuspendedTask(task, world, { ...host, missed: () => host.missed(task) });
+    this.suspended = new SuspendedTask(task, world, host);
     suspension.source = this.suspended;
     noteLongRun(world, this.register, host.ballot(), task);
     suspension.onEnd.push(() => {
@@ -79,5 +105,14 @@ export class HeldTasks {
     });
     // Park the tasks that wait for it, so that those behind them get their turn.
     host.plan();
+  }
+
+  private await(hold: Hold): void {
+    if (this.awaited === hold) return;
+    this.awaited = hold;
+    hold.waiting.push(() => {
+      this.awaited = null;
+      this.wake();
+    });
   }
 }

@@ -1,15 +1,17 @@
 import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
+import type { Ballot } from '../../paxos/index.js';
 import type { KeySource } from '../../replication/index.js';
 import { pinAdded, type Task } from '../task.js';
 import { keyRefusal, reachKey } from './key-reach.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** The leader's methods that a suspended task uses. */
-export interface SuspendedHost {
+/** The leader's methods that its held tasks use. */
+export interface HeldTasksHost {
+  ballot(): Ballot;
   /** Whether the entry is known to hold the key's latest record under the current tenure. */
   knows(entry: RecordEntry): boolean;
   /** Reports that the task has needed a key that the leader did not know. */
-  missed(): void;
+  missed(task: Task): void;
   plan(): void;
 }
 
@@ -29,7 +31,7 @@ export class SuspendedTask implements KeySource {
   constructor(
     private readonly task: Task,
     private readonly world: LeaderWorld,
-    private readonly host: SuspendedHost,
+    private readonly host: HeldTasksHost,
   ) {
     this.nameChanges = world.names.changes;
   }
@@ -47,7 +49,7 @@ export class SuspendedTask implements KeySource {
 
   reach(db: number, slot: number, key: string): boolean {
     return reachKey(this.task, this.world, db, slot, key, (entry) =>
-      // A pending proposal may still change the key. Once the run holds it, no later batch does (`HeldKeys`).
+      // A pending proposal may still change the key. Once the run holds it, no later batch does (`HeldTasks`).
       !entry.unsettled && this.host.knows(entry) ? entry.record : undefined,
     );
   }
@@ -74,7 +76,7 @@ export class SuspendedTask implements KeySource {
     const unknown = entries.filter((entry) => !this.host.knows(entry));
     if (unknown.length > 0 && fetching.askedUnder !== tenure) {
       fetching.askedUnder = tenure;
-      this.host.missed();
+      this.host.missed(task);
       return unknown;
     }
     // A key is damaged or cannot be used. Running the task anew repairs the key or reports the error.

@@ -1,5 +1,5 @@
 import { Batch } from '../../../cluster/consensus/leader/batch.js';
-import { HeldKeys } from '../../../cluster/consensus/leader/held-keys.js';
+import { HeldTasks } from '../../../cluster/consensus/leader/held-tasks.js';
 import type { LeaderWorld } from '../../../cluster/consensus/leader/leader-world.js';
 import { RetryQueue } from '../../../cluster/consensus/leader/retry-queue.js';
 import { SlotLeader } from '../../../cluster/consensus/leader/slot-leader.js';
@@ -32,7 +32,7 @@ function all(...undos: Undo[]): Undo {
   };
 }
 
-const notHeld = (): Undo => replace(HeldKeys.prototype, 'blocks', () => () => false);
+const notHeld = (): Undo => replace(HeldTasks.prototype, 'blocks', () => () => false);
 const notChecked = (): Undo => replace(Batch.prototype, 'checkSuspension', () => () => {});
 
 /** Mistakes with scripts that run over many turns and hold their keys. */
@@ -54,7 +54,7 @@ export const longScriptMutants: readonly Mutant[] = [
   ),
   mutant('everybody waits', 'all steps wait for a script', besideWriters('unsharded'), () =>
     replace<{ readonly world: LeaderWorld }, [Task], boolean>(
-      HeldKeys.prototype,
+      HeldTasks.prototype,
       'blocks',
       () =>
         function (task) {
