@@ -1,4 +1,3 @@
-import { ONLY_SHARD } from '../ring/index.js';
 import type { PeerId } from './transport.js';
 
 /** A request's entry in a `Lane`, the queue that keeps one connection's writes to a slot in order. */
@@ -42,7 +41,7 @@ export class Lane {
    */
   private lastDone = -1;
   private lastInDoubt = -1;
-  /** True if a write has entered this lane since it was last empty. */
+  /** True if a write has entered this lane. */
   hasWrites = false;
   private isMoving = false;
   /**
@@ -52,16 +51,6 @@ export class Lane {
   answeredMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly emptied: () => void) {}
-
-  get isEmpty(): boolean {
-    return this.laneEntries.length === 0;
-  }
-
-  /** Resets an empty lane for reuse. */
-  renew(): void {
-    this.hasWrites = false;
-    this.answeredMs = Number.NEGATIVE_INFINITY;
-  }
 
   enter(): LaneEntry {
     const laneEntry = { lane: this, place: this.entered++, step: 0, goOn: null };
@@ -131,38 +120,24 @@ export class Lane {
  */
 export class Lanes {
   /**
-   * The lanes by slot. The map is dropped whenever it is empty, which spares the garbage collector (see
-   * `renew-map.ts`).
+   * The lanes that have requests, by slot. The map is dropped whenever it is empty, which spares the garbage
+   * collector (see `renew-map.ts`).
    */
   private bySlot: Map<number, Lane> | null = null;
 
-  /**
-   * The lane of slot 0, which also takes all steps of an unsharded cluster. There nearly every write uses it,
-   * so it is kept even when empty.
-   */
-  private first: Lane | undefined;
-
   /** Whether the connection has an unanswered step in this shard. */
   hasSteps(shard: number): boolean {
-    return (shard === ONLY_SHARD ? this.first : this.bySlot?.get(shard))?.isEmpty === false;
+    return this.bySlot?.has(shard) === true;
   }
 
   enter(slot: number): LaneEntry {
-    return (slot === ONLY_SHARD && this.first !== undefined ? this.first : this.of(slot)).enter();
-  }
-
-  private of(slot: number): Lane {
-    if (slot === ONLY_SHARD) {
-      this.first ??= new Lane(() => this.first!.renew());
-      return this.first;
-    }
     this.bySlot ??= new Map();
     let lane = this.bySlot.get(slot);
     if (lane === undefined) {
       lane = new Lane(() => this.drop(slot));
       this.bySlot.set(slot, lane);
     }
-    return lane;
+    return lane.enter();
   }
 
   private drop(slot: number): void {
