@@ -44,8 +44,6 @@ interface Follower {
  * that any key may have changed.
  */
 export class Followers {
-  /** The number of followers of each slot. */
-  private readonly counts = new Uint16Array(SLOTS);
   private readonly followers = new Map<PeerId, Follower>();
   /** The last change of each key in this turn, by database and key. */
   private gathered = new Map<string, Change>();
@@ -80,22 +78,18 @@ export class Followers {
     if (follower.session !== session) return true;
     for (const [first, last] of ranges)
       for (let slot = first; slot <= last; slot++) {
-        if (how === How.NotThese) this.drop(follower, slot);
-        else if (follower.slots.add(slot)) this.counts[slot]++;
+        if (how === How.NotThese) follower.slots.delete(slot);
+        else follower.slots.add(slot);
       }
     return true;
   }
 
   forget(peer: PeerId): void {
-    const follower = this.followers.get(peer);
-    if (follower === undefined) return;
     this.followers.delete(peer);
-    for (const [first, last] of follower.slots.ranges())
-      for (let slot = first; slot <= last; slot++) this.counts[slot]--;
   }
 
   changed(key: string, slot: number, state: KeyState): void {
-    if (this.counts[slot] === 0) return;
+    if (!this.isFollowed(slot)) return;
     this.gathered.set(`${isKnownState(state) ? state.db : ''} ${key}`, { key, slot, state });
     if (this.gathered.size >= MAX_GATHERED) this.flush();
     else if (this.gathered.size === 1) this.plan();
@@ -124,10 +118,9 @@ export class Followers {
     }
   }
 
-  private drop(follower: Follower, slot: number): void {
-    if (!follower.slots.has(slot)) return;
-    follower.slots.delete(slot);
-    this.counts[slot]--;
+  private isFollowed(slot: number): boolean {
+    for (const { slots } of this.followers.values()) if (slots.has(slot)) return true;
+    return false;
   }
 
   private tell(peer: PeerId, follower: Follower, gathered: ReadonlyMap<string, Change>): void {

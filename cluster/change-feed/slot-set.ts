@@ -25,11 +25,6 @@ export class SlotSet {
     this.size--;
   }
 
-  clear(): void {
-    this.flags.fill(0);
-    this.size = 0;
-  }
-
   ranges(): SlotRange[] {
     const ranges: SlotRange[] = [];
     if (this.size === 0) return ranges;
