@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/index.js';
+import { loadAll, type RecordEntry } from '../../storage/records/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import type { PeerRoom } from './peer-room.js';
 import type { Shipment } from './shipment.js';
@@ -46,17 +46,13 @@ export class DeferredShipments {
   private load(shipment: Shipment, peer: number): void {
     const { store } = this.context;
     const entries = shipment.entries.map(({ db, slot, key }) => store.pin(db, slot, key));
-    const missing = entries.filter(({ record }) => record === undefined);
-    if (missing.length === 0) return this.send(shipment, peer, entries);
-    let left = missing.length;
-    const loaded = (): void => {
-      if (--left > 0) return;
+    if (entries.every(({ record }) => record !== undefined)) return this.send(shipment, peer, entries);
+    this.loading.add(peer);
+    loadAll(store, entries, () => {
       this.loading.delete(peer);
       this.send(shipment, peer, entries);
       this.context.clock.defer(() => this.sendWhereRoom());
-    };
-    this.loading.add(peer);
-    for (const entry of missing) store.load(entry, { loaded });
+    });
   }
 
   private send(shipment: Shipment, peer: number, entries: readonly RecordEntry[]): void {
