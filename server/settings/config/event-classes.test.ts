@@ -9,10 +9,10 @@ it.each([
   ['KEn', 'nKE'],
   ['mEKx', 'xKEm'],
 ])('%s is shown as %s', (given, shown) => {
-  const { schema, print } = eventClasses();
-  expect(print(schema.parse(given))).toBe(shown);
+  const { parse, print } = eventClasses();
+  expect(print(parse(given))).toBe(shown);
 });
 
 it('takes no other letters', () => {
-  expect(eventClasses().schema.safeParse('KEQ').success).toBe(false);
+  expect(() => eventClasses().parse('KEQ')).toThrow('Invalid event class character');
 });

@@ -1,5 +1,4 @@
-import { z } from 'zod';
-import type { Kind } from './kinds.js';
+import { fail, type Kind } from './kinds.js';
 
 /**
  * The letters of the event classes in `notify-keyspace-events`, in Redis's order. The alias `A` includes
@@ -40,14 +39,12 @@ function printClasses(classes: ReadonlySet<EventClass>): string {
   return (hasAll ? 'A' : '') + rest.join('');
 }
 
-const ALLOWED = 'letters of Ag$lshzxeKEtmdn, as in Redis';
-
 /** Returns the parser and printer for the setting `notify-keyspace-events`. */
 export function eventClasses(): Kind<string> {
   return {
-    schema: z.string().refine((text) => parseClasses(text) !== undefined, ALLOWED),
-    allowed: ALLOWED,
-    objection: () => "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+    allowed: 'letters of Ag$lshzxeKEtmdn, as in Redis',
+    parse: (text) =>
+      parseClasses(text) ? text : fail("Invalid event class character. Use 'Ag$lshzxeKEtmdn'."),
     print: (value) => printClasses(parseClasses(value)!),
   };
 }

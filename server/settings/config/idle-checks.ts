@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { UNITS } from './kinds.js';
+import { fail, NOT_INTEGER, oneOf, UNITS, within } from './kinds.js';
 
 /**
  * Validates a setting's value as Redis does, and returns it in Redis's canonical form. Throws with Redis's
@@ -13,20 +13,10 @@ export const UNSIGNED_LONG = 2n ** 64n - 1n;
 
 const WHOLE_NUMBER = /^(0|-?[1-9]\d{0,18})$/;
 
-function fail(words: string): never {
-  throw new Error(words);
-}
-
-function within(value: bigint, min: number | bigint, max: number | bigint): string {
-  if (value < min || value > max) fail(`argument must be between ${min} and ${max} inclusive`);
-  return String(value);
-}
-
 export function count(min: number | bigint, max: number | bigint): Check {
   return (text) => {
-    if (!WHOLE_NUMBER.test(text) || BigInt(text) > LONG || BigInt(text) < -LONG - 1n)
-      fail("argument couldn't be parsed into an integer");
-    return within(BigInt(text), min, max);
+    if (!WHOLE_NUMBER.test(text) || BigInt(text) > LONG || BigInt(text) < -LONG - 1n) fail(NOT_INTEGER);
+    return String(within(BigInt(text), min, max));
   };
 }
 
@@ -34,7 +24,7 @@ export function size(min: number, max: bigint, objection = 'argument must be a m
   return (text) => {
     const [, digits, unit] = /^(\d{0,100})([kmg]?b?)$/.exec(text.toLowerCase()) ?? fail(objection);
     const bytes = BigInt(digits) * BigInt(UNITS[unit]);
-    return within(bytes < UNSIGNED_LONG ? bytes : UNSIGNED_LONG, min, max);
+    return String(within(bytes < UNSIGNED_LONG ? bytes : UNSIGNED_LONG, min, max));
   };
 }
 
@@ -47,19 +37,10 @@ export const sizeOrPercent: Check = (text) => {
 
 export const anyText: Check = (text) => text;
 
-export const onOff: Check = (text) =>
-  /^(yes|no)$/i.test(text) ? text.toLowerCase() : fail("argument must be 'yes' or 'no'");
-
-export function choice(...names: readonly string[]): Check {
-  return (text) =>
-    names.find((name) => name.toLowerCase() === text.toLowerCase()) ??
-    fail(`argument(s) must be one of the following: ${names.join(', ')}`);
-}
-
 /** Returns a check that accepts one or more of these names, separated by spaces. */
 export function choices(...names: readonly string[]): Check {
-  const one = choice(...names);
-  return (text) => text.split(' ').map(one).join(' ');
+  const { parse } = oneOf(...names);
+  return (text) => text.split(' ').map(parse).join(' ');
 }
 
 export const shutdownFlags: Check = (text) => {

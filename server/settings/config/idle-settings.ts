@@ -1,7 +1,6 @@
 import {
   anyText,
   type Check,
-  choice,
   choices,
   count,
   hostName,
@@ -9,7 +8,6 @@ import {
   INT,
   LONG,
   nodeName,
-  onOff,
   oomScores,
   savePoints,
   shutdownFlags,
@@ -17,6 +15,7 @@ import {
   sizeOrPercent,
   UNSIGNED_LONG,
 } from './idle-checks.js';
+import { oneOf, yesOrNo } from './kinds.js';
 
 /** A setting of Redis 7.0 or 8.8 that has no effect here. Its value is checked, shown and saved. */
 export interface IdleSetting {
@@ -37,7 +36,7 @@ type Family = readonly [check: Check, settings: string];
 
 const MUTABLE: readonly Family[] = [
   [
-    onOff,
+    yesOrNo,
     `activedefrag=no activerehashing=yes aof-rewrite-incremental-fsync=yes
      aof-timestamp-enabled=no aof-use-rdb-preamble=yes appendonly=yes aof-disable-auto-gc=no
      cluster-allow-pubsubshard-when-down=yes cluster-allow-reads-when-down=no cluster-allow-replica-migration=yes
@@ -102,21 +101,21 @@ const MUTABLE: readonly Family[] = [
   [hostName, 'cluster-announce-hostname='],
   [hostOrAddress, 'cluster-announce-ip='],
   [nodeName, 'cluster-announce-human-nodename='],
-  [choice('ip', 'hostname', 'unknown-endpoint'), 'cluster-preferred-endpoint-type=ip'],
+  [oneOf('ip', 'hostname', 'unknown-endpoint').parse, 'cluster-preferred-endpoint-type=ip'],
   [choices('no', 'yes', 'cpu', 'net', 'mem'), 'cluster-slot-stats-enabled=no'],
-  [choice('no', 'yes', 'relative', 'absolute'), 'oom-score-adj=no'],
+  [oneOf('no', 'yes', 'relative', 'absolute').parse, 'oom-score-adj=no'],
   [oomScores, 'oom-score-adj-values=0,200,800'],
-  [choice('ignore', 'panic', 'panic-on-replicas'), 'propagation-error-behavior=ignore'],
-  [choice('disabled', 'on-empty-db', 'swapdb', 'flushdb'), 'repl-diskless-load=disabled'],
-  [choice('no', 'yes', 'clients'), 'sanitize-dump-payload=no'],
+  [oneOf('ignore', 'panic', 'panic-on-replicas').parse, 'propagation-error-behavior=ignore'],
+  [oneOf('disabled', 'on-empty-db', 'swapdb', 'flushdb').parse, 'repl-diskless-load=disabled'],
+  [oneOf('no', 'yes', 'clients').parse, 'sanitize-dump-payload=no'],
   [savePoints, 'save='],
   [shutdownFlags, 'shutdown-on-sigint=default shutdown-on-sigterm=default'],
-  [choice('CN', 'off'), 'tls-auth-clients-user=off'],
+  [oneOf('CN', 'off').parse, 'tls-auth-clients-user=off'],
 ];
 
 const IMMUTABLE: readonly Family[] = [
   [
-    onOff,
+    yesOrNo,
     `always-show-logo=no cluster-enabled=no daemonize=no disable-thp=yes io-threads-do-reads=no rdbchecksum=yes
      set-proc-title=yes syslog-enabled=no`,
   ],
@@ -131,7 +130,7 @@ const IMMUTABLE: readonly Family[] = [
 ];
 
 const HIDDEN: readonly Family[] = [
-  [onOff, 'lazyexpire-nested-arbitrary-keys=yes repl-rdb-channel=yes use-exit-on-panic=no'],
+  [yesOrNo, 'lazyexpire-nested-arbitrary-keys=yes repl-rdb-channel=yes use-exit-on-panic=no'],
   [count(0, LONG), 'cluster-ping-interval=0 cluster-slot-migration-sync-buffer-drain-timeout=60000'],
   [count(1, INT), 'cluster-slot-migration-max-archived-tasks=32'],
   [count(-INT - 1n, INT), 'key-load-delay=0 rdb-key-save-delay=0'],
@@ -156,7 +155,7 @@ export const IDLE_SETTINGS: ReadonlyMap<string, IdleSetting> = new Map([
   ...named(MUTABLE, true, false),
   ...named(IMMUTABLE, false, false),
   ...named(HIDDEN, true, true),
-  ...named([[onOff, 'lua-enable-deprecated-api=no']], false, true),
+  ...named([[yesOrNo, 'lua-enable-deprecated-api=no']], false, true),
 ]);
 
 /** Settings of Valkey 9 or older Redis versions that are ignored in a config file, and unknown to CONFIG. */

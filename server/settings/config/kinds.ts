@@ -1,4 +1,3 @@
-import { z } from 'zod';
 import { type PolicyRule, parseRules, RULES_ALLOWED } from './policy-rules.js';
 import { parseRenames, RENAMES_ALLOWED, type Rename } from './renames.js';
 import { parseUsers, printUsers, USERS_ALLOWED, type UserLine } from './users.js';
@@ -9,11 +8,10 @@ import { printWords } from './words.js';
  * value, and prints that value.
  */
 export interface Kind<T> {
-  readonly schema: z.ZodType<T>;
   /** A description of the allowed values, for error messages and the reference page. */
   readonly allowed: string;
-  /** Returns the error that CONFIG SET gives for this invalid text, in Redis's words. */
-  objection(text: string): string;
+  /** Throws the error that CONFIG SET gives for an invalid text, in Redis's words. */
+  parse(text: string): T;
   print(value: T): string;
 }
 
@@ -31,51 +29,64 @@ export const UNITS: Readonly<Record<string, number>> = {
   gb: 1024 ** 3,
 };
 
-const WHOLE_NUMBER = /^-?\d{1,15}$/;
-
-function between(min: number, max: number): string {
-  return `argument must be between ${min} and ${max} inclusive`;
+/** Returns the value, or the error for an invalid text. */
+export function tryParse<T>(kind: Kind<T>, text: string): T | Error {
+  try {
+    return kind.parse(text);
+  } catch (error) {
+    return error as Error;
+  }
 }
 
+export function fail(objection: string): never {
+  throw new Error(objection);
+}
+
+export function within<T extends number | bigint>(value: T, min: number | bigint, max: number | bigint): T {
+  return value >= min && value <= max ? value : fail(`argument must be between ${min} and ${max} inclusive`);
+}
+
+/** A setting with a syntax of its own. `read` returns undefined for an invalid text. */
+export function parsed<T>(
+  read: (text: string) => T | undefined,
+  allowed: string,
+  print: (value: T) => string = String,
+): Kind<T> {
+  return { allowed, parse: (text) => read(text) ?? fail(`argument must be ${allowed}`), print };
+}
+
+/** Returns the same kind with another error for invalid texts, as Redis and its modules word their own. */
+export function objecting<T>(kind: Kind<T>, objection: (text: string) => string): Kind<T> {
+  const parse = (text: string): T => {
+    const value = tryParse(kind, text);
+    return value instanceof Error ? fail(objection(text)) : value;
+  };
+  return { ...kind, parse };
+}
+
+export const NOT_INTEGER = "argument couldn't be parsed into an integer";
+
 export function integer(min: number, max: number): Kind<number> {
-  const allowed = `a whole number from ${min} to ${max}`;
-  const schema = z
-    .string()
-    .regex(WHOLE_NUMBER, allowed)
-    .transform(Number)
-    .refine((n) => n >= min && n <= max, allowed);
-  const objection = (text: string): string =>
-    WHOLE_NUMBER.test(text) ? between(min, max) : "argument couldn't be parsed into an integer";
-  return { schema, allowed, objection, print: String };
+  const parse = (text: string): number =>
+    /^-?\d{1,15}$/.test(text) ? within(Number(text), min, max) : fail(NOT_INTEGER);
+  return { allowed: `a whole number from ${min} to ${max}`, parse, print: String };
 }
 
 /** A setting that takes a number, with or without a fractional part. */
 export function decimal(min: number, max: number): Kind<number> {
-  const allowed = `a number from ${min} to ${max}`;
-  const schema = z
-    .string()
-    .regex(/^\d{1,9}(\.\d{1,9})?$/, allowed)
-    .transform(Number)
-    .refine((n) => n >= min && n <= max, allowed);
-  return { schema, allowed, objection: mustBe(allowed), print: String };
+  const read = (text: string): number | undefined => {
+    const value = Number(text);
+    return /^\d{1,9}(\.\d{1,9})?$/.test(text) && value >= min && value <= max ? value : undefined;
+  };
+  return parsed(read, `a number from ${min} to ${max}`);
 }
 
 /** A setting that takes a size in bytes, with Redis's optional units: k, kb, m, mb, g, gb. */
 export function memory(min: number, max: number): Kind<number> {
   const upTo = max === Number.MAX_SAFE_INTEGER ? 'up' : `to ${printBytes(max)}`;
-  const allowed = `a size from ${printBytes(min)} ${upTo}`;
-  const schema = z
-    .string()
-    .transform((text, context) => {
-      const bytes = parseBytes(text);
-      if (bytes !== undefined) return bytes;
-      context.addIssue({ code: 'custom', message: allowed });
-      return z.NEVER;
-    })
-    .refine((n) => n >= min && n <= max, allowed);
-  const objection = (text: string): string =>
-    parseBytes(text) === undefined ? 'argument must be a memory value' : between(min, max);
-  return { schema, allowed, objection, print: String };
+  const parse = (text: string): number =>
+    within(parseBytes(text) ?? fail('argument must be a memory value'), min, max);
+  return { allowed: `a size from ${printBytes(min)} ${upTo}`, parse, print: String };
 }
 
 /** A setting that takes a size in bytes, or `auto` to let the node choose. */
@@ -83,12 +94,9 @@ export function memoryOrAuto(min: number, max: number): Kind<number | 'auto'> {
   return orAuto(memory(min, max));
 }
 
-export function orAuto({ schema, allowed, objection }: Kind<number>): Kind<number | 'auto'> {
-  const auto = z
-    .string()
-    .regex(/^auto$/i)
-    .transform(() => 'auto' as const);
-  return { schema: auto.or(schema), allowed: `auto, or ${allowed}`, objection, print: String };
+export function orAuto(kind: Kind<number>): Kind<number | 'auto'> {
+  const parse = (text: string): number | 'auto' => (/^auto$/i.test(text) ? 'auto' : kind.parse(text));
+  return { allowed: `auto, or ${kind.allowed}`, parse, print: String };
 }
 
 /** Parses a size such as `512mb` into bytes. Returns undefined if the text is not a valid size. */
@@ -106,64 +114,50 @@ function printBytes(bytes: number): string {
 
 export function oneOf<T extends string>(...names: readonly T[]): Kind<T> {
   const allowed = names.join(', ');
-  const schema = z
-    .string()
-    .transform((text) => text.toLowerCase())
-    .refine((text): text is T => (names as readonly string[]).includes(text), allowed);
-  const objection = (): string => `argument(s) must be one of the following: ${allowed}`;
-  return { schema, allowed, objection, print: (value) => value };
+  const parse = (text: string): T =>
+    names.find((name) => name.toLowerCase() === text.toLowerCase()) ??
+    fail(`argument(s) must be one of the following: ${allowed}`);
+  return { allowed, parse, print: String };
 }
 
 /** The `allowed` text of yes/no settings. Callers compare with it to recognize such settings. */
 export const YES_NO = 'yes, no';
 
+export function yesOrNo(text: string): string {
+  return /^(yes|no)$/i.test(text) ? text.toLowerCase() : fail("argument must be 'yes' or 'no'");
+}
+
 export function yesNo(): Kind<boolean> {
-  const { schema } = oneOf('yes', 'no');
   return {
-    schema: schema.transform((text) => text === 'yes'),
     allowed: YES_NO,
-    objection: () => "argument must be 'yes' or 'no'",
+    parse: (text) => yesOrNo(text) === 'yes',
     print: (value) => (value ? 'yes' : 'no'),
   };
 }
 
-function mustBe(allowed: string): () => string {
-  return () => `argument must be ${allowed}`;
-}
-
 export function text(allowed = 'any text', pattern = /^/): Kind<string> {
-  return {
-    schema: z.string().regex(pattern, allowed),
-    allowed,
-    objection: mustBe(allowed),
-    print: (value) => value,
-  };
+  return parsed((given) => (pattern.test(given) ? given : undefined), allowed);
 }
 
 /** A setting that takes numbers from 0 to 100, separated by spaces. */
 export function percentiles(): Kind<readonly number[]> {
-  const allowed = 'numbers from 0 to 100, separated by spaces';
-  const parse = (list: string): number[] =>
-    list === '' ? [] : list.split(' ').map((one) => (/^-?\d*\.?\d+$/.test(one) ? Number(one) : Number.NaN));
-  const schema = z
-    .string()
-    .transform(parse)
-    .refine((all) => all.every((one) => one >= 0 && one <= 100), allowed);
-  const objection = (list: string): string =>
-    parse(list).some(Number.isNaN)
-      ? 'Invalid latency-tracking-info-percentiles parameters'
-      : 'latency-tracking-info-percentiles parameters should sit between [0.0,100.0]';
-  return { schema, allowed, objection, print: (all) => all.join(' ') };
+  const parse = (list: string): number[] => {
+    const words = list === '' ? [] : list.split(' ');
+    if (!words.every((one) => /^-?\d*\.?\d+$/.test(one)))
+      fail('Invalid latency-tracking-info-percentiles parameters');
+    const all = words.map(Number);
+    if (all.some((one) => one < 0 || one > 100))
+      fail('latency-tracking-info-percentiles parameters should sit between [0.0,100.0]');
+    return all;
+  };
+  return { allowed: 'numbers from 0 to 100, separated by spaces', parse, print: (all) => all.join(' ') };
 }
 
 /** A setting that takes a consistency level, as a name or a number of replicas. */
 export function level(): Kind<string> {
-  const allowed = 'one, two, quorum, all or a number of replicas';
-  const schema = z
-    .string()
-    .transform((name) => name.toLowerCase())
-    .refine((name) => /^(one|two|quorum|all|[1-9]\d{0,2})$/.test(name), allowed);
-  return { schema, allowed, objection: mustBe(allowed), print: (value) => value };
+  const read = (name: string): string | undefined =>
+    /^(one|two|quorum|all|[1-9]\d{0,2})$/i.test(name) ? name.toLowerCase() : undefined;
+  return parsed(read, 'one, two, quorum, all or a number of replicas');
 }
 
 /** A setting that takes pairs of a key pattern and a conflict policy. */
@@ -182,28 +176,13 @@ export function renameTable(): Kind<readonly Rename[]> {
   return parsed(parseRenames, RENAMES_ALLOWED, (renames) => printWords(renames.flat()));
 }
 
-/** A setting with a syntax of its own. `parse` returns undefined for an invalid text. */
-export function parsed<T>(
-  parse: (text: string) => T | undefined,
-  allowed: string,
-  print: (value: T) => string,
-): Kind<T> {
-  const schema = z
-    .string()
-    .transform(parse)
-    .refine((value) => value !== undefined, allowed);
-  return { schema, allowed, objection: mustBe(allowed), print };
-}
-
 /** A setting that takes `host:port` addresses, separated by commas. */
 export function addresses(): Kind<readonly string[]> {
-  const allowed = 'host:port, separated by commas';
-  const schema = z
-    .string()
-    .transform((list) => (list.trim() === '' ? [] : list.split(',').map((one) => one.trim())))
-    .refine(
-      (list) => list.every((one) => /^\S+:\d{1,5}$/.test(one) && Number(one.split(':').at(-1)) < 65536),
-      allowed,
-    );
-  return { schema, allowed, objection: mustBe(allowed), print: (value) => value.join(',') };
+  const isAddress = (one: string): boolean =>
+    /^\S+:\d{1,5}$/.test(one) && Number(one.split(':').at(-1)) < 65536;
+  const read = (list: string): readonly string[] | undefined => {
+    const all = list.trim() === '' ? [] : list.split(',').map((one) => one.trim());
+    return all.every(isAddress) ? all : undefined;
+  };
+  return parsed(read, 'host:port, separated by commas', (all) => all.join(','));
 }

@@ -1,5 +1,4 @@
-import { z } from 'zod';
-import { type Kind, parseBytes } from './kinds.js';
+import { fail, type Kind, parseBytes } from './kinds.js';
 
 /**
  * Limits on a client's unread output, in bytes. `hard` must never be exceeded, and `soft` not for longer than
@@ -31,10 +30,10 @@ const WRONG_CLASS = 'Invalid client class specified in buffer limit configuratio
 const WRONG_LIMIT = 'Error in hard, soft or soft_seconds setting in buffer limit configuration.';
 
 /**
- * Parses `client-output-buffer-limit`, or returns Redis's error message. The last entry for a class wins. A
+ * Parses `client-output-buffer-limit`, or throws Redis's error message. The last entry for a class wins. A
  * size without a class is the hard limit for normal clients.
  */
-function parse(text: string): OutputLimits | string {
+function parse(text: string): OutputLimits {
   const words = text.split(/\s+/).filter((word) => word !== '');
   const limits = { normal: NO_LIMIT, slave: NO_LIMIT, pubsub: NO_LIMIT };
   for (let at = 0; at < words.length; ) {
@@ -45,11 +44,11 @@ function parse(text: string): OutputLimits | string {
       continue;
     }
     const name = CLASSES[words[at].toLowerCase()];
-    if (at + 4 > words.length) return WRONG_COUNT;
-    if (name === undefined) return WRONG_CLASS;
+    if (at + 4 > words.length) fail(WRONG_COUNT);
+    if (name === undefined) fail(WRONG_CLASS);
     const [hard, soft] = words.slice(at + 1, at + 3).map(sizeOf);
     const seconds = words[at + 3];
-    if (hard === undefined || soft === undefined || !/^\d{1,9}$/.test(seconds)) return WRONG_LIMIT;
+    if (hard === undefined || soft === undefined || !/^\d{1,9}$/.test(seconds)) fail(WRONG_LIMIT);
     limits[name] = { hard, soft, seconds: Number(seconds) };
     at += 4;
   }
@@ -65,17 +64,8 @@ export function outputLimits(): Kind<OutputLimits> {
   const allowed =
     'a size, such as 512mb, for normal clients; or a class (normal, replica, pubsub) with hard limit, soft limit and its seconds, such as pubsub 32mb 8mb 60';
   return {
-    schema: z.string().transform((text, context) => {
-      const limits = parse(text);
-      if (typeof limits !== 'string') return limits;
-      context.addIssue({ code: 'custom', message: allowed });
-      return z.NEVER;
-    }),
     allowed,
-    objection: (text) => {
-      const limits = parse(text);
-      return typeof limits === 'string' ? limits : WRONG_LIMIT;
-    },
+    parse,
     print: (limits) =>
       Object.entries(limits)
         .map(([name, { hard, soft, seconds }]) => `${name} ${hard} ${soft} ${seconds}`)

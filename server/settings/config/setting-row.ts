@@ -24,15 +24,7 @@ export interface SettingRow<T = unknown> {
   readonly doc: string;
 }
 
-interface Extras {
-  readonly mutable?: true;
-  readonly shared?: true;
-  readonly unit?: string;
-  readonly lines?: string;
-  readonly inParts?: true;
-  readonly secret?: true;
-  readonly locate?: Locate;
-}
+type Extras = Partial<Omit<SettingRow, 'kind' | 'byDefault' | 'doc'>>;
 
 export const mutable = { mutable: true } as const;
 export const secret = { secret: true } as const;

@@ -1,6 +1,7 @@
 import { ConfigReader } from './config-file.js';
 import type { ConfigLine } from './config-line.js';
 import { hasNoEffect, IDLE_SETTINGS } from './idle-settings.js';
+import { tryParse } from './kinds.js';
 import { noteOn } from './line-notes.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import type { SettingRow } from './setting-row.js';
@@ -128,7 +129,7 @@ function wholeTables(settings: readonly GivenSetting[]): GivenSetting[] {
     if (between === undefined) return [one];
     if (settings.findLastIndex(({ name }) => name === one.name) !== i) return [];
     const all = settings.filter(({ name }) => name === one.name);
-    const isRight = ({ value }: GivenSetting): boolean => kind.schema.safeParse(value).success;
+    const isRight = ({ value }: GivenSetting): boolean => !(tryParse(kind, value) instanceof Error);
     const words = all.flatMap(({ value }) => [...wordsOf(between)!, ...(wordsOf(value) ?? [value])]);
     const whole = { ...one, value: printWords(words.slice(wordsOf(between)!.length)) };
     const wrong = isRight(whole) ? [] : all.filter((line) => !isRight(line));

@@ -7,6 +7,7 @@ import { conflictsIn, unprotectedHosts } from './conflicts.js';
 import { idleWarning } from './idle-advice.js';
 import { IDLE_SETTINGS } from './idle-settings.js';
 import { IdleValues } from './idle-values.js';
+import { tryParse } from './kinds.js';
 import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import { camelCase } from './setting-names.js';
@@ -276,7 +277,8 @@ export class Settings {
     const redis = REDIS_SETTINGS[name];
     if (ROWS[own] === undefined) return this.idle.set(own, value, this.values);
     const text = (redis?.show && redis.read(value, () => undefined)) ?? value;
-    if (!this.put(own, text)) throw new Error(ROWS[own].kind.objection(text));
+    const error = this.put(own, text);
+    if (error !== null) throw error;
   }
 
   /**
@@ -365,7 +367,7 @@ export class Settings {
    */
   adopt(name: SettingName, value: string): boolean {
     this.changed.add(name);
-    return this.put(name, value);
+    return this.put(name, value) === null;
   }
 
   /** Changes the setting's value, unless it was set explicitly. */
@@ -408,20 +410,20 @@ export class Settings {
   private take({ name, value, source }: GivenSetting): string[] {
     if (ROWS[name] === undefined) return [`unknown setting '${name}' in ${source}`];
     this.given.add(name);
-    if (this.put(name, value)) return [];
+    if (this.put(name, value) === null) return [];
     const { secret, kind } = ROWS[name];
     return [`${name} is ${secret ? 'wrong' : `'${value}'`} in ${source}; allowed: ${kind.allowed}`];
   }
 
-  /** Parses and stores a value. Returns false, and changes nothing, if the value is invalid. */
-  private put(name: string, value: string): boolean {
+  /** Parses and stores a value. Returns the error, and changes nothing, if the value is invalid. */
+  private put(name: string, value: string): Error | null {
     const { kind, inParts, locate } = ROWS[name];
-    const parsed = kind.schema.safeParse(inParts ? `${this.texts.get(name) ?? ''} ${value}` : value);
-    if (!parsed.success) return false;
+    const parsed = tryParse(kind, inParts ? `${this.texts.get(name) ?? ''} ${value}` : value);
+    if (parsed instanceof Error) return parsed;
     (this.values as Record<string, unknown>)[camelCase(name)] =
-      locate?.(value, this.baseFolder).path ?? parsed.data;
-    this.texts.set(name, inParts ? kind.print(parsed.data) : value);
-    return true;
+      locate?.(value, this.baseFolder).path ?? parsed;
+    this.texts.set(name, inParts ? kind.print(parsed) : value);
+    return null;
   }
 }
 

@@ -1,4 +1,4 @@
-import { integer, type Kind } from '../../settings/config/kinds.js';
+import { integer, objecting } from '../../settings/config/kinds.js';
 import { row, type SettingRow } from '../../settings/config/setting-row.js';
 import {
   BUCKET_SIZE,
@@ -21,7 +21,7 @@ function setting<Name extends string>(
     /^-?\d+$/.test(text)
       ? `Value for \`${name}\` must be in the range [${least}, ${most}]`
       : `Invalid value for \`${name}\``;
-  const kind: Kind<number> = { ...integer(least, most), objection };
+  const kind = objecting(integer(least, most), objection);
   const made = row(kind, String(byDefault), doc, { mutable: true, shared: true });
   return { [name]: made } as Record<Name, SettingRow<number>>;
 }

@@ -1,5 +1,12 @@
 import { parseScore } from '../../protocol/formats/index.js';
-import { text as anyText, integer, type Kind, oneOf, parsed } from '../../settings/config/kinds.js';
+import {
+  text as anyText,
+  integer,
+  type Kind,
+  objecting,
+  oneOf,
+  parsed,
+} from '../../settings/config/kinds.js';
 import { mutable, row } from '../../settings/config/setting-row.js';
 import { type Aggregator, CHUNK_SIZES, DUPLICATE_POLICIES, parseAggregator } from './choices.js';
 
@@ -48,16 +55,16 @@ function compactionPolicy(): Kind<readonly DefaultRule[]> {
     return rules.every((rule) => rule !== undefined) ? rules : undefined;
   };
   const kind = parsed(parse, allowed, (rules) => rules.map(printRule).join(';'));
-  return { ...kind, objection: (text) => `Invalid compaction policy: ${text}` };
+  return objecting(kind, (text) => `Invalid compaction policy: ${text}`);
 }
 
 function chunkSize(): Kind<number> {
   const { least, most } = CHUNK_SIZES;
-  const kind = integer(least, most);
-  const allowed = `a multiple of 8 from ${least} to ${most}`;
-  const objection = (text: string): string =>
-    kind.schema.safeParse(text).success ? `argument must be ${allowed}` : kind.objection(text);
-  return { ...kind, schema: kind.schema.refine((bytes) => bytes % 8 === 0, allowed), allowed, objection };
+  const read = (text: string): number | undefined => {
+    const bytes = integer(least, most).parse(text);
+    return bytes % 8 === 0 ? bytes : undefined;
+  };
+  return parsed(read, `a multiple of 8 from ${least} to ${most}`);
 }
 
 function difference(): Kind<number> {
@@ -68,14 +75,14 @@ function difference(): Kind<number> {
   // Redis prints six decimals. More are needed where CONFIG REWRITE would otherwise change the value.
   const print = (value: number): string =>
     Number(value.toFixed(6)) === value ? value.toFixed(6) : `${value}`;
-  return {
-    ...parsed(parse, 'a number from 0 up', print),
-    objection: () => 'Invalid value for `ts-ignore-max-val-diff`',
-  };
+  return objecting(
+    parsed(parse, 'a number from 0 up', print),
+    () => 'Invalid value for `ts-ignore-max-val-diff`',
+  );
 }
 
 function named<T extends string>(what: string, ...names: readonly T[]): Kind<T> {
-  return { ...oneOf(...names), objection: (text) => `Invalid ${what}: ${text}` };
+  return objecting(oneOf(...names), (text) => `Invalid ${what}: ${text}`);
 }
 
 /** A write uses the settings of the node that leads its key. */

@@ -1,20 +1,10 @@
-import { z } from 'zod';
 import { type Check, count, LONG, size } from '../idle-checks.js';
 import type { Kind } from '../kinds.js';
 import { mutable, mutableBytes, row } from '../setting-row.js';
 
 /** A limit of up to 63 bits, as in Redis. Its value is its digits, because a number would round them. */
-function longLimit(check: Check, allowed: string): Kind<string> {
-  const objection = (text: string): string => {
-    try {
-      check(text);
-      return '';
-    } catch (error) {
-      return (error as Error).message;
-    }
-  };
-  const valid = z.string().refine((text) => objection(text) === '', allowed);
-  return { schema: valid.transform(check), allowed, objection, print: String };
+function longLimit(parse: Check, allowed: string): Kind<string> {
+  return { allowed, parse, print: String };
 }
 
 /** The settings for trimming streams. */
