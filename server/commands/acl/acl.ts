@@ -6,7 +6,7 @@ import { container, helpRow, otherArguments } from '../../services/call/index.js
 import { categoriesOf } from '../../services/table/index.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { changingRows } from './change-users.js';
-import { showingRows, writeTexts } from './show-users.js';
+import { showingRows } from './show-users.js';
 
 const PASSWORD_BITS = 256;
 const MAX_PASSWORD_BITS = 4096;
@@ -20,19 +20,12 @@ const cat = aclRow({
   syntax: 'ACL CAT [category]',
   run({ argv, reply, server }) {
     if (argv.length > 3) return reply.error(otherArguments('ACL', argv[1]));
-    if (argv.length === 2)
-      return writeTexts(
-        reply,
-        server.table.categories.map((name) => name.slice(1)),
-      );
+    if (argv.length === 2) return reply.value(server.table.categories.map((name) => name.slice(1)));
     const category = `@${argv[2].toLowerCase()}`;
     if (!server.table.categories.includes(category))
       return reply.error(`ERR Unknown category '${beforeNul(argv[2]).slice(0, 128)}'`);
     const rows = [...server.table.everyRow()].filter(({ spec }) => categoriesOf(spec).includes(category));
-    writeTexts(
-      reply,
-      rows.map(({ spec }) => spec.name),
-    );
+    reply.value(rows.map(({ spec }) => spec.name));
   },
 });
 
@@ -73,35 +66,20 @@ const log = aclAdminRow({
     const count = argv.length === 3 ? parseInteger(argv[2]) : SHOWN_ENTRIES;
     if (count === undefined) return reply.error(Errors.notInteger);
     const entries = denials.entries.slice(0, Math.max(0, count));
-    reply.array(entries.length);
-    for (const {
-      count,
-      reason,
-      context,
-      object,
-      userName,
-      clientInfo,
-      id,
-      createdMs,
-      updatedMs,
-    } of entries) {
-      const write = (fields: Readonly<Record<string, string | number>>): void => {
-        for (const one of Object.entries(fields).flat()) {
-          if (typeof one === 'string') reply.bulk(one);
-          else reply.integer(one);
-        }
-      };
-      reply.map(10);
-      write({ count, reason, context, object, username: userName });
-      reply.bulk('age-seconds');
-      reply.double(String(Math.max(0, now - updatedMs) / 1000));
-      write({
-        'client-info': clientInfo,
-        'entry-id': id,
-        'timestamp-created': createdMs,
-        'timestamp-last-updated': updatedMs,
-      });
-    }
+    reply.value(
+      entries.map((entry) => ({
+        count: entry.count,
+        reason: entry.reason,
+        context: entry.context,
+        object: entry.object,
+        username: entry.userName,
+        'age-seconds': () => reply.double(String(Math.max(0, now - entry.updatedMs) / 1000)),
+        'client-info': entry.clientInfo,
+        'entry-id': entry.id,
+        'timestamp-created': entry.createdMs,
+        'timestamp-last-updated': entry.updatedMs,
+      })),
+    );
   },
 });
 

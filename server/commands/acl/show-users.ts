@@ -1,22 +1,15 @@
-import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { beforeNul, Errors, type ReplyFields } from '../../protocol/resp/index.js';
 import { channelsText, denialText, keysText, type Selector } from '../../services/acl/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { denialOf } from './checks.js';
 
-export function writeTexts(reply: ReplyWriter, texts: readonly string[]): void {
-  reply.array(texts.length);
-  for (const text of texts) reply.bulk(text);
-}
-
-/** Writes a selector's commands, keys and channels as three pairs of a map that the caller has begun. */
-function writeSelector(reply: ReplyWriter, selector: Selector): void {
-  const fields = {
+function selectorFields(selector: Selector): ReplyFields {
+  return {
     commands: selector.commands.join(' '),
     keys: keysText(selector),
     channels: channelsText(selector),
   };
-  for (const text of Object.entries(fields).flat()) reply.bulk(text);
 }
 
 const getuser = aclAdminRow({
@@ -29,20 +22,12 @@ const getuser = aclAdminRow({
     const user = server.users.all.get(argv[2]);
     if (user === undefined) return reply.null();
     const [own, ...others] = user.rights.selectors;
-    const { flags } = user;
-    reply.map(6);
-    reply.bulk('flags');
-    reply.set(flags.length);
-    for (const flag of flags) reply.bulk(flag);
-    reply.bulk('passwords');
-    writeTexts(reply, user.login.passwords);
-    writeSelector(reply, own);
-    reply.bulk('selectors');
-    reply.array(others.length);
-    for (const selector of others) {
-      reply.map(3);
-      writeSelector(reply, selector);
-    }
+    reply.value({
+      flags: new Set(user.flags),
+      passwords: user.login.passwords,
+      ...selectorFields(own),
+      selectors: others.map(selectorFields),
+    });
   },
 });
 
@@ -52,11 +37,7 @@ const list = aclAdminRow({
   summary: 'Tells every user as a line of an ACL file',
   complexity: 'O(N) for N users',
   syntax: 'ACL LIST',
-  run: ({ reply, server }) =>
-    writeTexts(
-      reply,
-      server.users.sorted().map(({ line }) => line),
-    ),
+  run: ({ reply, server }) => reply.value(server.users.sorted().map(({ line }) => line)),
 });
 
 const users = aclAdminRow({
@@ -65,11 +46,7 @@ const users = aclAdminRow({
   summary: 'Names the users',
   complexity: 'O(N) for N users',
   syntax: 'ACL USERS',
-  run: ({ reply, server }) =>
-    writeTexts(
-      reply,
-      server.users.sorted().map(({ name }) => name),
-    ),
+  run: ({ reply, server }) => reply.value(server.users.sorted().map(({ name }) => name)),
 });
 
 const whoami = aclRow({

@@ -12,17 +12,15 @@ export const clusterLinks = topologyRow(
     complexity: 'O(N) for N nodes',
   },
   ({ reply, server }, { nodes }) => {
-    const links = server.links();
-    reply.array(links.length);
-    for (const { peer, dialled, sinceMs, queuedBytes } of links) {
-      reply.map(6);
-      const texts = ['direction', dialled ? 'to' : 'from', 'node', nodes[peer].id, 'create-time'];
-      for (const text of texts) reply.bulk(text);
-      reply.integer(sinceMs);
-      for (const text of ['events', queuedBytes > 0 ? 'rw' : 'r', 'send-buffer-allocated']) reply.bulk(text);
-      reply.integer(queuedBytes);
-      reply.bulk('send-buffer-used');
-      reply.integer(queuedBytes);
-    }
+    reply.value(
+      server.links().map(({ peer, dialled, sinceMs, queuedBytes }) => ({
+        direction: dialled ? 'to' : 'from',
+        node: nodes[peer].id,
+        'create-time': sinceMs,
+        events: queuedBytes > 0 ? 'rw' : 'r',
+        'send-buffer-allocated': queuedBytes,
+        'send-buffer-used': queuedBytes,
+      })),
+    );
   },
 );

@@ -64,9 +64,7 @@ const REPLICAS = { summary: 'Asks for the replicas of a node', complexity: 'O(1)
  */
 function listReplicas({ reply }: ServerCall, cluster: Cluster, node: number): void {
   if (cluster.masterOf(node) !== node) return reply.error('ERR The specified node is not a master');
-  const lines = nodeLines(cluster, replicasOf(cluster, node));
-  reply.array(lines.length);
-  for (const line of lines) reply.bulk(line);
+  reply.value(nodeLines(cluster, replicasOf(cluster, node)));
 }
 
 export const clusterReplicas = nodeRow(

@@ -66,14 +66,6 @@ export const clusterSlotStats = topologyRow(
     server.masters.bySlot.forEach((master, slot) => {
       if (master === topology.self) own.push({ slot, keys: server.keysHere(db, slot) });
     });
-    const chosen = select(own);
-    reply.array(chosen.length);
-    for (const { slot, keys } of chosen) {
-      reply.array(2);
-      reply.integer(slot);
-      reply.map(1);
-      reply.bulk('key-count');
-      reply.integer(keys);
-    }
+    reply.value(select(own).map(({ slot, keys }) => [slot, { 'key-count': keys }]));
   },
 );

@@ -1,4 +1,9 @@
-import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
+import {
+  type ReplyBytes,
+  type ReplyFields,
+  ReplyWriter,
+  type RespVersion,
+} from '../../protocol/resp/index.js';
 import type { ClusterNode } from '../../services/call/index.js';
 import { type Cluster, replicasOf, topologyRow } from './cluster-row.js';
 
@@ -33,12 +38,8 @@ function slotsReply({ slotMap, nodes }: Cluster, resp: RespVersion): ReplyBytes 
 
 function encodedNode({ id, host, port }: ClusterNode, resp: RespVersion): ReplyBytes {
   const writer = new ReplyWriter(resp);
-  writer.array(4);
-  writer.bulk(host);
-  writer.integer(port);
-  writer.bulk(id);
   // The map of additional endpoints, such as a hostname, is empty.
-  writer.map(0);
+  writer.value([host, port, id, {}]);
   return flat(writer.take());
 }
 
@@ -62,42 +63,21 @@ function shardsReply(cluster: Cluster, resp: RespVersion): ReplyBytes {
   const { topology, members, masterOf, nodes, slotMap } = cluster;
   const masters = members.filter((member) => masterOf(member) === member);
   const { spans } = slotMap();
+  const fieldsOf = (member: number): ReplyFields => ({
+    id: nodes[member].id,
+    port: nodes[member].port,
+    ip: nodes[member].host,
+    endpoint: nodes[member].host,
+    role: masterOf(member) === member ? 'master' : 'replica',
+    // Members replicate records, and not a stream of bytes.
+    'replication-offset': 0,
+    health: topology.alive[member] === 1 ? 'online' : 'fail',
+  });
   const writer = new ReplyWriter(resp);
-  writer.array(masters.length);
-  for (const i of masters) {
-    writer.map(2);
-    writer.bulk('slots');
-    writer.array(spans[i].length);
-    for (const slot of spans[i]) writer.integer(slot);
-    writer.bulk('nodes');
-    const shard = [i, ...replicasOf(cluster, i)];
-    writer.array(shard.length);
-    for (const member of shard)
-      writeShardNode(
-        writer,
-        nodes[member],
-        member === i ? 'master' : 'replica',
-        topology.alive[member] === 1,
-      );
-  }
+  writer.value(
+    masters.map((i) => ({ slots: spans[i], nodes: [i, ...replicasOf(cluster, i)].map(fieldsOf) })),
+  );
   return flat(writer.take());
-}
-
-function writeShardNode(
-  writer: ReplyWriter,
-  { id, host, port }: ClusterNode,
-  role: 'master' | 'replica',
-  alive: boolean,
-): void {
-  writer.map(7);
-  writer.bulk('id');
-  writer.bulk(id);
-  writer.bulk('port');
-  writer.integer(port);
-  for (const text of ['ip', host, 'endpoint', host, 'role', role, 'replication-offset']) writer.bulk(text);
-  // Members replicate records, and not a stream of bytes.
-  writer.integer(0);
-  for (const text of ['health', alive ? 'online' : 'fail']) writer.bulk(text);
 }
 
 /**

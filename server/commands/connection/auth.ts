@@ -1,7 +1,7 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { writeModules } from '../../services/info/index.js';
+import { moduleList } from '../../services/info/index.js';
 import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
@@ -87,15 +87,15 @@ const hello = handshakeRow({
 });
 
 function writeGreeting({ client, reply, server }: ServerCall): void {
-  const role = server.roles.tell(client).name === 'master' ? 'master' : 'replica';
-  reply.map(7);
-  for (const text of ['server', 'redis', 'version', REDIS_VERSION, 'proto']) reply.bulk(text);
-  reply.integer(client.resp);
-  reply.bulk('id');
-  reply.integer(client.id);
-  for (const text of ['mode', serverMode(server.settings, client.isOnClusterPort), 'role', role, 'modules'])
-    reply.bulk(text);
-  writeModules(reply, server);
+  reply.value({
+    server: 'redis',
+    version: REDIS_VERSION,
+    proto: client.resp,
+    id: client.id,
+    mode: serverMode(server.settings, client.isOnClusterPort),
+    role: server.roles.tell(client).name === 'master' ? 'master' : 'replica',
+    modules: moduleList(server),
+  });
 }
 
 /** AUTH and HELLO. */

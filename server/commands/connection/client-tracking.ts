@@ -142,17 +142,11 @@ const trackingInfo = clientRow({
   syntax: 'CLIENT TRACKINGINFO',
   run(call) {
     const { client, reply } = call;
-    reply.map(3);
-    reply.bulk('flags');
-    const flags = flagsOf(call);
-    reply.set(flags.length);
-    for (const flag of flags) reply.bulk(flag);
-    reply.bulk('redirect');
-    reply.integer(client.tracking?.options.redirect ?? -1);
-    reply.bulk('prefixes');
-    const prefixes = [...(client.tracking?.prefixes ?? [])].sort();
-    reply.array(prefixes.length);
-    for (const prefix of prefixes) reply.bulk(prefix);
+    reply.value({
+      flags: new Set(flagsOf(call)),
+      redirect: client.tracking?.options.redirect ?? -1,
+      prefixes: [...(client.tracking?.prefixes ?? [])].sort(),
+    });
   },
 });
 

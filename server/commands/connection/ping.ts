@@ -1,5 +1,5 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
-import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { RoutingDetector } from '../../services/client/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
@@ -18,20 +18,12 @@ const ping: ServerCommandSpec = {
   syntax: 'PING [message]',
   run({ argv, client, reply }) {
     if (argv.length > 2) reply.error(Errors.arity('ping'));
-    else if (client.subscribed && reply.resp === 2) writePong(reply, argv[1] ?? '');
+    // A RESP2 subscriber expects every reply to be an array like a message.
+    else if (client.subscribed && reply.resp === 2) reply.value(['pong', argv[1] ?? '']);
     else if (argv.length === 2) reply.bulk(argv[1]);
     else reply.simple('PONG');
   },
 };
-
-/**
- * Writes the reply to PING for a RESP2 subscriber, which expects every reply to be an array like a message.
- */
-function writePong(reply: ReplyWriter, text: string): void {
-  reply.array(2);
-  reply.bulk('pong');
-  reply.bulk(text);
-}
 
 const echo = fastRow({
   name: 'echo',

@@ -1,6 +1,6 @@
 import { typeNamed } from '../../../storage/values/index.js';
 import { globMatch, globTexts, parseInt64 } from '../../protocol/formats/index.js';
-import { beforeNul, Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import { type ServerCommandSpec, walksOf } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { FoundKeys } from './found-keys.js';
@@ -31,7 +31,7 @@ export const scanCommand: ServerCommandSpec = {
     const options = parseScanOptions(call.argv, 2, true);
     if (typeof options === 'string') return call.reply.error(options);
     const type = options.type === undefined ? undefined : typeNamed(options.type);
-    if (options.type !== undefined && type === undefined) return nothingFound(call.reply);
+    if (options.type !== undefined && type === undefined) return call.reply.value(['0', []]);
     const { reply, done } = call.later();
     const tell = (error: string | null, next: number, found: readonly string[]): void => {
       if (error !== null) {
@@ -66,12 +66,6 @@ export const scanCommand: ServerCommandSpec = {
     });
   },
 };
-
-function nothingFound(reply: ReplyWriter): void {
-  reply.array(2);
-  reply.bulk('0');
-  reply.array(0);
-}
 
 interface ScanOptions {
   count: number;

@@ -118,8 +118,7 @@ function list(call: ServerCall, kind: ChannelKind): void {
     );
   const pattern = argv[2];
   const names = [...namesOf(call, kind)].filter((name) => pattern === undefined || globMatch(pattern, name));
-  reply.array(names.length);
-  for (const name of names) reply.bulk(name);
+  reply.value(names);
 }
 
 function count(call: ServerCall, kind: ChannelKind): void {

@@ -54,15 +54,8 @@ function next(call: ServerCall): void {
   call.server.backups
     .next(call.client)
     .then(
-      ({ bytes, keys, percent, notes }) => {
-        reply.array(4);
-        reply.bulk(bytes.latin1Slice());
-        reply.integer(keys);
-        reply.integer(percent);
-        if (notes === null) return reply.null();
-        reply.array(notes.length);
-        for (const note of notes) reply.bulk(toWire(note));
-      },
+      ({ bytes, keys, percent, notes }) =>
+        reply.value([bytes.latin1Slice(), keys, percent, notes?.map(toWire)]),
       (error: Error) => reply.error(backupError(error)),
     )
     .finally(done);

@@ -26,14 +26,8 @@ const consistency: ServerCommandSpec = {
   syntax: 'KV.CONSISTENCY [READ level] [WRITE level]',
   run(call) {
     const { argv, client, reply } = call;
-    if (argv.length === 1) {
-      reply.map(2);
-      reply.bulk('read');
-      reply.bulk(levelName(client.readLevel));
-      reply.bulk('write');
-      reply.bulk(levelName(client.writeLevel));
-      return;
-    }
+    if (argv.length === 1)
+      return reply.value({ read: levelName(client.readLevel), write: levelName(client.writeLevel) });
     const chosen: { READ?: Level; WRITE?: Level } = {};
     for (let i = 1; i < argv.length; i += 2) {
       const side = argv[i].toUpperCase();

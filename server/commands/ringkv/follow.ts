@@ -31,11 +31,7 @@ const status: ServerCommandSpec = {
   summary: 'Show which Redis is followed, and by which run of the importer',
   syntax: 'KV.FOLLOW STATUS',
   run({ reply, server: { followed } }) {
-    reply.map(2);
-    reply.bulk('source');
-    reply.bulk(followed.isOn ? followed.state.source : undefined);
-    reply.bulk('run');
-    reply.integer(followed.state.run);
+    reply.value({ source: followed.isOn ? followed.state.source : null, run: followed.state.run });
   },
 };
 
@@ -134,20 +130,16 @@ const describe: ServerCommandSpec = {
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
     const views = server.memberViews();
-    reply.map(4);
-    reply.bulk('cut-off');
-    reply.integer(Number(server.availability.isCutOff));
-    reply.bulk('standalone');
-    reply.integer(Number(server.settings.values.clusterRedirects === 'no'));
-    reply.bulk('source');
-    reply.bulk(server.followed.isOn ? server.followed.state.source : undefined);
-    reply.bulk('nodes');
-    reply.array(1 + topology.peers.length);
-    for (const number of [topology.self, ...topology.peers]) {
+    const nodes = [topology.self, ...topology.peers].map((number) => {
       const { id, host, port } = clusterNode(topology.members[number], views[number], client.via);
-      reply.array(3);
-      for (const text of [id, `${host}:${port}`, views[number].state]) reply.bulk(text);
-    }
+      return [id, `${host}:${port}`, views[number].state];
+    });
+    reply.value({
+      'cut-off': Number(server.availability.isCutOff),
+      standalone: Number(server.settings.values.clusterRedirects === 'no'),
+      source: server.followed.isOn ? server.followed.state.source : null,
+      nodes,
+    });
   },
 };
 

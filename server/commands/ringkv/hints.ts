@@ -19,17 +19,16 @@ const hints: ServerCommandSpec = {
     const { reply, server } = call;
     const all = server.hints();
     if (all === null) return reply.error(server.formingText());
-    reply.array(all.length);
-    for (const { target, clientAddress, count, bytes, oldestMs, delivering } of all) {
-      reply.map(6);
-      for (const text of ['bus', target, 'address', clientAddress, 'hints']) reply.bulk(text);
-      reply.integer(count);
-      reply.bulk('bytes');
-      reply.integer(bytes);
-      reply.bulk('oldest-ms');
-      reply.integer(Math.max(0, server.nowMs() - oldestMs));
-      for (const text of ['state', delivering ? 'delivering' : 'waiting']) reply.bulk(text);
-    }
+    reply.value(
+      all.map(({ target, clientAddress, count, bytes, oldestMs, delivering }) => ({
+        bus: target,
+        address: clientAddress,
+        hints: count,
+        bytes,
+        'oldest-ms': Math.max(0, server.nowMs() - oldestMs),
+        state: delivering ? 'delivering' : 'waiting',
+      })),
+    );
   },
 };
 

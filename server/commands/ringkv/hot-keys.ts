@@ -28,26 +28,12 @@ const hotKeys: ServerCommandSpec = {
     if (count === undefined || count < 1) return call.reply.error('ERR count must be a positive integer');
     const { reply, done } = call.later();
     server.hotKeys.report(count, ({ nodes, members, perSecond, keys }) => {
-      reply.map(4);
-      for (const [name, value] of [
-        ['nodes', nodes],
-        ['members', members],
-        ['reads-per-second', Math.round(perSecond)],
-      ] as const) {
-        reply.bulk(name);
-        reply.integer(value);
-      }
-      reply.bulk('keys');
-      reply.array(keys.length);
-      for (const one of keys) {
-        reply.map(3);
-        reply.bulk('db');
-        reply.integer(one.db);
-        reply.bulk('key');
-        reply.bulk(one.key);
-        reply.bulk('reads-per-second');
-        reply.integer(Math.round(one.perSecond));
-      }
+      reply.value({
+        nodes,
+        members,
+        'reads-per-second': Math.round(perSecond),
+        keys: keys.map(({ db, key, perSecond }) => ({ db, key, 'reads-per-second': Math.round(perSecond) })),
+      });
       done();
     });
   },

@@ -38,7 +38,7 @@ export const importCommand: ServerCommandSpec = {
     const nodes = topology.alone
       ? []
       : topology.members.map((member, i) => clusterNode(member, views[i], client.via));
-    const fields = Object.entries({
+    reply.value({
       mode: topology.alone ? 'single' : modeName(topology),
       databases,
       'max-value-bytes': maxValueBytes(call),
@@ -49,12 +49,6 @@ export const importCommand: ServerCommandSpec = {
       'slot-prefixes': toWire(slotPrefixes),
       members: nodes.map(({ host, port }) => `${host}:${port}`).join(' '),
     });
-    reply.map(fields.length);
-    for (const [name, value] of fields) {
-      reply.bulk(name);
-      if (typeof value === 'number') reply.integer(value);
-      else reply.bulk(value);
-    }
   },
 };
 
@@ -68,13 +62,7 @@ function tellEvictions(call: ServerCall): void {
   const { reply, done } = call.later();
   server.reports((reports) => {
     const members = reports.flatMap((report) => report?.evictions ?? []);
-    reply.array(members.length);
-    for (const { runId, keys, isUnderWay } of members) {
-      reply.array(3);
-      reply.bulk(runId);
-      reply.integer(keys);
-      reply.integer(Number(isUnderWay));
-    }
+    reply.value(members.map(({ runId, keys, isUnderWay }) => [runId, keys, Number(isUnderWay)]));
     done();
   });
 }
@@ -91,11 +79,7 @@ function tellRoom(call: ServerCall, topology: Topology): void {
     const rows = reports.flatMap((report, member) =>
       report ? [[report.room.bound, report.room.used, held[member] ?? 0, SLOTS]] : [],
     );
-    reply.array(rows.length);
-    for (const row of rows) {
-      reply.array(row.length);
-      for (const number of row) reply.integer(number);
-    }
+    reply.value(rows);
     done();
   });
 }

@@ -17,12 +17,7 @@ export const indexesCommand: ServerCommandSpec = {
     const { search } = call.server;
     const { reply, done } = call.later();
     search.refresh(() => {
-      const commands = search.commands();
-      reply.array(commands.length);
-      for (const argv of commands) {
-        reply.array(argv.length);
-        for (const word of argv) reply.bulk(word);
-      }
+      reply.value(search.commands());
       done();
     });
   },

@@ -1,6 +1,6 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
 import { type Member, slotOf } from '../../../cluster/ring/index.js';
-import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
+import {type ReplyFields,  toWire } from '../../protocol/resp/index.js';
 import { CopiesWait, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
@@ -28,32 +28,30 @@ const nodes: ServerCommandSpec = {
     if (topology === null) return call.reply.error(call.server.formingText());
     const views = call.server.memberViews();
     const inRing = [topology.self, ...topology.peers].sort((a, b) => a - b);
-    call.reply.array(inRing.length);
-    for (const i of inRing) writeMember(call.reply, topology.members[i], views[i], i === topology.self);
+    call.reply.value(inRing.map((i) => memberFields(topology.members[i], views[i], i === topology.self)));
   },
 };
 
-function writeMember(reply: ReplyWriter, member: Member, view: MemberView, self: boolean): void {
+function memberFields(member: Member, view: MemberView, self: boolean): ReplyFields {
   const facts: MemberFacts = view.facts ?? {
     id: member.nodeId,
     address: member.clientAddress,
   };
-  const clock = view.clockOffBy === 0 ? 'ok' : `off by ${view.clockOffBy} ms`;
-  reply.map(12);
-  for (const text of ['id', facts.id, 'address', facts.address, 'bus', member.busAddress]) reply.bulk(text);
-  // The rack comes from the ring, and may differ from the setting that the node was started with.
-  for (const text of ['rack', toWire(member.rack), 'state', view.state, 'phi', view.phi.toFixed(2)])
-    reply.bulk(text);
-  reply.bulk('generation');
-  reply.integer(view.generation);
-  reply.bulk('version');
-  reply.integer(view.version);
-  for (const text of ['clock', clock]) reply.bulk(text);
-  reply.bulk('filling');
-  reply.integer(facts.filling === true ? 1 : 0);
-  reply.bulk('self');
-  reply.integer(self ? 1 : 0);
-  for (const text of ['ringkv-version', toWire(facts.release ?? '')]) reply.bulk(text);
+  return {
+    id: facts.id,
+    address: facts.address,
+    bus: member.busAddress,
+    // The rack comes from the ring, and may differ from the setting that the node was started with.
+    rack: toWire(member.rack),
+    state: view.state,
+    phi: view.phi.toFixed(2),
+    generation: view.generation,
+    version: view.version,
+    clock: view.clockOffBy === 0 ? 'ok' : `off by ${view.clockOffBy} ms`,
+    filling: facts.filling === true ? 1 : 0,
+    self: self ? 1 : 0,
+    'ringkv-version': toWire(facts.release ?? ''),
+  };
 }
 
 /** `KV.WHERE key` replies with the key's slot and the addresses of its replicas, the coordinator first. */
@@ -73,10 +71,7 @@ const where: ServerCommandSpec = {
     const slot = slotOf(call.argv[1]);
     const first = topology.firstLive[slot];
     const replicas = [...topology.successors(slot)].sort((a, b) => Number(b === first) - Number(a === first));
-    call.reply.array(2);
-    call.reply.integer(slot);
-    call.reply.array(replicas.length);
-    for (const member of replicas) call.reply.bulk(topology.members[member].clientAddress);
+    call.reply.value([slot, replicas.map((member) => topology.members[member].clientAddress)]);
   },
 };
 

@@ -1,6 +1,6 @@
 import type { RepairFigures } from '../../../cluster/healing/index.js';
 import type { Topology } from '../../../cluster/ring/index.js';
-import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ReplyFields, ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
@@ -45,7 +45,7 @@ const repair: ServerCommandSpec = {
     if (argv.length === 2 && argv[1].toUpperCase() === 'STATUS') {
       const peers = antiEntropy.figures();
       const isBusy = peers.some(({ state }) => state === 'running' || state === 'waiting');
-      return status(reply, isBusy ? 'running' : 'idle', [], peers);
+      return reply.value({ state: isBusy ? 'running' : 'idle', failures: [], peers: peers.map(peerFields) });
     }
     const wish = parse(argv);
     if (typeof wish === 'string') return reply.error(wish);
@@ -75,7 +75,7 @@ function start(call: ServerCall, slot: number | null, wait: number | undefined):
   if (!begun) return call.reply.error('OVERLOADED too many repairs are waiting, try again');
   const tell = (reply: ReplyWriter): void => {
     const state = failures === undefined ? 'running' : failures.length === 0 ? 'done' : 'failed';
-    status(reply, state, failures ?? [], antiEntropy.figures());
+    reply.value({ state, failures: failures ?? [], peers: antiEntropy.figures().map(peerFields) });
   };
   if (wait === undefined || failures !== undefined) return tell(call.reply);
   const late = call.later();
@@ -110,25 +110,11 @@ function wholeNumber(text: string): number {
   return /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
 }
 
-function status(
-  reply: ReplyWriter,
-  state: string,
-  failures: readonly string[],
-  peers: readonly RepairFigures[],
-): void {
-  reply.map(3);
-  reply.bulk('state');
-  reply.bulk(state);
-  reply.bulk('failures');
-  reply.array(failures.length);
-  for (const failure of failures) reply.bulk(failure);
-  reply.bulk('peers');
-  reply.array(peers.length);
-  for (const peer of peers) writePeer(reply, peer);
-}
-
-function writePeer(reply: ReplyWriter, peer: RepairFigures): void {
-  const numbers: Readonly<Record<string, number>> = {
+function peerFields(peer: RepairFigures): ReplyFields {
+  return {
+    address: peer.address,
+    state: peer.state,
+    'last-failure': peer.lastFailure,
     'slots-shared': peer.slotsShared,
     'slots-compared': peer.slotsCompared,
     'slots-differing': peer.slotsDiffering,
@@ -140,22 +126,8 @@ function writePeer(reply: ReplyWriter, peer: RepairFigures): void {
     'bytes-received': peer.bytesReceived,
     rounds: peer.rounds,
     'last-finished-ms': peer.lastFinished,
+    'furthest-behind': peer.behind,
   };
-  const entries = Object.entries(numbers);
-  reply.map(entries.length + 4);
-  for (const text of ['address', peer.address, 'state', peer.state, 'last-failure', peer.lastFailure])
-    reply.bulk(text);
-  for (const [name, value] of entries) {
-    reply.bulk(name);
-    reply.integer(value);
-  }
-  reply.bulk('furthest-behind');
-  reply.array(peer.behind.length);
-  for (const [slot, leaves] of peer.behind) {
-    reply.array(2);
-    reply.integer(slot);
-    reply.integer(leaves);
-  }
 }
 
 export const repairCommands: readonly ServerCommandSpec[] = [repair];

@@ -17,7 +17,6 @@ import { Errors, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { prefixesFor } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { writeMap } from './ring.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 
@@ -175,20 +174,18 @@ function check({ reply, server }: ServerCall, withSplit: boolean): void {
   const { uses } = server.crossSlot;
   const all = uses.all.filter((use) => withSplit || !isSplit(use));
   const objection = server.ring()?.shardingObjection;
-  const fields = {
+  const listed = (some: readonly CrossSlotUse[]) =>
+    some.map(({ command, keys, prefix }) => ({ command, keys, prefix }));
+  const { refused, split } = byFate(all);
+  reply.value({
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
     complete: uses.hasRoom(false) && (!withSplit || uses.hasRoom(true)) ? 1 : 0,
     ...(withSplit && { 'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])) }),
     ...(objection && { objection }),
-  };
-  const lists = Object.entries(withSplit ? byFate(all) : { refused: all });
-  writeMap(reply, fields, lists.length);
-  for (const [fate, some] of lists) {
-    reply.bulk(fate);
-    reply.array(some.length);
-    for (const { command, keys, prefix } of some) writeMap(reply, { command, keys, prefix });
-  }
+    refused: listed(refused),
+    ...(withSplit && { split: listed(split) }),
+  });
 }
 
 /**

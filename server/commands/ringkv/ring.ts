@@ -11,7 +11,7 @@ import {
   type Topology,
   votingTrouble,
 } from '../../../cluster/ring/index.js';
-import { type ReplyWriter, toWire } from '../../protocol/resp/index.js';
+import {type ReplyFields, type ReplyValue,  toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { dynamoWarning, rackWarning } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
@@ -40,103 +40,75 @@ const ring: ServerCommandSpec = {
       return reply.error('ERR syntax error');
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
-    if (form === 'SLOTS') return writeSlots(reply, topology);
+    if (form === 'SLOTS') return reply.value(slotRanges(topology));
     const late = call.later();
     server.loads((loads) => {
       // The ring may have changed meanwhile, and this node may have left it. `loads` stays valid, because it
       // is indexed by member number, which does not change.
       const latest = server.topology();
       if (latest === null) late.reply.error(server.formingText());
-      else writeRing(late.reply, call, latest, loads, form === 'VOTES');
+      else late.reply.value(ringFields(call, latest, loads, form === 'VOTES'));
       late.done();
     });
   },
 };
 
-function writeRing(
-  reply: ReplyWriter,
+function ringFields(
   { server }: ServerCall,
   topology: Topology,
   loads: readonly (NodeLoad | undefined)[],
   withVotes: boolean,
-): void {
+): ReplyFields {
   const views = server.memberViews();
   const figures = server.ringFigures()!;
   // A node without seeds does not open the bus port, so no node can join it anyway.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
-  const warnings = withVotes ? warningsOf(topology, server) : [];
-  writeMap(
-    reply,
-    {
-      ...figuresOf(figures),
-      ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
-      ...(objection !== null && { 'join-objection': objection }),
-    },
-    (withVotes ? 12 : 4) + warnings.length,
-  );
-  reply.bulk('waiting-for');
-  reply.array(figures.waitingFor.length);
-  for (const name of figures.waitingFor) reply.bulk(name);
-  reply.bulk('members');
+
   const { members } = topology;
   const inRing = [topology.self, ...topology.peers].sort((a, b) =>
     members[a].name < members[b].name ? -1 : 1,
   );
   const roles = rolesIn(topology.ring);
-  reply.array(inRing.length);
+
   const copies = inRing.reduce((all, number) => all + slotCounts(topology, number).slots, 0);
-  for (const number of inRing)
-    writeMember(
-      reply,
-      topology,
-      copies,
-      number,
-      roles.get(members[number].name)!,
-      views[number],
-      loads[number],
-      withVotes,
-    );
-  reply.bulk('mode');
-  reply.bulk(modeName(topology));
-  reply.bulk('replicas');
-  reply.integer(topology.factors[0]);
-  if (withVotes) {
-    writeVotes(reply, topology, views);
-    writeShards(reply, topology, inRing);
-    reply.bulk('slots-without-majority');
-    reply.integer(slotsWithoutMajority(topology));
-  }
-  for (const text of warnings.flat()) reply.bulk(toWire(text));
+  return {
+    ...figuresOf(figures),
+    ...(withVotes && topology.hasSerialWrites && { 'serial-writes': 1 }),
+    ...(objection !== null && { 'join-objection': objection }),
+    'waiting-for': figures.waitingFor,
+    members: inRing.map((one) =>
+      memberFields(topology, copies, one, roles.get(members[one].name)!, views[one], loads[one], withVotes),
+    ),
+    mode: modeName(topology),
+    replicas: topology.factors[0],
+    ...(withVotes && voteFields(server, topology, views, inRing)),
+  };
 }
 
-function warningsOf(topology: Topology, { settings }: ServerCall['server']): [name: string, text: string][] {
-  const all = { 'dynamo-warning': dynamoWarning(topology, settings), 'rack-warning': rackWarning(topology) };
-  return Object.entries(all).filter((entry): entry is [string, string] => entry[1] !== null);
-}
-
-function writeVotes(reply: ReplyWriter, topology: Topology, views: readonly MemberView[]): void {
+function voteFields(
+  { settings }: ServerCall['server'],
+  topology: Topology,
+  views: readonly MemberView[],
+  inRing: readonly number[],
+): ReplyFields {
   const { members, voteless } = topology;
   const leader = leaderOf(topology);
-  reply.bulk('leader');
-  reply.bulk(views[leader]?.facts?.address ?? members[leader]?.clientAddress ?? '');
-  reply.bulk('can-lose');
-  reply.integer(spareVoters(topology));
-  reply.bulk('voting-trouble');
-  reply.bulk(toWire(votingTrouble(topology) ?? ''));
-  reply.bulk('cannot-vote');
-  reply.array(voteless.size);
-  for (const number of voteless) reply.bulk(members[number].busAddress);
-}
-
-function writeShards(reply: ReplyWriter, topology: Topology, inRing: readonly number[]): void {
   const led = shardsLed(topology);
-  reply.bulk('shards');
-  reply.integer(topology.shards);
-  reply.bulk('shards-to-be');
-  reply.integer(shardsToBe(topology));
-  reply.bulk('shards-led');
-  writeMap(reply, Object.fromEntries(inRing.map((one) => [topology.members[one].busAddress, led[one]])));
+  const dynamo = dynamoWarning(topology, settings);
+  const rack = rackWarning(topology);
+  return {
+    leader: views[leader]?.facts?.address ?? members[leader]?.clientAddress ?? '',
+    'can-lose': spareVoters(topology),
+    'voting-trouble': toWire(votingTrouble(topology) ?? ''),
+    'cannot-vote': [...voteless].map((one) => members[one].busAddress),
+    shards: topology.shards,
+    'shards-to-be': shardsToBe(topology),
+    'shards-led': Object.fromEntries(inRing.map((one) => [members[one].busAddress, led[one]])),
+    'slots-without-majority': slotsWithoutMajority(topology),
+    ...(dynamo !== null && { 'dynamo-warning': toWire(dynamo) }),
+    ...(rack !== null && { 'rack-warning': toWire(rack) }),
+  };
 }
 
 /** Returns the number of shards that the cluster is heading for, which may take two ring changes. */
@@ -159,8 +131,7 @@ function figuresOf(figures: RingFigures): Record<string, string | number> {
   };
 }
 
-function writeMember(
-  reply: ReplyWriter,
+function memberFields(
   topology: Topology,
   copies: number,
   number: number,
@@ -168,7 +139,7 @@ function writeMember(
   view: MemberView,
   load: NodeLoad | undefined,
   withVotes: boolean,
-): void {
+): ReplyFields {
   const member = topology.members[number];
   // The rack and weight come from the ring, and may differ from the settings that the node was started with.
   const { rack, weight } = everybody(topology.ring).find(({ name }) => name === member.name)!;
@@ -176,7 +147,7 @@ function writeMember(
   const copy = view.facts?.copy;
   const said = view.facts?.ring;
   const progress = said?.epoch === topology.epoch ? said : undefined;
-  writeMap(reply, {
+  return {
     id: view.facts?.id ?? member.nodeId,
     address: view.facts?.address ?? member.clientAddress,
     bus: member.busAddress,
@@ -204,7 +175,7 @@ function writeMember(
       'copy-total': copy.total,
       'copy-seconds-left': copy.secondsLeft,
     }),
-  });
+  };
 }
 
 interface SlotCounts {
@@ -230,18 +201,7 @@ function slotCounts(topology: Topology, member: number): SlotCounts {
   return known[member];
 }
 
-/** Writes `fields` as a map. The map's length includes `more` further pairs, which the caller must write. */
-export function writeMap(reply: ReplyWriter, fields: Record<string, string | number>, more = 0): void {
-  const entries = Object.entries(fields);
-  reply.map(entries.length + more);
-  for (const [name, value] of entries) {
-    reply.bulk(name);
-    if (typeof value === 'number') reply.integer(value);
-    else reply.bulk(value);
-  }
-}
-
-function writeSlots(reply: ReplyWriter, topology: Topology): void {
+function slotRanges(topology: Topology): ReplyValue {
   const runs: { first: number; last: number; replicas: Uint16Array }[] = [];
   for (let slot = 0; slot < SLOTS; slot++) {
     const replicas = topology.replicas(slot);
@@ -249,14 +209,8 @@ function writeSlots(reply: ReplyWriter, topology: Topology): void {
     if (run !== undefined && run.replicas.join() === replicas.join()) run.last = slot;
     else runs.push({ first: slot, last: slot, replicas });
   }
-  reply.array(runs.length);
-  for (const { first, last, replicas } of runs) {
-    reply.array(3);
-    reply.integer(first);
-    reply.integer(last);
-    reply.array(replicas.length);
-    for (const member of replicas) reply.bulk(topology.members[member].clientAddress);
-  }
+  const addressOf = (member: number): string => topology.members[member].clientAddress;
+  return runs.map(({ first, last, replicas }) => [first, last, [...replicas].map(addressOf)]);
 }
 
 export const ringCommands: readonly ServerCommandSpec[] = [ring];

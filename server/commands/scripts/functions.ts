@@ -95,19 +95,18 @@ function list({ argv, reply, server }: ServerCall): void {
   const shown = [...server.scripts.functions.all.values()].filter(
     ({ name }) => pattern === undefined || globMatch(pattern, name, true),
   );
-  reply.array(shown.length);
-  for (const { name, code, functions } of shown) {
-    reply.map(withCode ? 4 : 3);
-    for (const text of ['library_name', name, 'engine', 'LUA', 'functions']) reply.bulk(text);
-    reply.array(functions.size);
-    for (const entry of functions.values()) {
-      reply.map(3);
-      for (const text of ['name', entry.name, 'description', entry.description, 'flags']) reply.bulk(text);
-      reply.set(entry.flags.size);
-      for (const flag of entry.flags) reply.simple(flag);
-    }
-    if (withCode) for (const text of ['library_code', code]) reply.bulk(text);
-  }
+  reply.value(
+    shown.map(({ name, code, functions }) => ({
+      library_name: name,
+      engine: 'LUA',
+      functions: [...functions.values()].map((one) => ({
+        name: one.name,
+        description: one.description,
+        flags: () => reply.words([...one.flags]),
+      })),
+      ...(withCode && { library_code: code }),
+    })),
+  );
 }
 
 function stats({ reply, server }: ServerCall): void {
@@ -115,25 +114,13 @@ function stats({ reply, server }: ServerCall): void {
   const running = long.ofOwnClient;
   if (running?.isOverdue && !running.isFunction) return reply.error(long.busyLine);
   const libraries = [...server.scripts.functions.all.values()];
-  reply.map(2);
-  reply.bulk('running_script');
-  if (!running?.isFunction) reply.null();
-  else {
-    reply.map(3);
-    for (const text of ['name', running.argv[1], 'command']) reply.bulk(text);
-    reply.array(running.argv.length);
-    for (const text of running.argv) reply.bulk(text);
-    reply.bulk('duration_ms');
-    reply.integer(running.durationMs);
-  }
-  reply.bulk('engines');
-  reply.map(1);
-  reply.bulk('LUA');
-  reply.map(2);
-  reply.bulk('libraries_count');
-  reply.integer(libraries.length);
-  reply.bulk('functions_count');
-  reply.integer(libraries.reduce((sum, { functions }) => sum + functions.size, 0));
+  const functionCount = libraries.reduce((sum, { functions }) => sum + functions.size, 0);
+  reply.value({
+    running_script: running?.isFunction
+      ? { name: running.argv[1], command: running.argv, duration_ms: running.durationMs }
+      : null,
+    engines: { LUA: { libraries_count: libraries.length, functions_count: functionCount } },
+  });
 }
 
 function restore(call: ServerCall): void {

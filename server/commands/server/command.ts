@@ -1,5 +1,10 @@
 import { globMatch } from '../../protocol/formats/index.js';
-import { type ReplyBytes, ReplyWriter } from '../../protocol/resp/index.js';
+import {
+  type ReplyBytes,
+  type ReplyFields,
+  type ReplyValue,
+  ReplyWriter,
+} from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { helpRow } from '../../services/call/index.js';
 import { moduleOfGroup } from '../../services/info/index.js';
@@ -56,8 +61,7 @@ const docs: ServerCommandSpec = {
   run({ argv, reply, server }) {
     const { names } = server.table;
     const rows = argv.length > 2 ? argv.slice(2).flatMap((name) => names.named(name) ?? []) : names.rows;
-    reply.map(rows.length);
-    for (const row of rows) writeDocs(reply, row);
+    writeDocs(reply, rows);
   },
 };
 
@@ -73,9 +77,7 @@ const list: ServerCommandSpec = {
     const filter = listFilter(argv.slice(2));
     if (filter === undefined) return reply.error('ERR syntax error');
     const rows = server.table.names.rows.flatMap((row) => [row, ...row.subcommands]);
-    const names = rows.filter(filter).map((row) => row.shownName);
-    reply.array(names.length);
-    for (const name of names) reply.bulk(name);
+    reply.value(rows.filter(filter).map((row) => row.shownName));
   },
 };
 
@@ -106,8 +108,7 @@ const getkeys: ServerCommandSpec = {
     const specs = keySpecsIn(call);
     if (specs === undefined) return;
     const keys = specs.flatMap((spec) => keysAt(spec, call.argv.slice(2))).filter(isNamed(specs));
-    call.reply.array(keys.length);
-    for (const key of keys) call.reply.bulk(key);
+    call.reply.value(keys);
   },
 };
 
@@ -124,15 +125,13 @@ const getkeysandflags: ServerCommandSpec = {
     if (specs === undefined) return;
     const inner = call.argv.slice(2);
     const row = call.server.table.find(inner)!;
-    const found = specs.map((spec) => ({ flags: flagsIn(spec, row, inner), keys: keysAt(spec, inner) }));
-    call.reply.array(found.reduce((sum, { keys }) => sum + keys.length, 0));
-    for (const { flags, keys } of found) {
-      for (const key of keys) {
-        call.reply.array(2);
-        call.reply.bulk(key);
-        writeSet(call.reply, flags);
-      }
-    }
+    const { reply } = call;
+    reply.value(
+      specs.flatMap((spec) => {
+        const flags = flagsIn(spec, row, inner);
+        return keysAt(spec, inner).map((key) => [key, () => reply.words(flags)]);
+      }),
+    );
   },
 };
 
@@ -227,114 +226,59 @@ function writeInfos(call: ServerCall, names: readonly string[] | undefined): voi
 }
 
 function writeRows(reply: ReplyWriter, rows: readonly (CommandRow | undefined)[]): void {
-  reply.array(rows.length);
-  for (const row of rows) {
-    if (row === undefined) reply.null();
-    else writeInfo(reply, row);
-  }
+  reply.value(rows.map((row) => row && infoOf(reply, row)));
 }
 
-function writeInfo(reply: ReplyWriter, row: CommandRow): void {
+function infoOf(reply: ReplyWriter, row: CommandRow): ReplyValue {
   const { arity, flags, keys } = row.spec;
-  reply.array(10);
-  reply.bulk(row.shownName);
-  reply.integer(arity);
-  writeSet(reply, flags);
-  reply.integer(keys.first);
-  reply.integer(keys.last);
-  reply.integer(keys.step);
-  writeSet(reply, categoriesOf(row.spec));
-  reply.set(0);
-  writeKeySpecs(reply, row);
-  // As in Redis, an empty list of subcommands is a set instead of an array.
-  if (row.subcommands.length === 0) reply.set(0);
-  else reply.array(row.subcommands.length);
-  for (const sub of row.subcommands) writeInfo(reply, sub);
+  const specs = keySpecsOf(row).map((spec) => ({ flags: () => reply.words(spec.flags), ...placeOf(spec) }));
+  const tips = new Set<string>();
+  return [
+    row.shownName,
+    arity,
+    () => reply.words(flags),
+    keys.first,
+    keys.last,
+    keys.step,
+    () => reply.words(categoriesOf(row.spec)),
+    tips,
+    new Set(specs),
+    // As in Redis, an empty list of subcommands is a set instead of an array.
+    row.subcommands.length === 0 ? new Set() : row.subcommands.map((sub) => infoOf(reply, sub)),
+  ];
 }
 
-function writeKeySpecs(reply: ReplyWriter, row: CommandRow): void {
-  const specs = keySpecsOf(row);
-  reply.set(specs.length);
-  for (const spec of specs) writeKeySpec(reply, spec);
-}
-
-function writeKeySpec(reply: ReplyWriter, spec: KeySpec): void {
-  reply.map(3);
-  reply.bulk('flags');
-  writeSet(reply, spec.flags);
-  const { begin, find } = placeOf(spec);
-  writePlace(reply, 'begin_search', begin);
-  writePlace(reply, 'find_keys', find);
-}
-
-interface Place {
-  readonly type: string;
-  readonly facts: Readonly<Record<string, string | number>>;
-}
-
-const UNKNOWN: Place = { type: 'unknown', facts: {} };
+const UNKNOWN = { type: 'unknown', spec: {} };
 
 /** Converts a key specification to the `begin_search` and `find_keys` parts of Redis's COMMAND reply. */
-function placeOf({
-  behind,
-  find,
-  first,
-  last,
-  step,
-  counted,
-  isHalf,
-}: KeySpec): Record<'begin' | 'find', Place> {
-  if (find !== undefined) return { begin: UNKNOWN, find: UNKNOWN };
-  const begin: Place =
-    behind === undefined
-      ? { type: 'index', facts: { index: first } }
-      : { type: 'keyword', facts: { keyword: behind, startfrom: first } };
-  if (counted)
-    return { begin, find: { type: 'keynum', facts: { keynumidx: 0, firstkey: 1, keystep: step } } };
+function placeOf({ behind, find, first, last, step, counted, isHalf }: KeySpec): ReplyFields {
+  if (find !== undefined) return { begin_search: UNKNOWN, find_keys: UNKNOWN };
   const lastkey = last < 0 || behind !== undefined ? last : last - first;
-  return { begin, find: { type: 'range', facts: { lastkey, keystep: step, limit: isHalf ? 2 : 0 } } };
-}
-
-function writePlace(reply: ReplyWriter, name: string, { type, facts }: Place): void {
-  reply.bulk(name);
-  reply.map(2);
-  reply.bulk('type');
-  reply.bulk(type);
-  reply.bulk('spec');
-  const all = Object.entries(facts);
-  reply.map(all.length);
-  for (const [fact, value] of all) {
-    reply.bulk(fact);
-    if (typeof value === 'string') reply.bulk(value);
-    else reply.integer(value);
-  }
-}
-
-function writeSet(reply: ReplyWriter, names: readonly string[]): void {
-  reply.set(names.length);
-  for (const name of names) reply.simple(name);
-}
-
-function writeDocs(reply: ReplyWriter, row: CommandRow): void {
-  const { summary, since, group, complexity } = row.spec;
-  const module = moduleOfGroup(group);
-  // Redis puts the commands of all modules into one group.
-  const facts = {
-    summary,
-    since,
-    group,
-    ...(complexity !== undefined && { complexity }),
-    ...(module !== undefined && { group: 'module', module }),
+  return {
+    begin_search:
+      behind === undefined
+        ? { type: 'index', spec: { index: first } }
+        : { type: 'keyword', spec: { keyword: behind, startfrom: first } },
+    find_keys: counted
+      ? { type: 'keynum', spec: { keynumidx: 0, firstkey: 1, keystep: step } }
+      : { type: 'range', spec: { lastkey, keystep: step, limit: isHalf ? 2 : 0 } },
   };
-  const fields = Object.entries(facts);
-  reply.bulk(row.shownName);
-  reply.map(fields.length + (row.subcommands.length > 0 ? 1 : 0));
-  for (const [field, value] of fields) {
-    reply.bulk(field);
-    reply.bulk(value);
+}
+
+function writeDocs(reply: ReplyWriter, rows: readonly CommandRow[]): void {
+  reply.map(rows.length);
+  for (const { shownName, spec, subcommands } of rows) {
+    const { summary, since, group, complexity } = spec;
+    const module = moduleOfGroup(group);
+    reply.bulk(shownName);
+    reply.value({
+      summary,
+      since,
+      group,
+      ...(complexity !== undefined && { complexity }),
+      // Redis puts the commands of all modules into one group.
+      ...(module !== undefined && { group: 'module', module }),
+      ...(subcommands.length > 0 && { subcommands: () => writeDocs(reply, subcommands) }),
+    });
   }
-  if (row.subcommands.length === 0) return;
-  reply.bulk('subcommands');
-  reply.map(row.subcommands.length);
-  for (const sub of row.subcommands) writeDocs(reply, sub);
 }

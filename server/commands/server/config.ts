@@ -31,11 +31,7 @@ const get: ServerCommandSpec = {
       for (const pair of found) pair[1] = SETTINGS_OF_MASTER.get(pair[0]) ?? pair[1];
     // A setting that was requested by its exact name is returned in the client's spelling.
     for (const pair of found) pair[0] = patterns.find((one) => one.toLowerCase() === pair[0]) ?? pair[0];
-    reply.map(found.length);
-    for (const [name, value] of found) {
-      reply.bulk(name);
-      reply.bulk(toWire(value));
-    }
+    reply.value(Object.fromEntries(found.map(([name, value]) => [name, toWire(value)])));
   },
 };
 

@@ -20,12 +20,7 @@ const history: ServerCommandSpec = {
   syntax: 'LATENCY HISTORY event',
   run({ argv, reply, server }) {
     const samples = server.stats.latency.events.get(argv[2])?.samples ?? [];
-    reply.array(samples.length);
-    for (const sample of samples) {
-      reply.array(2);
-      reply.integer(sample.at);
-      reply.integer(sample.ms);
-    }
+    reply.value(samples.map(({ at, ms }) => [at, ms]));
   },
 };
 
@@ -38,15 +33,12 @@ const latest: ServerCommandSpec = {
   syntax: 'LATENCY LATEST',
   run({ reply, server }) {
     const { events } = server.stats.latency;
-    reply.array(events.size);
-    for (const [name, { samples, max }] of events) {
-      const last = samples[samples.length - 1];
-      reply.array(4);
-      reply.bulk(name);
-      reply.integer(last.at);
-      reply.integer(last.ms);
-      reply.integer(max);
-    }
+    reply.value(
+      [...events].map(([name, { samples, max }]) => {
+        const { at, ms } = samples.at(-1)!;
+        return [name, at, ms, max];
+      }),
+    );
   },
 };
 

@@ -30,7 +30,7 @@ const stats: ServerCommandSpec = {
       (sum, line) => sum + Number(/\d+/.exec(String(line))),
       0,
     );
-    const counts = {
+    reply.value({
       'peak.allocated': figure('used_memory_peak'),
       'total.allocated': figure('used_memory'),
       'startup.allocated': figure('used_memory_startup'),
@@ -42,18 +42,10 @@ const stats: ServerCommandSpec = {
       'keys.bytes-per-key': keys === 0 ? 0 : Math.floor(figure('used_memory_dataset') / keys),
       'dataset.bytes': figure('used_memory_dataset'),
       'fragmentation.bytes': figure('mem_fragmentation_bytes'),
-    };
-    const ratios = {
-      'peak.percentage': (figure('used_memory') * 100) / figure('used_memory_peak'),
-      fragmentation: figure('used_memory_rss') / figure('used_memory_heap'),
-    };
-    const all = Object.entries({ ...counts, ...ratios });
-    reply.map(all.length);
-    for (const [name, value] of all) {
-      reply.bulk(name);
-      if (name in ratios) reply.double(String(value));
-      else reply.integer(value);
-    }
+      'peak.percentage': () =>
+        reply.double(String((figure('used_memory') * 100) / figure('used_memory_peak'))),
+      fragmentation: () => reply.double(String(figure('used_memory_rss') / figure('used_memory_heap'))),
+    });
   },
 };
 

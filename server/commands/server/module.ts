@@ -1,6 +1,6 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { container, helpRow } from '../../services/call/index.js';
-import { writeModules } from '../../services/info/index.js';
+import { moduleList } from '../../services/info/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /** Tools call MODULE LIST to find out which commands they can offer. */
@@ -14,7 +14,7 @@ const list: ServerCommandSpec = {
   summary: 'Names the modules of Redis whose commands are built in',
   complexity: 'O(1)',
   syntax: 'MODULE LIST',
-  run: ({ reply, server }) => writeModules(reply, server),
+  run: ({ reply, server }) => reply.value(moduleList(server)),
 };
 
 const help = helpRow('module', '5.0.0', ['LIST', '    Name the built-in modules.']);

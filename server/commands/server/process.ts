@@ -15,9 +15,7 @@ const time: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'TIME',
   run({ now, reply }) {
-    reply.array(2);
-    reply.bulk(String(Math.floor(now / 1000)));
-    reply.bulk(String((now % 1000) * 1000));
+    reply.value([String(Math.floor(now / 1000)), String((now % 1000) * 1000)]);
   },
 };
 

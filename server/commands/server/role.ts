@@ -17,22 +17,21 @@ export const roleCommand: ServerCommandSpec = {
   run({ reply, server, client }) {
     const role = server.roles.tell(client);
     if (role.name === 'slave') {
-      reply.array(5);
-      reply.bulk('slave');
-      reply.bulk(role.master.host);
-      reply.integer(role.master.port);
-      reply.bulk(role.isLinkUp ? 'connected' : 'connect');
-      return reply.integer(role.isLinkUp ? 0 : -1);
+      const { master, isLinkUp } = role;
+      return reply.value([
+        'slave',
+        master.host,
+        master.port,
+        isLinkUp ? 'connected' : 'connect',
+        isLinkUp ? 0 : -1,
+      ]);
     }
     const online = role.replicas.filter(({ isSyncing }) => !isSyncing);
-    reply.array(3);
-    reply.bulk('master');
-    reply.integer(Number(server.replicas.figures(client.isOnClusterPort)['master_repl_offset']));
-    reply.array(online.length);
-    for (const { host, port, offset = 0 } of online) {
-      reply.array(3);
-      for (const text of [host, String(port), String(offset)]) reply.bulk(text);
-    }
+    reply.value([
+      'master',
+      Number(server.replicas.figures(client.isOnClusterPort)['master_repl_offset']),
+      online.map(({ host, port, offset = 0 }) => [host, String(port), String(offset)]),
+    ]);
   },
 };
 

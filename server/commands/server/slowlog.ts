@@ -30,17 +30,7 @@ const get: ServerCommandSpec = {
       count = given === -1 ? Number.MAX_SAFE_INTEGER : given;
     }
     const entries = server.stats.slowLog.entries.slice(0, count);
-    reply.array(entries.length);
-    for (const entry of entries) {
-      reply.array(6);
-      reply.integer(entry.id);
-      reply.integer(entry.at);
-      reply.integer(entry.usec);
-      reply.array(entry.argv.length);
-      for (const argument of entry.argv) reply.bulk(argument);
-      reply.bulk(entry.address);
-      reply.bulk(entry.name);
-    }
+    reply.value(entries.map((one) => [one.id, one.at, one.usec, one.argv, one.address, one.name]));
   },
 };
 

@@ -111,12 +111,7 @@ const offset: ServerCommandSpec = {
     const { reply, done } = call.later();
     call.server.replicas.offset(({ failure, id, offset }) => {
       if (failure !== undefined) reply.error(failure);
-      else if (id === undefined) reply.bulk(undefined);
-      else {
-        reply.array(2);
-        reply.bulk(id);
-        reply.integer(offset!);
-      }
+      else reply.value(id === undefined ? null : [id, offset]);
       done();
     }, call.client.isOnClusterPort);
   },

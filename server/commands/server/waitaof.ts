@@ -38,7 +38,5 @@ export const waitaof: ServerCommandSpec = {
 };
 
 function writeCopies(reply: ReplyWriter, copies: number): void {
-  reply.array(2);
-  reply.integer(Math.min(copies, 1));
-  reply.integer(Math.max(copies - 1, 0));
+  reply.value([Math.min(copies, 1), Math.max(copies - 1, 0)]);
 }

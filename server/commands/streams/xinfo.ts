@@ -1,6 +1,6 @@
 import { FIRST_ID } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
-import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import { Errors, type ReplyFields, type ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { container, helpRow, otherArguments } from '../../services/call/index.js';
 import {
@@ -27,15 +27,12 @@ const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };
  */
 const NODE_ENTRIES = 100;
 
-/**
- * Begins the map of XINFO STREAM with the fields that both its forms share. The caller must write `others`
- * further pairs.
- */
-function writeStreamFacts(reply: ReplyWriter, stream: Stream, others: number): void {
+/** The fields that both forms of XINFO STREAM share. */
+function streamFields(stream: Stream): ReplyFields {
   const { length, lastId, facts, added } = stream;
   const nodes = Math.ceil(length / NODE_ENTRIES);
   const [first] = stream.slice(0, 1);
-  const all: Record<string, number | string> = {
+  return {
     length,
     'radix-tree-keys': nodes,
     'radix-tree-nodes': nodes + 1,
@@ -45,13 +42,6 @@ function writeStreamFacts(reply: ReplyWriter, stream: Stream, others: number): v
     'recorded-first-entry-id': idText(first?.[0] ?? FIRST_ID),
     ...new Producers(stream).figures,
   };
-  const pairs = Object.entries(all);
-  reply.map(pairs.length + others);
-  for (const [name, value] of pairs) {
-    reply.bulk(name);
-    if (typeof value === 'number') reply.integer(value);
-    else reply.bulk(value);
-  }
 }
 
 function writeOrNull(reply: ReplyWriter, entry: Entry | undefined): void {
@@ -59,67 +49,42 @@ function writeOrNull(reply: ReplyWriter, entry: Entry | undefined): void {
   else writeEntry(reply, entry);
 }
 
-/**
- * Writes a consumer group's `entries-read` and `lag`, for XINFO GROUPS and XINFO STREAM FULL. Unknown values
- * are null.
- */
-function writeLag(reply: ReplyWriter, group: ConsumerGroup): void {
-  const { read } = group.state;
-  reply.bulk('entries-read');
-  if (read < 0) reply.null();
-  else reply.integer(read);
-  const { lag } = group;
-  reply.bulk('lag');
-  if (lag === undefined) reply.null();
-  else reply.integer(lag);
+/** A consumer group's fields for XINFO GROUPS and XINFO STREAM FULL. Unknown values are null. */
+function progressFields({ state, lag }: ConsumerGroup): ReplyFields {
+  return {
+    'last-delivered-id': idText(state.lastId),
+    'entries-read': state.read < 0 ? null : state.read,
+    lag,
+  };
 }
 
 function writeDeliveries(reply: ReplyWriter, deliveries: readonly Pending[], withConsumer: boolean): void {
   reply.array(deliveries.length);
-  for (const { id, consumer, time, count } of deliveries) {
-    reply.array(withConsumer ? 4 : 3);
-    reply.bulk(idText(id));
-    if (withConsumer) reply.bulk(consumer ?? '');
-    reply.integer(time);
-    reply.integer(count);
-  }
+  for (const { id, consumer = '', time, count } of deliveries)
+    reply.value(withConsumer ? [idText(id), consumer, time, count] : [idText(id), time, count]);
 }
 
+/** Each list of pending entries is read only when it is written, so that one at a time is in memory. */
 function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number): void {
   const { count, byConsumer } = group.tally;
-  reply.map(8);
-  reply.bulk('name');
-  reply.bulk(group.name);
-  reply.bulk('last-delivered-id');
-  reply.bulk(idText(group.state.lastId));
-  writeLag(reply, group);
-  reply.bulk('pel-count');
-  reply.integer(count);
-  reply.bulk('nacked-count');
-  reply.integer(byConsumer.get(undefined) ?? 0);
-  reply.bulk('pending');
-  writeDeliveries(reply, firstOf(group, group.pendingFrom(FIRST_ID), most), true);
-  const { consumers } = group;
-  reply.bulk('consumers');
-  reply.array(consumers.length);
-  for (const { name, seen, active } of consumers) {
+  const consumers = group.consumers.map(({ name, seen, active }) => {
     const own = byConsumer.get(name) ?? 0;
-    reply.map(5);
-    reply.bulk('name');
-    reply.bulk(name);
-    reply.bulk('seen-time');
-    reply.integer(seen);
-    reply.bulk('active-time');
-    reply.integer(active);
-    reply.bulk('pel-count');
-    reply.integer(own);
-    reply.bulk('pending');
-    writeDeliveries(
-      reply,
-      firstOf(group, group.pendingWhere({ consumer: name }), Math.min(own, most)),
-      false,
-    );
-  }
+    const pending = (): void =>
+      writeDeliveries(
+        reply,
+        firstOf(group, group.pendingWhere({ consumer: name }), Math.min(own, most)),
+        false,
+      );
+    return { name, 'seen-time': seen, 'active-time': active, 'pel-count': own, pending };
+  });
+  reply.value({
+    name: group.name,
+    ...progressFields(group),
+    'pel-count': count,
+    'nacked-count': byConsumer.get(undefined) ?? 0,
+    pending: () => writeDeliveries(reply, firstOf(group, group.pendingFrom(FIRST_ID), most), true),
+    consumers,
+  });
 }
 
 const OF_FULL = 10;
@@ -138,13 +103,11 @@ function parseFull(argv: readonly string[]): number | string {
 }
 
 function writeFull(reply: ReplyWriter, stream: Stream, most: number): void {
-  writeStreamFacts(reply, stream, 2);
-  reply.bulk('entries');
-  writeEntries(reply, stream.slice(0, Math.min(most, stream.length)));
-  const groups = groupsOf(stream);
-  reply.bulk('groups');
-  reply.array(groups.length);
-  for (const group of groups) writeFullGroup(reply, group, most);
+  reply.value({
+    ...streamFields(stream),
+    entries: () => writeEntries(reply, stream.slice(0, Math.min(most, stream.length))),
+    groups: groupsOf(stream).map((group) => () => writeFullGroup(reply, group, most)),
+  });
 }
 
 const COMMON = {
@@ -173,30 +136,18 @@ const streamRow: CommandSpec = {
         writeFull(reply, groups.at(0)?.stream ?? stream, most),
       );
     }
-    writeStreamFacts(reply, stream, 3);
-    reply.bulk('groups');
-    reply.integer(stream.groupCount);
-    reply.bulk('first-entry');
-    writeOrNull(reply, stream.slice(0, 1)[0]);
-    reply.bulk('last-entry');
-    writeOrNull(reply, stream.slice(Math.max(0, stream.length - 1), stream.length)[0]);
+    reply.value({
+      ...streamFields(stream),
+      groups: stream.groupCount,
+      'first-entry': () => writeOrNull(reply, stream.slice(0, 1)[0]),
+      'last-entry': () => writeOrNull(reply, stream.slice(Math.max(0, stream.length - 1), stream.length)[0]),
+    });
   },
 };
 
-function writeGroups(reply: ReplyWriter, groups: readonly ConsumerGroup[]): void {
-  reply.array(groups.length);
-  for (const group of groups) {
-    reply.map(6);
-    reply.bulk('name');
-    reply.bulk(group.name);
-    reply.bulk('consumers');
-    reply.integer(group.consumerCount);
-    reply.bulk('pending');
-    reply.integer(group.pendingCount);
-    reply.bulk('last-delivered-id');
-    reply.bulk(idText(group.state.lastId));
-    writeLag(reply, group);
-  }
+function groupFields(group: ConsumerGroup): ReplyFields {
+  const { name, consumerCount, pendingCount } = group;
+  return { name, consumers: consumerCount, pending: pendingCount, ...progressFields(group) };
 }
 
 const groupsRow: CommandSpec = {
@@ -209,23 +160,17 @@ const groupsRow: CommandSpec = {
     const { argv, reply } = call;
     const stream = streamOf(call, argv[2]);
     if (!stream.exists) return reply.error(Errors.noKey);
-    replyTallied(call, groupsOf(stream), (groups) => writeGroups(reply, groups));
+    replyTallied(call, groupsOf(stream), (groups) => reply.value(groups.map(groupFields)));
   },
 };
 
-function writeConsumers(reply: ReplyWriter, { consumers, tally }: ConsumerGroup, now: number): void {
-  reply.array(consumers.length);
-  for (const consumer of consumers) {
-    reply.map(4);
-    reply.bulk('name');
-    reply.bulk(consumer.name);
-    reply.bulk('pending');
-    reply.integer(tally.byConsumer.get(consumer.name) ?? 0);
-    reply.bulk('idle');
-    reply.integer(Math.max(0, now - consumer.seen));
-    reply.bulk('inactive');
-    reply.integer(consumer.active < 0 ? -1 : Math.max(0, now - consumer.active));
-  }
+function consumerFields({ consumers, tally }: ConsumerGroup, now: number): ReplyFields[] {
+  return consumers.map(({ name, seen, active }) => ({
+    name,
+    pending: tally.byConsumer.get(name) ?? 0,
+    idle: Math.max(0, now - seen),
+    inactive: active < 0 ? -1 : Math.max(0, now - active),
+  }));
 }
 
 const consumersRow: CommandSpec = {
@@ -241,7 +186,7 @@ const consumersRow: CommandSpec = {
     if (!stream.exists) return reply.error(Errors.noKey);
     const group = groupIn(stream, name);
     if (group === undefined) return reply.error(noGroupOf(key, name));
-    replyTallied(call, [group], ([own]) => writeConsumers(reply, own, now));
+    replyTallied(call, [group], ([own]) => reply.value(consumerFields(own, now)));
   },
 };
 

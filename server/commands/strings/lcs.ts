@@ -136,20 +136,11 @@ export const lcsCommand: CommandSpec = {
 
     const { minLength, withLength } = options;
     const shown = matches.filter(({ aStart, aEnd }) => aEnd - aStart + 1 >= minLength);
-    reply.map(2);
-    reply.bulk('matches');
-    reply.array(shown.length);
-    for (const { aStart, aEnd, bStart, bEnd } of shown) {
-      reply.array(withLength ? 3 : 2);
-      reply.array(2);
-      reply.integer(aStart);
-      reply.integer(aEnd);
-      reply.array(2);
-      reply.integer(bStart);
-      reply.integer(bEnd);
-      if (withLength) reply.integer(aEnd - aStart + 1);
-    }
-    reply.bulk('len');
-    reply.integer(length);
+    const places = shown.map(({ aStart, aEnd, bStart, bEnd }) => [
+      [aStart, aEnd],
+      [bStart, bEnd],
+      ...(withLength ? [aEnd - aStart + 1] : []),
+    ]);
+    reply.value({ matches: places, len: length });
   },
 };

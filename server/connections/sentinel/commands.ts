@@ -74,39 +74,26 @@ function hello(client: SentinelClient, args: Args): void {
   if (!client.isAuthenticated) return reply.error(HELLO_NEEDS_AUTH);
   client.name = options.name ?? client.name;
   reply.resp = options.resp ?? reply.resp;
-  reply.map(6);
-  for (const part of [
-    'server',
-    'redis',
-    'version',
-    REDIS_VERSION,
-    'proto',
-    reply.resp,
-    'id',
-    client.id,
-    'mode',
-    'sentinel',
-    'modules',
-  ])
-    if (typeof part === 'number') reply.integer(part);
-    else reply.bulk(part);
-  reply.array(0);
+  const { id } = client;
+  reply.value({
+    server: 'redis',
+    version: REDIS_VERSION,
+    proto: reply.resp,
+    id,
+    mode: 'sentinel',
+    modules: [],
+  });
 }
 
 function ping(client: SentinelClient, args: Args): void {
   const { reply } = client;
   if (args.length > 1) return reply.error(Errors.arity('ping'));
   if (!readsOnlyEvents(client)) return args.length === 0 ? reply.simple('PONG') : reply.bulk(args[0]);
-  reply.array(2);
-  reply.bulk('pong');
-  reply.bulk(args[0] ?? '');
+  reply.value(['pong', args[0] ?? '']);
 }
 
 function role({ reply, sentinel: { names } }: SentinelClient): void {
-  reply.array(2);
-  reply.bulk('sentinel');
-  reply.array(names.length);
-  for (const name of names) reply.bulk(name);
+  reply.value(['sentinel', names]);
 }
 
 function quit(client: SentinelClient): void {

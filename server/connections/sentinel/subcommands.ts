@@ -1,20 +1,15 @@
 // The subcommands of SENTINEL.
 import { isLoopback } from '../../../cluster/transport/index.js';
-import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ReplyFields } from '../../protocol/resp/index.js';
 import type { SentinelClient, SentinelCommand } from './client.js';
 import { type Fields, primaryFields, replicaFields, sentinelFields } from './fields.js';
 import { otherSentinelsIn, replicasIn, type View } from './view.js';
 
 const UNKNOWN_NAME = 'ERR No such master with that name';
 
-function writeFields(reply: ReplyWriter, fields: Fields): void {
-  reply.map(Object.keys(fields).length);
-  for (const text of Object.entries(fields).flat()) reply.bulk(String(text));
-}
-
-function writeAll(reply: ReplyWriter, all: readonly Fields[]): void {
-  reply.array(all.length);
-  for (const fields of all) writeFields(reply, fields);
+/** A Sentinel sends its numbers as strings too. */
+function asTexts(fields: Fields): ReplyFields {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, String(value)]));
 }
 
 /**
@@ -45,34 +40,26 @@ const address: SentinelCommand = [
   ({ reply, view, sentinel }, [name]) => {
     if (!sentinel.names.includes(name)) return reply.nullArray();
     sentinel.monitor.markUsed();
-    reply.array(2);
-    reply.bulk(view.primary.host);
-    reply.bulk(String(view.primary.port));
+    reply.value([view.primary.host, String(view.primary.port)]);
   },
 ];
 
 const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
   monitor.markUsed();
-  writeFields(reply, primaryFields(view, name, monitor.epoch));
+  reply.value(asTexts(primaryFields(view, name, monitor.epoch)));
 });
 
 const primaries: SentinelCommand = [
   2,
   ({ reply, view, sentinel: { names, monitor } }) => {
     monitor.markUsed();
-    writeAll(
-      reply,
-      names.map((name) => primaryFields(view, name, monitor.epoch)),
-    );
+    reply.value(names.map((name) => asTexts(primaryFields(view, name, monitor.epoch))));
   },
 ];
 
 const replicas = named(({ reply, sentinel, host }, view) => {
   sentinel.monitor.expectReplicaClient(view, host);
-  writeAll(
-    reply,
-    replicasIn(view).map((one) => replicaFields(view, one)),
-  );
+  reply.value(replicasIn(view).map((one) => asTexts(replicaFields(view, one))));
 });
 
 const checkQuorum = named(({ reply }, view) => {
@@ -135,7 +122,7 @@ export const SUBCOMMANDS: Readonly<Record<string, SentinelCommand>> = {
   primaries,
   replicas,
   slaves: replicas,
-  sentinels: named(({ reply }, view) => writeAll(reply, otherSentinelsIn(view).map(sentinelFields))),
+  sentinels: named(({ reply }, view) => reply.value(otherSentinelsIn(view).map(sentinelFields).map(asTexts))),
   ckquorum: checkQuorum,
   failover: failOver,
   myid: [2, ({ reply, sentinel }) => reply.bulk(sentinel.id)],

@@ -5,5 +5,13 @@ export { type Decoded, ProtocolError, RequestDecoder, SkippedCommand } from './d
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
 export { freeArgumentUpTo, sliceOfArgument } from './pieced-argument.js';
-export { isError, joined, type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
+export {
+  isError,
+  joined,
+  type ReplyBytes,
+  type ReplyFields,
+  type ReplyValue,
+  ReplyWriter,
+  type RespVersion,
+} from './reply.js';
 export { fromWire, toWire } from './wire-text.js';

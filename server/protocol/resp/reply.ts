@@ -11,6 +11,26 @@ export type RespVersion = 2 | 3;
 /** A finished reply: one chunk of bytes, or several to be written in order. */
 export type ReplyBytes = string | string[];
 
+/**
+ * A nested reply, for `ReplyWriter.value`. A string is a bulk string, a number an integer, and a missing value
+ * null. An array, a `Set` and an object are RESP's array, set and map. A function writes any other reply.
+ */
+export type ReplyValue =
+  | string
+  | number
+  | bigint
+  | null
+  | undefined
+  | readonly ReplyValue[]
+  | Set<ReplyValue>
+  | ReplyFields
+  | (() => void);
+
+/** The pairs of a map, in order. No name may be an integer, because JavaScript would put it first. */
+export interface ReplyFields {
+  readonly [name: string]: ReplyValue;
+}
+
 /** A reply is split into chunks of about this many bytes. A longer string becomes a chunk of its own. */
 const CHUNK_BYTES = 64 * 1024;
 /**
@@ -175,6 +195,23 @@ export class ReplyWriter {
   verbatim(format: string, text: string): void {
     if (this.resp === 3) this.append(`=${text.length + 4}\r\n${format}:${text}\r\n`);
     else this.bulk(text);
+  }
+
+  /** Writes a set of simple strings, such as flags. */
+  words(words: readonly string[]): void {
+    this.set(words.length);
+    for (const word of words) this.simple(word);
+  }
+
+  value(value: ReplyValue): void {
+    if (typeof value === 'string' || value === null || value === undefined) return this.bulk(value);
+    if (typeof value === 'number' || typeof value === 'bigint') return this.integer(value);
+    if (typeof value === 'function') return value();
+    const items = Array.isArray(value) || value instanceof Set ? value : Object.entries(value).flat();
+    if (items instanceof Set) this.set(items.size);
+    else if (items === value) this.array(items.length);
+    else this.map(items.length / 2);
+    for (const item of items) this.value(item);
   }
 
   private append(bytes: string): void {

@@ -3,5 +3,5 @@
 export type { InfoFields } from './info-fields.js';
 export { roleFields } from './info-replication.js';
 export { infoSections } from './info-sections.js';
-export { moduleOfGroup, writeModules } from './modules.js';
+export { moduleList, moduleOfGroup } from './modules.js';
 export { reportOf } from './own-report.js';

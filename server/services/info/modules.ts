@@ -1,6 +1,6 @@
 // The modules of Redis whose commands are built in. Libraries look for them before they use these commands.
 
-import type { ReplyWriter } from '../../protocol/resp/index.js';
+import type { ReplyFields } from '../../protocol/resp/index.js';
 import type { ServerContext } from '../call/index.js';
 import { type DataType, dataTypes, typeOfGroup } from '../data-types/index.js';
 import type { InfoFields } from './info-fields.js';
@@ -23,17 +23,9 @@ function modulesOf(server: ServerContext): readonly Module[] {
   return server.topology()?.unsharded === false ? ofTypes : ofTypes.toSpliced(1, 0, SEARCH);
 }
 
-/** Writes the list that MODULE LIST and HELLO give. */
-export function writeModules(reply: ReplyWriter, server: ServerContext): void {
-  const modules = modulesOf(server);
-  reply.array(modules.length);
-  for (const { name, version } of modules) {
-    reply.map(4);
-    for (const text of ['name', name, 'ver']) reply.bulk(text);
-    reply.integer(version);
-    for (const text of ['path', '', 'args']) reply.bulk(text);
-    reply.array(0);
-  }
+/** Returns the list that MODULE LIST and HELLO give. */
+export function moduleList(server: ServerContext): ReplyFields[] {
+  return modulesOf(server).map(({ name, version }) => ({ name, ver: version, path: '', args: [] }));
 }
 
 /** Returns the values of INFO's `module` lines, by the module's name. */

@@ -22,11 +22,7 @@ export function invalidation(
     writer.bulk('message');
     writer.bulk(INVALIDATE_CHANNEL);
   } else return null;
-  if (keys === null) writer.null();
-  else {
-    writer.array(keys.length);
-    for (const key of keys) writer.bulk(key);
-  }
+  writer.value(keys);
   return writer.take();
 }
 
