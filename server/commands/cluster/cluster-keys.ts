@@ -1,7 +1,7 @@
 import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { type ServerCommandSpec, walksOf } from '../../services/call/index.js';
+import { type ServerCommandSpec, valueLater, walksOf } from '../../services/call/index.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(
@@ -30,12 +30,7 @@ export const clusterCountKeys: ServerCommandSpec = clusterRow(
     const slot = parseInt64(call.argv[2]);
     if (slot === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot)) return call.reply.error('ERR Invalid slot');
-    const { reply, done } = call.later();
-    walksOf(call).slotSize(call.db, Number(slot), (error, keys) => {
-      if (error !== null) reply.error(error);
-      else reply.integer(keys);
-      done();
-    });
+    walksOf(call).slotSize(call.db, Number(slot), valueLater(call));
   },
 );
 
@@ -53,16 +48,7 @@ export const clusterGetKeys: ServerCommandSpec = clusterRow(
     const [slot, count] = [parseInt64(call.argv[2]), parseInt64(call.argv[3])];
     if (slot === undefined || count === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot) || count < 0) return call.reply.error('ERR Invalid slot or number of keys');
-    const { reply, done } = call.later();
-    walksOf(call).slotKeys(call.db, Number(slot), Number(count), (error, keys) => {
-      if (error !== null) {
-        reply.error(error);
-      } else {
-        reply.array(keys.length);
-        for (const key of keys) reply.bulk(key);
-      }
-      done();
-    });
+    walksOf(call).slotKeys(call.db, Number(slot), Number(count), valueLater(call));
   },
 );
 

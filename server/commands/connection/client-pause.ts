@@ -1,17 +1,10 @@
 import { parseInteger } from '../../protocol/formats/index.js';
-import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import { Errors } from '../../protocol/resp/index.js';
+import { otherArguments } from '../../services/call/index.js';
 import { clientAdminRow } from './connection-row.js';
 
 /** Longer pauses are shortened to this, because Node.js timers cannot exceed 2^31 - 1 ms (24 days). */
 const LONGEST_PAUSE_MS = 2 ** 31 - 2;
-
-/**
- * Returns Redis's error for too many arguments to a CLIENT subcommand with variable arity. Its wording
- * differs from the usual arity error.
- */
-function badSubcommand(name: string): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${beforeNul(name).slice(0, 128)}'. Try CLIENT HELP.`;
-}
 
 export const clientPause = clientAdminRow({
   name: 'client|pause',
@@ -21,7 +14,7 @@ export const clientPause = clientAdminRow({
   complexity: 'O(1)',
   syntax: 'CLIENT PAUSE timeout [WRITE | ALL]',
   run({ argv, now, server, reply }) {
-    if (argv.length > 4) return reply.error(badSubcommand(argv[1]));
+    if (argv.length > 4) return reply.error(otherArguments('CLIENT', argv[1]));
     const mode = argv.length === 4 ? argv[3].toLowerCase() : 'all';
     if (mode !== 'write' && mode !== 'all') {
       return reply.error('ERR CLIENT PAUSE mode must be WRITE or ALL');
@@ -57,7 +50,7 @@ export const clientUnblock = clientAdminRow({
   complexity: 'O(1)',
   syntax: 'CLIENT UNBLOCK client-id [TIMEOUT | ERROR]',
   run({ argv, reply, server }) {
-    if (argv.length > 4) return reply.error(badSubcommand(argv[1]));
+    if (argv.length > 4) return reply.error(otherArguments('CLIENT', argv[1]));
     const reason = argv.length === 4 ? argv[3].toLowerCase() : 'timeout';
     if (reason !== 'timeout' && reason !== 'error') {
       return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');

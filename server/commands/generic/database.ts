@@ -1,6 +1,13 @@
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { type ServerCall, type ServerCommandSpec, slotsToFlush, walksOf } from '../../services/call/index.js';
+import {
+  okLater,
+  type ServerCall,
+  type ServerCommandSpec,
+  slotsToFlush,
+  valueLater,
+  walksOf,
+} from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 import { flushOwnSlots } from './flush-own-slots.js';
@@ -21,14 +28,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     complexity: 'O(1)',
     extraCategories: ['@keyspace'],
     syntax: 'DBSIZE',
-    run(call) {
-      const { reply, done } = call.later();
-      walksOf(call).size(call.db, (error, keys) => {
-        if (error !== null) reply.error(error);
-        else reply.integer(keys);
-        done();
-      });
-    },
+    run: (call) => walksOf(call).size(call.db, valueLater(call)),
   },
   {
     name: 'randomkey',
@@ -40,14 +40,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
     summary: 'Picks a key at random',
     complexity: 'O(1)',
     syntax: 'RANDOMKEY',
-    run(call) {
-      const { reply, done } = call.later();
-      walksOf(call).randomKey(call.db, (error, key) => {
-        if (error !== null) reply.error(error);
-        else reply.bulk(key);
-        done();
-      });
-    },
+    run: (call) => walksOf(call).randomKey(call.db, valueLater(call)),
   },
   {
     name: 'flushdb',
@@ -98,12 +91,7 @@ export const databaseCommands: readonly ServerCommandSpec[] = [
       const b = parseInt32(call.argv[2]);
       if (b === undefined) return call.reply.error('ERR invalid second DB index');
       if (!isDb(call, a) || !isDb(call, b)) return call.reply.error(DB_RANGE);
-      const { reply, done } = call.later();
-      call.server.keyspace.swap(a, b, (error) => {
-        if (error !== null) reply.error(error);
-        else reply.ok();
-        done();
-      });
+      call.server.keyspace.swap(a, b, okLater(call));
     },
   },
 ];
@@ -119,12 +107,7 @@ function hasFlushSyntax(argv: readonly string[]): boolean {
  */
 function flush(call: ServerCall, db: number | undefined) {
   if (!hasFlushSyntax(call.argv)) return call.reply.error(Errors.syntax);
-  const { reply, done } = call.later();
-  const answer = (error: string | null): void => {
-    if (error !== null) reply.error(error);
-    else reply.ok();
-    done();
-  };
+  const answer = okLater(call);
   const { hasFlushed } = call.whole;
   if (!hasFlushed && call.client.isOnClusterPort && slotsToFlush(call).includes(0))
     return flushOwnSlots(call, db, answer);

@@ -1,6 +1,6 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { container, helpRow } from '../../services/call/index.js';
+import { container, helpRow, otherArguments } from '../../services/call/index.js';
 import { type ChannelKind, Kind, type Listeners } from '../../services/client/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { serverMode } from '../../settings/config/index.js';
@@ -112,10 +112,7 @@ function namesOf(call: ServerCall, kind: ChannelKind): Set<string> {
 
 function list(call: ServerCall, kind: ChannelKind): void {
   const { argv, reply } = call;
-  if (argv.length > 3)
-    return reply.error(
-      `ERR unknown subcommand or wrong number of arguments for '${argv[1]}'. Try PUBSUB HELP.`,
-    );
+  if (argv.length > 3) return reply.error(otherArguments('PUBSUB', argv[1]));
   const pattern = argv[2];
   const names = [...namesOf(call, kind)].filter((name) => pattern === undefined || globMatch(pattern, name));
   reply.value(names);

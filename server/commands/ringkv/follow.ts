@@ -3,8 +3,9 @@ import {
   container,
   HIDDEN_DB,
   helpRow,
-  type ServerCall,
+  okLater,
   type ServerCommandSpec,
+  valueLater,
 } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
@@ -44,7 +45,7 @@ const begin: ServerCommandSpec = {
   run(call) {
     if (call.server.topology() === null) return call.reply.error(call.server.formingText());
     if (!ADDRESS.test(call.argv[2])) return call.reply.error('ERR the source must be an address');
-    change(call, call.argv[2]);
+    call.server.followed.change(call.argv[2], valueLater(call));
   },
 };
 
@@ -57,19 +58,9 @@ const end: ServerCommandSpec = {
   syntax: 'KV.FOLLOW END',
   run(call) {
     if (call.server.followed.state.run === 0) call.reply.ok();
-    else change(call, '');
+    else call.server.followed.change('', okLater(call));
   },
 };
-
-function change(call: ServerCall, source: string): void {
-  const { reply, done } = call.later();
-  call.server.followed.change(source, (failure, run) => {
-    if (failure !== null) reply.error(failure);
-    else if (source === '') reply.ok();
-    else reply.integer(run);
-    done();
-  });
-}
 
 const join: ServerCommandSpec = {
   ...ROW,
@@ -153,12 +144,10 @@ const drain: ServerCommandSpec = {
   complexity: 'O(N) for N connections',
   syntax: 'KV.FOLLOW DRAIN',
   run(call) {
-    const { reply, done } = call.later();
-    call.server.drainWrites((isDrained) => {
-      if (isDrained) reply.ok();
-      else reply.error('ERR writes are not paused on this node');
-      done();
-    });
+    const answer = okLater(call);
+    call.server.drainWrites((isDrained) =>
+      answer(isDrained ? null : 'ERR writes are not paused on this node'),
+    );
   },
 };
 

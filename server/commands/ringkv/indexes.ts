@@ -1,4 +1,5 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { valueLater } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /** Like a backup, it shows all definitions whatever keys the user may read, so it is for administrators. */
@@ -15,10 +16,7 @@ export const indexesCommand: ServerCommandSpec = {
   syntax: 'KV.INDEXES',
   run(call) {
     const { search } = call.server;
-    const { reply, done } = call.later();
-    search.refresh(() => {
-      reply.value(search.commands());
-      done();
-    });
+    const answer = valueLater(call);
+    search.refresh(() => answer(null, search.commands()));
   },
 };

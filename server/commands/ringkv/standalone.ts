@@ -1,4 +1,5 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { okLater } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 /**
@@ -19,11 +20,6 @@ export const standaloneCommand: ServerCommandSpec = {
   run(call) {
     const { reply, server } = call;
     if (server.topology() === null) return reply.error(server.formingText());
-    const late = call.later();
-    server.origin.change({ isStandalone: true }, (failure) => {
-      if (failure === null) late.reply.ok();
-      else late.reply.error(failure);
-      late.done();
-    });
+    server.origin.change({ isStandalone: true }, okLater(call));
   },
 };

@@ -1,6 +1,6 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { container, helpRow } from '../../services/call/index.js';
+import { container, helpRow, okLater, otherArguments, valueLater } from '../../services/call/index.js';
 import { dumpLibraries, type RestorePolicy } from '../../services/scripts/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
@@ -50,35 +50,18 @@ function functionRow(name: string, row: Row & { readonly note?: string }): Serve
   return { name: `function|${name}`, keys: NO_KEYS, since: '7.0.0', group: 'scripting', ...row };
 }
 
-/**
- * Defers the call's reply. Returns a callback that replies OK if `failure` is null, and with that error line
- * otherwise.
- */
-export function changed(call: ServerCall): (failure: string | null) => void {
-  const late = call.later();
-  return (failure) => {
-    if (failure === null) late.reply.ok();
-    else late.reply.error(failure);
-    late.done();
-  };
-}
-
-function tooMany({ argv }: ServerCall): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${argv[1]}'. Try FUNCTION HELP.`;
-}
-
 function load(call: ServerCall): void {
   const { argv, reply, server } = call;
   const options = argv.slice(2, -1);
   const odd = options.find((option) => option.toLowerCase() !== 'replace');
   if (odd !== undefined) return reply.error(`ERR Unknown option given: ${odd}`);
-  const late = call.later();
-  const loaded = (failure: string | null, name: string): void => {
-    if (failure === null) late.reply.bulk(name);
-    else late.reply.error(failure);
-    late.done();
-  };
-  server.scripts.functions.load(argv.at(-1)!, options.length > 0, loaded, call.client.isOnClusterPort);
+
+  server.scripts.functions.load(
+    argv.at(-1)!,
+    options.length > 0,
+    valueLater(call),
+    call.client.isOnClusterPort,
+  );
 }
 
 function list({ argv, reply, server }: ServerCall): void {
@@ -126,7 +109,7 @@ function stats({ reply, server }: ServerCall): void {
 function restore(call: ServerCall): void {
   const [, , dump, given = 'append'] = call.argv;
   const policy = given.toLowerCase();
-  if (call.argv.length > 4) return call.reply.error(tooMany(call));
+  if (call.argv.length > 4) return call.reply.error(otherArguments('FUNCTION', call.argv[1]));
   if (!['append', 'replace', 'flush'].includes(policy))
     return call.reply.error(
       'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
@@ -134,17 +117,17 @@ function restore(call: ServerCall): void {
   call.server.scripts.functions.restore(
     dump,
     policy as RestorePolicy,
-    changed(call),
+    okLater(call),
     call.client.isOnClusterPort,
   );
 }
 
 function flush(call: ServerCall): void {
   const { argv, reply, server } = call;
-  if (argv.length > 3) return reply.error(tooMany(call));
+  if (argv.length > 3) return reply.error(otherArguments('FUNCTION', call.argv[1]));
   if (argv.length === 3 && !/^a?sync$/i.test(argv[2]))
     return reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
-  server.scripts.functions.flush(changed(call));
+  server.scripts.functions.flush(okLater(call));
 }
 
 const SUBCOMMANDS: readonly ServerCommandSpec[] = [
@@ -164,7 +147,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     complexity: 'O(1)',
     syntax: 'FUNCTION DELETE library-name',
     run: (call) =>
-      call.server.scripts.functions.remove(call.argv[2], changed(call), call.client.isOnClusterPort),
+      call.server.scripts.functions.remove(call.argv[2], okLater(call), call.client.isOnClusterPort),
   }),
   functionRow('flush', {
     arity: -2,
@@ -214,7 +197,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     note: 'As `SCRIPT KILL`',
     complexity: 'O(1)',
     syntax: 'FUNCTION KILL',
-    run: (call) => call.server.scripts.kill(true, changed(call)),
+    run: (call) => call.server.scripts.kill(true, okLater(call)),
   }),
   { ...helpRow('function', '7.0.0', HELP), group: 'scripting' },
 ];

@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { container, helpRow } from '../../services/call/index.js';
+import { container, helpRow, okLater, valueLater } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
-import { changed, functionCommands } from './functions.js';
+import { functionCommands } from './functions.js';
 
 const NOTE =
   'The script may use undeclared keys. On a sharded cluster they must be in the same slot as the others';
@@ -98,12 +98,9 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     run(call) {
       const { scripts } = call.server;
       const names = call.argv.slice(2);
-      const late = call.later();
-      scripts.fetchAll(names, () => {
-        late.reply.array(names.length);
-        for (const name of names) late.reply.integer(scripts.find(name) === undefined ? 0 : 1);
-        late.done();
-      });
+      const answer = valueLater(call);
+      const exists = (name: string): number => (scripts.find(name) === undefined ? 0 : 1);
+      scripts.fetchAll(names, () => answer(null, names.map(exists)));
     },
   }),
   scriptRow('flush', {
@@ -115,11 +112,8 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
       const { argv } = call;
       if (argv.length > 3 || (argv.length === 3 && !/^a?sync$/i.test(argv[2])))
         return call.reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-      const late = call.later();
-      call.server.scripts.flush(() => {
-        late.reply.ok();
-        late.done();
-      });
+      const answer = okLater(call);
+      call.server.scripts.flush(() => answer(null));
     },
   }),
   scriptRow('kill', {
@@ -129,7 +123,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     note: 'This works even after the script has written, and nothing is applied. If this node runs no script, the scripts of the other nodes are stopped',
     complexity: 'O(1)',
     syntax: 'SCRIPT KILL',
-    run: (call) => call.server.scripts.kill(false, changed(call)),
+    run: (call) => call.server.scripts.kill(false, okLater(call)),
   }),
   scriptRow('load', {
     arity: 3,
@@ -139,14 +133,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     note: 'The script is loaded on all reachable nodes',
     complexity: 'O(N) for N bytes of code',
     syntax: 'SCRIPT LOAD script',
-    run(call) {
-      const late = call.later();
-      call.server.scripts.load(call.argv[2], call.client.user.rights, (error, sha) => {
-        if (error === null) late.reply.bulk(sha);
-        else late.reply.error(error);
-        late.done();
-      });
-    },
+    run: (call) => call.server.scripts.load(call.argv[2], call.client.user.rights, valueLater(call)),
   }),
   { ...helpRow('script', '5.0.0', HELP), group: 'scripting' },
 ];

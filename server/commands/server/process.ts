@@ -1,6 +1,7 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
-import { beforeNul, Errors } from '../../protocol/resp/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
+import { otherArguments } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 
@@ -66,9 +67,7 @@ const debug: ServerCommandSpec = {
         `ERR DEBUG command not allowed: enable-debug-command is ${allowed}. Start the node with it set to yes, or to local for clients on its own machine`,
       );
     if (argv[1].toLowerCase() !== 'sleep' || argv.length !== 3)
-      return reply.error(
-        `ERR unknown subcommand or wrong number of arguments for '${beforeNul(argv[1]).slice(0, 128)}'. Try DEBUG HELP.`,
-      );
+      return reply.error(otherArguments('DEBUG', argv[1]));
     const seconds = Number(argv[2]);
     if (argv[2] === '' || !(seconds >= 0 && seconds <= MAX_SLEEP)) return reply.error(Errors.notFloat);
     const late = call.later();

@@ -1,6 +1,6 @@
 import { parseInteger } from '../../protocol/formats/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
-import { container, helpRow } from '../../services/call/index.js';
+import { container, helpRow, otherArguments } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 const COMMON = {
@@ -19,10 +19,7 @@ const get: ServerCommandSpec = {
   syntax: 'SLOWLOG GET [count]',
   run({ argv, reply, server }) {
     let count = 10;
-    if (argv.length > 3)
-      return reply.error(
-        `ERR unknown subcommand or wrong number of arguments for '${argv[1]}'. Try SLOWLOG HELP.`,
-      );
+    if (argv.length > 3) return reply.error(otherArguments('SLOWLOG', argv[1]));
     if (argv.length === 3) {
       const given = parseInteger(argv[2]);
       if (given === undefined || given < -1)

@@ -6,6 +6,7 @@ import {
   type ServerCall,
   type ServerCommandSpec,
   type StreamPlace,
+  valueLater,
 } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { backupError } from './backup.js';
@@ -108,12 +109,11 @@ const offset: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'KV.OFFSET',
   run(call) {
-    const { reply, done } = call.later();
-    call.server.replicas.offset(({ failure, id, offset }) => {
-      if (failure !== undefined) reply.error(failure);
-      else reply.value(id === undefined ? null : [id, offset]);
-      done();
-    }, call.client.isOnClusterPort);
+    const answer = valueLater(call);
+    call.server.replicas.offset(
+      ({ failure = null, id, offset }) => answer(failure, id === undefined ? null : [id, offset]),
+      call.client.isOnClusterPort,
+    );
   },
 };
 

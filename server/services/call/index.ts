@@ -21,6 +21,7 @@ export {
 } from './followed-import.js';
 export type { Keyspace, Walks } from './keyspace.js';
 export { expectKind } from './kind-level.js';
+export { okLater, valueLater } from './late-replies.js';
 export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
