@@ -1,3 +1,4 @@
+import type { CollectionType } from '../../../storage/values/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import { type Call, type Elements, portionOf } from '../../services/table/index.js';
 
@@ -41,6 +42,12 @@ function* slices<T>(reply: ReplyWriter, items: Iterable<T>, write: (item: T) => 
  */
 export function keepsFew({ large, size }: Elements, gone: number): boolean {
   return large !== undefined && gone >= MANY_GONE && size - gone < gone;
+}
+
+/** Removes elements of a collection. Each name must exist, and appear only once. */
+export function removeNamed(call: Call, key: string, type: CollectionType, names: Iterable<string>): void {
+  const edits = [...names].map((name) => ({ name, to: null }));
+  if (edits.length > 0) call.edit(key, type, edits);
 }
 
 export function namesOf(elements: readonly (readonly [name: string, value: unknown])[]): string[] {

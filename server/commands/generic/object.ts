@@ -10,11 +10,11 @@ import {
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { container, helpRow } from '../../services/call/index.js';
 import {
   type Call,
   type Elements,
   type KeyPositions,
-  NO_KEYS,
   textIn,
   type Value,
 } from '../../services/table/index.js';
@@ -46,24 +46,26 @@ const LFU_SECONDS = 60;
 const IDLE_TIME_NOT_TRACKED =
   'ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
+const HELP = [
+  'ENCODING <key>',
+  '    Return the kind of internal representation used in order to store the value',
+  '    associated with a <key>.',
+  'FREQ <key>',
+  '    Return the access frequency index of the <key>. The returned integer is',
+  '    proportional to the logarithm of the recent access frequency of the key.',
+  'IDLETIME <key>',
+  '    Return the idle time of the <key>, that is the approximated number of',
+  '    seconds elapsed since the last access to the key.',
+  'REFCOUNT <key>',
+  '    Return the number of references of the value associated with the specified',
+  '    <key>.',
+];
+
 /**
  * OBJECT. Its encodings and reference counts describe how Redis would store a value, and not how RingKV does.
  */
 export const objectCommand: ServerCommandSpec = {
-  name: 'object',
-  arity: -2,
-  flags: [],
-  keys: NO_KEYS,
-  since: '2.2.3',
-  group: 'generic',
-  notInGroup: true,
-  summary: 'Describes the value of a key',
-  complexity: 'That of the subcommand',
-  syntax: 'OBJECT subcommand [key]',
-  run(call) {
-    call.reply.error(`ERR unknown subcommand '${call.argv[1].slice(0, 128)}'. Try OBJECT HELP.`);
-  },
-  subcommands: [
+  ...container('object', 'Describes the value of a key', '2.2.3', [
     objectRow('encoding', '2.2.3', 'Names the encoding that Redis would use for a value', (call, value) =>
       call.reply.bulk(isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(value)),
     ),
@@ -72,22 +74,11 @@ export const objectCommand: ServerCommandSpec = {
     objectRow('refcount', '2.2.3', 'Asks how many keys share a value', (call, value) =>
       call.reply.integer(value.type === STRING && isShared(beginningOf(value)) ? SHARED_REFERENCES : 1),
     ),
-    {
-      name: 'object|help',
-      arity: 2,
-      flags: ['loading', 'stale'],
-      keys: NO_KEYS,
-      since: '6.2.0',
-      group: 'generic',
-      summary: 'Lists the subcommands',
-      complexity: 'O(1)',
-      syntax: 'OBJECT HELP',
-      run({ reply }) {
-        reply.array(HELP.length);
-        for (const line of HELP) reply.simple(line);
-      },
-    },
-  ],
+    { ...helpRow('object', '6.2.0', HELP), group: 'generic' },
+  ]),
+  group: 'generic',
+  notInGroup: true,
+  syntax: 'OBJECT subcommand [key]',
 };
 
 /** Builds an OBJECT subcommand about one key. It replies with null if the key is missing. */
@@ -190,21 +181,3 @@ function isShared(payload: string): boolean {
   const n = parseInt64(payload);
   return n !== undefined && n >= 0 && n < SHARED_INTEGERS;
 }
-
-const HELP = [
-  'OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
-  'ENCODING <key>',
-  '    Return the kind of internal representation used in order to store the value',
-  '    associated with a <key>.',
-  'FREQ <key>',
-  '    Return the access frequency index of the <key>. The returned integer is',
-  '    proportional to the logarithm of the recent access frequency of the key.',
-  'IDLETIME <key>',
-  '    Return the idle time of the <key>, that is the approximated number of',
-  '    seconds elapsed since the last access to the key.',
-  'REFCOUNT <key>',
-  '    Return the number of references of the value associated with the specified',
-  '    <key>.',
-  'HELP',
-  '    Prints this help.',
-];

@@ -1,6 +1,7 @@
 import { HASH } from '../../../storage/values/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
 import { type CommandSpec, KEEP_EXPIRY, ONE_KEY } from '../../services/table/index.js';
+import { removeNamed } from '../collections/many-elements.js';
 import { namesMany } from '../collections/repeats.js';
 import {
   FIELDS_TWICE,
@@ -9,7 +10,6 @@ import {
   parseFields,
   WRONG_COUNT,
 } from './field-arguments.js';
-import { removeFields } from './set-fields.js';
 
 /**
  * For each expiry option: its unit in ms, and whether its argument is a duration (true) or a Unix time
@@ -132,7 +132,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
         fields,
         fields.map((name) => (isThere(name) ? hash.get(name) : undefined)),
       );
-      if (isOver) removeFields(call, found);
+      if (isOver) removeNamed(call, argv[1], HASH, found);
       else if (keyword || options.expireAt !== undefined) {
         const changed = [...found].filter((name) => hash.expiryOf(name) !== expireAt);
         if (changed.length > 0)
@@ -179,8 +179,10 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
           Array.from(values, ([name, to]) => ({ name, to, expireAt: keyword ? KEEP_EXPIRY : expireAt })),
         );
       } else
-        removeFields(
+        removeNamed(
           call,
+          argv[1],
+          HASH,
           names.filter((name) => hash.has(name)),
         );
       reply.integer(1);
@@ -204,7 +206,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
       const fields = parseFields(argv);
       if (typeof fields === 'string') return reply.error(fields);
       const found = new Set(fields.filter((name) => hash.has(name)));
-      removeFields(call, found);
+      removeNamed(call, argv[1], HASH, found);
       reply.array(fields.length);
       for (const name of fields) reply.bulk(found.delete(name) ? hash.get(name) : undefined);
     },

@@ -1,6 +1,7 @@
 import { HASH } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../services/table/index.js';
+import { removeNamed } from '../collections/many-elements.js';
 
 /**
  * Sets the fields in the arguments, and returns how many are new. If a field lacks its value, it writes an
@@ -24,12 +25,6 @@ function setFields(call: Call, command: string): number | undefined {
     names.map((name) => ({ name, to: fields.get(name)! })),
   );
   return added;
-}
-
-/** Removes fields from the command's hash. Each name must exist, and appear only once. */
-export function removeFields(call: Call, names: Iterable<string>): void {
-  const edits = [...names].map((name) => ({ name, to: null }));
-  if (edits.length > 0) call.edit(call.argv[1], HASH, edits);
 }
 
 /** HSET, HMSET, HSETNX, HDEL. */
@@ -102,7 +97,7 @@ export const setFieldCommands: readonly CommandSpec[] = [
       const { argv, reply } = call;
       const hash = call.elements(argv[1], HASH);
       const found = among(hash, argv.slice(2));
-      removeFields(call, found);
+      removeNamed(call, argv[1], HASH, found);
       reply.integer(found.length);
     },
   },

@@ -3,7 +3,7 @@ import { parseInteger } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../services/table/index.js';
-import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
+import { keepsFew, namesOf, removeNamed, replyEach } from '../collections/many-elements.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';
 import { popCommands } from './pop.js';
@@ -82,8 +82,7 @@ const indexCommands: readonly CommandSpec[] = [
         return reply.ok();
       }
       const others = [...list.slice(0, from), ...list.slice(to, list.size)];
-      const edits = others.map(([name]) => ({ name, to: null }));
-      if (edits.length > 0) call.edit(argv[1], LIST, edits);
+      removeNamed(call, argv[1], LIST, namesOf(others));
       reply.ok();
     },
   },

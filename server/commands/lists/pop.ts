@@ -2,6 +2,7 @@ import { LIST } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../services/table/index.js';
+import { namesOf, removeNamed } from '../collections/many-elements.js';
 import { type PopOptions, parsePopOptions } from '../collections/pop-options.js';
 import { type End, push } from './push.js';
 
@@ -11,12 +12,7 @@ export function pop(call: Call, key: string, end: End, count: number): readonly 
   const { size } = list;
   const taken =
     end === 'first' ? list.slice(0, count) : list.slice(Math.max(0, size - count), size).toReversed();
-  if (taken.length > 0)
-    call.edit(
-      key,
-      LIST,
-      taken.map(([name]) => ({ name, to: null })),
-    );
+  removeNamed(call, key, LIST, namesOf(taken));
   return taken.map(([, value]) => value);
 }
 

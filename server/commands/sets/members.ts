@@ -8,6 +8,7 @@ import {
   type Elements,
   ONE_KEY,
 } from '../../services/table/index.js';
+import { removeNamed } from '../collections/many-elements.js';
 
 /**
  * Adds distinct `members` to the set at `key`, whose current contents are `set`, and returns how many are
@@ -23,15 +24,6 @@ function addMembers(call: Call, key: string, members: readonly string[], set: El
   }
   call.edit(key, SET, edits);
   return added;
-}
-
-export function removeMembers(call: Call, key: string, members: readonly string[]): void {
-  if (members.length === 0) return;
-  call.edit(
-    key,
-    SET,
-    members.map((name) => ({ name, to: null })),
-  );
 }
 
 /** SADD, SREM, SMOVE, SCARD, SISMEMBER, SMISMEMBER. */
@@ -70,7 +62,7 @@ export const memberCommands: readonly CommandSpec[] = [
       const { argv, reply } = call;
       const set = call.elements(argv[1], SET);
       const found = among(set, argv.slice(2));
-      removeMembers(call, argv[1], found);
+      removeNamed(call, argv[1], SET, found);
       reply.integer(found.length);
     },
   },
@@ -94,7 +86,7 @@ export const memberCommands: readonly CommandSpec[] = [
       if (from !== to) {
         // Add before removing, because the addition may be refused.
         addMembers(call, to, [member], target);
-        removeMembers(call, from, [member]);
+        removeNamed(call, from, SET, [member]);
       }
       reply.integer(1);
     },

@@ -2,10 +2,9 @@ import { SET } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../services/table/index.js';
-import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
+import { keepsFew, namesOf, removeNamed, replyEach } from '../collections/many-elements.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
 import { picksMany } from '../collections/repeats.js';
-import { removeMembers } from './members.js';
 
 /**
  * Runs a SPOP that removes most of a large set. It picks the few members that stay, and replies with all
@@ -41,7 +40,7 @@ export const randomMemberCommands: readonly CommandSpec[] = [
       const set = call.elements(argv[1], SET);
       if (keepsFew(set, Math.min(Number(count), set.size))) return popMost(call, set, Number(count));
       const members = chosen(set, Number(count)).map(([member]) => member);
-      removeMembers(call, argv[1], members);
+      removeNamed(call, argv[1], SET, members);
       if (argv.length === 2) return reply.bulk(members[0]);
       reply.set(members.length);
       for (const member of members) reply.bulk(member);

@@ -2,6 +2,7 @@ import { SORTED_SET } from '../../../storage/values/index.js';
 import { type Scored, scoreText, storedScore, strtod } from '../../protocol/formats/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
 import type { Call, Elements } from '../../services/table/index.js';
+import { namesOf, removeNamed } from '../collections/many-elements.js';
 import { type Members, membersIn } from './members.js';
 
 export function scoreOf(set: Elements, member: string): number | undefined {
@@ -14,12 +15,7 @@ export function membersOf(call: Call, key: string): Members {
 }
 
 export function removeScored(call: Call, key: string, members: readonly Scored[]): void {
-  if (members.length === 0) return;
-  call.edit(
-    key,
-    SORTED_SET,
-    members.map(([name]) => ({ name, to: null })),
-  );
+  removeNamed(call, key, SORTED_SET, namesOf(members));
 }
 
 /**
