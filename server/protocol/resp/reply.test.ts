@@ -214,3 +214,12 @@ describe('take', () => {
     expect(reply.take()).toBe('$-1\r\n_\r\n%1\r\n');
   });
 });
+
+it.each([
+  [2, '*6\r\n$1\r\na\r\n*3\r\n:1\r\n$-1\r\n*0\r\n$1\r\nb\r\n*1\r\n$1\r\nx\r\n$1\r\nc\r\n*1\r\n+y\r\n'],
+  [3, '%3\r\n$1\r\na\r\n*3\r\n:1\r\n_\r\n%0\r\n$1\r\nb\r\n~1\r\n$1\r\nx\r\n$1\r\nc\r\n~1\r\n+y\r\n'],
+] as const)('writes a nested value in RESP%i', (resp, bytes) => {
+  const write: Write = (reply) =>
+    reply.value({ a: [1, null, {}], b: new Set(['x']), c: () => reply.words(['y']) });
+  expect(written(resp, write)).toBe(bytes);
+});
