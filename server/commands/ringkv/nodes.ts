@@ -1,6 +1,6 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
 import { type Member, slotOf } from '../../../cluster/ring/index.js';
-import {type ReplyFields,  toWire } from '../../protocol/resp/index.js';
+import { type ReplyFields, toWire } from '../../protocol/resp/index.js';
 import { CopiesWait, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 

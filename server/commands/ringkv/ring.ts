@@ -11,7 +11,7 @@ import {
   type Topology,
   votingTrouble,
 } from '../../../cluster/ring/index.js';
-import {type ReplyFields, type ReplyValue,  toWire } from '../../protocol/resp/index.js';
+import { type ReplyFields, type ReplyValue, toWire } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { dynamoWarning, rackWarning } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';

@@ -12,8 +12,9 @@ export type RespVersion = 2 | 3;
 export type ReplyBytes = string | string[];
 
 /**
- * A nested reply, for `ReplyWriter.value`. A string is a bulk string, a number an integer, and a missing value
- * null. An array, a `Set` and an object are RESP's array, set and map. A function writes any other reply.
+ * A nested reply, for `ReplyWriter.value`. A string is a bulk string, a number an integer, and a missing
+ * value null. An array, a `Set` and an object are RESP's array, set and map. A function writes any other
+ * reply itself.
  */
 export type ReplyValue =
   | string
