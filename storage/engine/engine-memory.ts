@@ -1,3 +1,4 @@
+import { bisect } from '../values/index.js';
 import {
   type Done,
   type EngineIterator,
@@ -170,12 +171,5 @@ const CLOSED = 'the engine is closed';
 const EMPTY = Buffer.alloc(0);
 
 function lowerBound(sorted: readonly string[], key: string): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle] < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return bisect(0, sorted.length, (i) => sorted[i] >= key);
 }

@@ -1,5 +1,5 @@
 import type { EngineIterator, Entry, Range, RowsRead } from '../engine/index.js';
-import { SLOTS } from '../values/index.js';
+import { bisect, SLOTS } from '../values/index.js';
 import { allElements, dataKeyFrom } from './key-layout.js';
 import type { RecordStore } from './record-store.js';
 
@@ -128,11 +128,5 @@ export class RangeView {
 }
 
 function countBefore(rows: readonly Entry[], key: Buffer): number {
-  let low = 0;
-  for (let high = rows.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (rows[middle].key.compare(key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return bisect(0, rows.length, (i) => rows[i].key.compare(key) >= 0);
 }

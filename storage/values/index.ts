@@ -1,6 +1,7 @@
 // Values, independent of the disk: versions and their causal contexts, counters, collections, streams and
 // HyperLogLogs, with their merge rules and encodings.
 
+export { bisect } from './bisect.js';
 export {
   bytesByHead,
   decodeHead,

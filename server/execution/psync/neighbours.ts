@@ -1,4 +1,4 @@
-import type { KeyRecord } from '../../../storage/values/index.js';
+import { bisect, type KeyRecord } from '../../../storage/values/index.js';
 
 interface KeyChange {
   readonly db: number;
@@ -27,12 +27,7 @@ export class Neighbours {
   around(place: number, db: number, key: string): readonly [KeyRecord | null, KeyRecord | null] | undefined {
     const places = this.places.get(`${db} ${key}`);
     if (places === undefined) return undefined;
-    let low = 0;
-    for (let high = places.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (places[middle] < place) low = middle + 1;
-      else high = middle;
-    }
+    const low = bisect(0, places.length, (i) => places[i] >= place);
     const { before, after } = this.changes[places[Math.min(low, places.length - 1)]] as KeyChange;
     return [low === places.length ? after : before, after];
   }

@@ -1,3 +1,5 @@
+import { bisect } from '../../../storage/values/index.js';
+
 /** So much is kept before the oldest needed offset, for a follower that saved an older one. */
 const SPARE_BYTES = 4 << 20;
 /** A node has many shards, and their readers acknowledge only what they will not need again. */
@@ -64,12 +66,7 @@ export class ReplicationBacklog {
 
   /** Returns the place of the first chunk that ends behind the offset. */
   private chunkAt(offset: number): number {
-    let low = 0;
-    for (let high = this.chunks.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (this.chunks[middle].offset + this.chunks[middle].bytes.length <= offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const { chunks } = this;
+    return bisect(0, chunks.length, (i) => chunks[i].offset + chunks[i].bytes.length > offset);
   }
 }

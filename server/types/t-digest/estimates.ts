@@ -1,3 +1,4 @@
+import { bisect } from '../../../storage/values/index.js';
 import type { Centroids } from './centroids.js';
 
 /**
@@ -34,7 +35,7 @@ export class Estimates {
     const above = total - rank;
     if (above < 1 || (above === 1 && weights[last] > 1)) return max;
     if (above <= weights[last] / 2) return between(means[last], max, weights[last] / 2 - above, above - 1);
-    const right = firstOf(last, (i) => i > 0 && this.centre(i) > rank);
+    const right = bisect(0, last, (i) => i > 0 && this.centre(i) > rank);
     const left = right - 1;
     const fromLeft = rank - this.centre(left) - this.pointAt(left);
     const toRight = this.centre(right) - rank - this.pointAt(right);
@@ -49,10 +50,10 @@ export class Estimates {
     if (last === 0) return 0.5;
     if (value < means[0]) return this.tail(value - min, means[0] - min, weights[0]);
     if (value > means[last]) return 1 - this.tail(max - value, max - means[last], weights[last]);
-    const right = firstOf(last, (i) => means[i] >= value);
+    const right = bisect(0, last, (i) => means[i] >= value);
     if (means[right] === value) {
       if (right === last) return 1 - 0.5 / total;
-      const end = firstOf(last + 1, (i) => means[i] > value);
+      const end = bisect(0, last + 1, (i) => means[i] > value);
       return (this.below[right] + this.below[end]) / 2 / total;
     }
     const left = right - 1;
@@ -98,15 +99,4 @@ function between(low: number, high: number, fromLow: number, toHigh: number): nu
   const value = (low * toHigh + high * fromLow) / width;
   const finite = Number.isFinite(value) ? value : low * (toHigh / width) + high * (fromLow / width);
   return Math.max(low, Math.min(finite, high));
-}
-
-/** Returns the first index below `end` from which on the condition holds, or `end`. */
-function firstOf(end: number, holds: (i: number) => boolean): number {
-  let [low, high] = [0, end];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

@@ -1,3 +1,4 @@
+import { bisect } from '../../../storage/values/index.js';
 import type { Time } from './time.js';
 
 export interface Sample {
@@ -29,14 +30,7 @@ export function joined(a: Samples, b: Samples): Samples {
 
 /** The number of these rising times that lie before `time`. */
 export function countBefore(times: readonly Time[], time: Time): number {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (times[middle] < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return bisect(0, times.length, (i) => times[i] >= time);
 }
 
 /** The number of these rising times that are `time` or lie before it. */

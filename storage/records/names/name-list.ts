@@ -1,3 +1,4 @@
+import { bisect } from '../../values/index.js';
 import type { ListedName } from './listed-name.js';
 import { LONGEST_NAME, NameBlock, packedBytes } from './name-block.js';
 
@@ -14,13 +15,7 @@ export class NameList {
 
   /** Returns the index of the first block that ends behind the cursor. */
   indexOf(cursor: number): number {
-    let low = 0;
-    for (let high = this.blocks.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (this.blocks[middle].to <= cursor) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return bisect(0, this.blocks.length, (i) => this.blocks[i].to > cursor);
   }
 
   covers(cursor: number): boolean {

@@ -1,3 +1,4 @@
+import { bisect } from '../bisect.js';
 import { STREAM } from '../version-type.js';
 import type { Collection, ElementMap } from './collection.js';
 import { changed, ordered } from './element-draft.js';
@@ -42,13 +43,7 @@ export function deliveryOfRun(payload: string): string {
 }
 
 export function isInRun(payload: string, id: string): boolean {
-  let low = 0;
-  let high = sizeOfRun(payload);
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (idAt(payload, middle) < id) low = middle + 1;
-    else high = middle;
-  }
+  const low = bisect(0, sizeOfRun(payload), (i) => idAt(payload, i) >= id);
   return low < sizeOfRun(payload) && idAt(payload, low) === id;
 }
 

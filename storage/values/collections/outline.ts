@@ -1,3 +1,4 @@
+import { bisect } from '../bisect.js';
 import type { WriterTable } from '../writers.js';
 import type { Element, Place } from './element.js';
 import { type Signature, signing } from './element-sum.js';
@@ -182,12 +183,7 @@ export class Outline {
   private cut(name: string | undefined): number {
     const { runs } = this;
     if (name === undefined) return runs.length;
-    let low = 0;
-    for (let high = runs.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (runs[middle].names[0] < name) low = middle + 1;
-      else high = middle;
-    }
+    const low = bisect(0, runs.length, (i) => runs[i].names[0] >= name);
     const run = low > 0 ? runs[low - 1] : undefined;
     if (run !== undefined && run.names.at(-1)! >= name) {
       const at = run.names.findIndex((one) => one >= name);

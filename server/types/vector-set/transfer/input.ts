@@ -1,6 +1,7 @@
 // Works out an input of VADD that gives a stored vector, bit for bit. The stored bytes allow each component
 // an interval of magnitudes. The norm grows with each of them, so bisection finds the stored norm.
 
+import { bisect } from '../../../../storage/values/index.js';
 import { floatsOf } from '../floats.js';
 import { encodeVector, type Header, type StoredVector } from '../layout.js';
 import { normOf, quantize, signedAt } from '../quantization.js';
@@ -61,25 +62,14 @@ function pointWithNorm({ low, high }: Box, norm: number, first: number): Float32
     bits.set(high.subarray(0, Math.max(0, first + raised - length)));
     return normOf(point) >= norm;
   };
-  const raised = leastBetween(1, length, isEnoughWith);
+  const raised = bisect(1, length, isEnoughWith);
   isEnoughWith(raised);
   const last = (first + raised - 1) % length;
-  bits[last] = leastBetween(low[last], high[last], (magnitude) => {
+  bits[last] = bisect(low[last], high[last], (magnitude) => {
     bits[last] = magnitude;
     return normOf(point) >= norm;
   });
   return point;
-}
-
-/** Returns the least integer that passes the test, or `to`. All greater ones must pass too. */
-function leastBetween(from: number, to: number, passes: (integer: number) => boolean): number {
-  let [low, high] = [from, to];
-  while (low < high) {
-    const middle = low + ((high - low) >>> 1);
-    if (passes(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return high;
 }
 
 function bitsOf(value: number): number {
@@ -90,7 +80,7 @@ function bitsOf(value: number): number {
 /** Returns the bits of the least magnitude near the estimate that passes once it is divided by the norm. */
 function boundNear(estimate: number, norm: number, passes: (unit: number) => boolean): number {
   const near = bitsOf(estimate * norm);
-  return leastBetween(Math.max(0, near - MOST_STEPS), near + MOST_STEPS, (bits) => {
+  return bisect(Math.max(0, near - MOST_STEPS), near + MOST_STEPS, (bits) => {
     floatBits[0] = bits;
     return passes(fround(float[0] / norm));
   });
