@@ -1,6 +1,5 @@
 import { LargeVersion, STRING, type Version } from '../../../storage/values/index.js';
-import type { KeyCommands, Steps } from '../data-types/index.js';
-import { rangesToCompare, writesBetween } from '../data-types/index.js';
+import { type KeyCommands, type Steps, sendWrites } from '../data-types/index.js';
 import type { Text } from '../table/index.js';
 
 /** A string of up to this many bytes is always sent whole. */
@@ -35,14 +34,11 @@ export function* editString(out: KeyCommands, before: Text | undefined, after: T
   if (before === undefined) out.send('SET', '');
   let { length } = old;
   let isChanged = false;
-  for (const [start, end] of rangesToCompare(old, after)) {
-    for (const [offset, bytes] of writesBetween(old.slice(start, end), after.slice(start, end), start)) {
-      out.send('SETRANGE', String(offset), bytes);
-      isChanged = true;
-      length = Math.max(length, offset + bytes.length);
-    }
-    if (out.shouldPause(end - start)) yield;
-  }
+  yield* sendWrites(out, old, after, ([offset, bytes]) => {
+    out.send('SETRANGE', String(offset), bytes);
+    isChanged = true;
+    length = Math.max(length, offset + bytes.length);
+  });
   if (length < after.length) out.send('SETRANGE', String(after.length - 1), '\0');
   // PFCOUNT on a Redis replica caches its result in the replica's own copy, where it would stay valid.
   if (isChanged && old.slice(0, SKETCH_MAGIC.length) === SKETCH_MAGIC)

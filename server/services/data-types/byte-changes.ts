@@ -2,7 +2,7 @@
 
 import { ChunkedString, type RangeWrite } from '../../../storage/values/index.js';
 import type { Text } from '../table/index.js';
-import { PIECE_BYTES } from './key-commands.js';
+import { type KeyCommands, PIECE_BYTES, type Steps } from './key-commands.js';
 
 /** Bytes are compared in blocks of this size. A shorter gap between changes is not worth another command. */
 const BLOCK_BYTES = 64;
@@ -33,6 +33,40 @@ export function* rangesToCompare(
 
 function isStoredInChunks(text: Text): text is ChunkedString {
   return text instanceof ChunkedString && text.unstoredBytes === 0;
+}
+
+/** Gives `send` the writes that turn the `replica` into `after`. It equals `after` wherever `before` does. */
+export function* sendWrites(
+  out: KeyCommands,
+  before: Text,
+  after: Text,
+  send: (write: RangeWrite) => void,
+  replica = before,
+): Steps {
+  for (const [start, end] of rangesToCompare(before, after)) {
+    for (const write of writesBetween(replica.slice(start, end), after.slice(start, end), start)) send(write);
+    if (out.shouldPause(end - start)) yield;
+  }
+}
+
+/**
+ * Returns a function that sends a write as a filter's LOADCHUNK commands, which take only the `parts` of the
+ * payload, one at a time. Their iterator is 1 plus the bytes of all parts up to the end of the piece.
+ */
+export function chunkLoader(
+  out: KeyCommands,
+  command: string,
+  parts: readonly { readonly start: number; readonly end: number }[],
+): (write: RangeWrite) => void {
+  return ([offset, bytes]) => {
+    let iterator = 1;
+    for (const { start, end } of parts) {
+      const [from, to] = [Math.max(start, offset), Math.min(end, offset + bytes.length)];
+      if (from < to)
+        out.send(command, String(iterator + to - start), bytes.slice(from - offset, to - offset));
+      iterator += end - start;
+    }
+  };
 }
 
 /** Returns the writes that turn `before` into `after`. Both are slices that begin at `offset`. */

@@ -1,7 +1,7 @@
 // What a data type is, the table of those that the server has, and the tools for their codecs and changes.
 // The types themselves are in `server/types`.
 
-export { rangesToCompare, writesBetween } from './byte-changes.js';
+export { chunkLoader, rangesToCompare, sendWrites, writesBetween } from './byte-changes.js';
 export type { Ask, Codec, DataType, Payload, Pieces, ReadContext, WriteContext } from './data-type.js';
 export {
   type CommandSink,

@@ -5,9 +5,10 @@
 import type { RangeWrite } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import {
+  chunkLoader,
   type KeyCommands,
-  rangesToCompare,
   type Steps,
+  sendWrites,
   Variadic,
   writesBetween,
 } from '../../services/data-types/index.js';
@@ -27,7 +28,7 @@ const MOST_TRIES = 20;
 export function* writeFilter(out: KeyCommands, payload: Text): Steps {
   const { options, layers } = new Filter(payload, UNMETERED);
   out.send('BF.LOADCHUNK', '1', dumpHeader(options, layers));
-  yield* loadChanges(out, layers, '', payload);
+  yield* sendWrites(out, '', payload, loaderOf(out, layers));
 }
 
 /** Returns false if the filter should be written anew. */
@@ -42,12 +43,13 @@ export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<
   const added = new Variadic(out, 'BF.MADD');
   for (const item of items) added.add(item);
   added.flush();
+  const load = loaderOf(out, layers);
   for (const [start, bytes] of replica.patches()) {
     const old = before.slice(start, start + bytes.length).padEnd(bytes.length, '\0');
-    for (const write of writesBetween(bytes, old, start)) load(out, layers, write);
+    for (const write of writesBetween(bytes, old, start)) load(write);
     if (out.shouldPause(bytes.length)) yield;
   }
-  yield* loadChanges(out, layers, before, after);
+  yield* sendWrites(out, before, after, load);
   return true;
 }
 
@@ -71,22 +73,7 @@ function* addItems(out: KeyCommands, filter: Filter, count: number): Steps<strin
   return items;
 }
 
-function* loadChanges(out: KeyCommands, layers: readonly Layer[], before: Text, after: Text): Steps {
-  for (const [start, end] of rangesToCompare(before, after)) {
-    for (const write of writesBetween(before.slice(start, end), after.slice(start, end), start))
-      load(out, layers, write);
-    if (out.shouldPause(end - start)) yield;
-  }
-}
-
-/** Sends those bytes of a write to the payload that are bits of a layer. */
-function load(out: KeyCommands, layers: readonly Layer[], [offset, bytes]: RangeWrite): void {
-  let iterator = 1;
-  for (const { at, bits } of layers) {
-    const start = Math.max(at, offset);
-    const end = Math.min(at + bits / 8, offset + bytes.length);
-    if (start < end)
-      out.send('BF.LOADCHUNK', String(iterator + end - at), bytes.slice(start - offset, end - offset));
-    iterator += bits / 8;
-  }
+function loaderOf(out: KeyCommands, layers: readonly Layer[]): (write: RangeWrite) => void {
+  const parts = layers.map(({ at, bits }) => ({ start: at, end: at + bits / 8 }));
+  return chunkLoader(out, 'BF.LOADCHUNK', parts);
 }

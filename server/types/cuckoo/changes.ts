@@ -2,18 +2,19 @@
 // either. So the replica removes and adds made-up items with the fingerprints and buckets of the changed
 // slots. A model of the replica shows where they land, and CF.LOADCHUNK corrects the rest.
 
-import type { RangeWrite } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import {
+  chunkLoader,
   type KeyCommands,
   rangesToCompare,
   type Steps,
+  sendWrites,
   writesBetween,
 } from '../../services/data-types/index.js';
 import { type Text, UNMETERED } from '../../services/table/index.js';
 import { CuckooFilter } from './filter.js';
 import { itemWith, type Trace } from './hashes.js';
-import { encodeHeader, HEADER_BYTES, type Header, headerIn, type SubFilter, subFiltersOf } from './layout.js';
+import { encodeHeader, HEADER_BYTES, type Header, headerIn, subFiltersOf } from './layout.js';
 import { USUAL_MAX_EXPANSIONS } from './ranges.js';
 
 /** The bytes of the command for one item. A filter is written anew if that is shorter. */
@@ -30,7 +31,7 @@ type Move = readonly [name: 'CF.ADD' | 'CF.DEL', Trace];
 export function* createFilter(out: KeyCommands, payload: Text): Steps {
   const header = headerIn(payload);
   out.send('CF.LOADCHUNK', '1', encodeHeader(header));
-  yield* loadChanges(out, subFiltersOf(header), '', payload, '');
+  yield* sendWrites(out, '', payload, chunkLoader(out, 'CF.LOADCHUNK', subFiltersOf(header)));
 }
 
 /** Returns false if the filter should be written anew, as after a growth or a compaction. */
@@ -52,13 +53,14 @@ export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<
     if (out.shouldPause(ITEM_WORK)) yield;
   }
   const { bytes, filters, length } = replica;
+  const load = chunkLoader(out, 'CF.LOADCHUNK', filters);
   for (const [start, chunk] of replica.patches()) {
     const wanted = after.slice(start, start + chunk.length);
-    for (const write of writesBetween(chunk, wanted, start)) load(out, filters, write);
+    for (const write of writesBetween(chunk, wanted, start)) load(write);
     bytes.write(start, wanted);
     if (out.shouldPause(chunk.length)) yield;
   }
-  yield* loadChanges(out, filters, before, after, { length, slice: (from, to) => bytes.slice(from, to) });
+  yield* sendWrites(out, before, after, load, { length, slice: (from, to) => bytes.slice(from, to) });
   return true;
 }
 
@@ -106,29 +108,4 @@ function* rehearse(out: KeyCommands, replica: CuckooFilter, moves: readonly Move
     throw error;
   }
   return true;
-}
-
-/** Corrects the `replica` wherever `before` and `after` may differ. */
-function* loadChanges(
-  out: KeyCommands,
-  filters: readonly SubFilter[],
-  before: Text,
-  after: Text,
-  replica: Text,
-): Steps {
-  for (const [start, end] of rangesToCompare(before, after)) {
-    for (const write of writesBetween(replica.slice(start, end), after.slice(start, end), start))
-      load(out, filters, write);
-    if (out.shouldPause(end - start)) yield;
-  }
-}
-
-/** Sends those bytes of a write to the payload that are slots. A piece may not span two sub-filters. */
-function load(out: KeyCommands, filters: readonly SubFilter[], [offset, bytes]: RangeWrite): void {
-  for (const filter of filters) {
-    const start = Math.max(filter.start, offset);
-    const end = Math.min(filter.end, offset + bytes.length);
-    if (start < end)
-      out.send('CF.LOADCHUNK', String(1 + end - HEADER_BYTES), bytes.slice(start - offset, end - offset));
-  }
 }
