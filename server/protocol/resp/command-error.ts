@@ -3,6 +3,11 @@ const NOTHING_APPLIED = '; nothing was applied';
 /** Thrown to end a command with this error line, before the command has changed anything. */
 export class CommandError extends Error {}
 
+/** Throws a `CommandError` where an expression is needed. */
+export function fail(line: string): never {
+  throw new CommandError(line);
+}
+
 /**
  * An error that Redis would not give, such as for exceeding a size limit. Programs do not expect it, so it
  * aborts the whole script or transaction, and nothing is applied. `redis.pcall` does not catch it.

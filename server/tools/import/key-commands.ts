@@ -1,6 +1,6 @@
 import { LIST, pageOrder, STREAM } from '../../../storage/values/index.js';
 import { creatingPatches, elementsPatch } from '../../services/change-commands/index.js';
-import { type DataType, isPatchable, typeOfKind } from '../../services/data-types/index.js';
+import { type DataType, int64Text, isPatchable, typeOfKind } from '../../services/data-types/index.js';
 import {
   type Dumped,
   type DumpedCollection,
@@ -71,16 +71,11 @@ export function replacementOf({ key, value, expireAt, usage }: WholeKey): Replac
     (usage.length === 0 || value.payload.length > LONG_STRING_BYTES)
   )
     return [
-      expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', timeText(expireAt)],
+      expireAt === 0 ? ['SET', key, value.payload] : ['SET', key, value.payload, 'PXAT', int64Text(expireAt)],
     ];
   const dump =
     'payload' in value ? encodeDump(value.payload, value.kind, { key, isWholeFile: true }) : dumpOf(value);
-  return [['RESTORE', key, timeText(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
-}
-
-/** Formats an expiry in decimal. Redis's latest expiry, 2^63 - 1, rounds up as a double, so it is capped. */
-function timeText(ms: number): string {
-  return ms >= 2 ** 63 ? String(2n ** 63n - 1n) : String(ms > Number.MAX_SAFE_INTEGER ? BigInt(ms) : ms);
+  return [['RESTORE', key, int64Text(expireAt), dump, 'REPLACE', 'ABSTTL', ...usage]];
 }
 
 /**
@@ -104,7 +99,7 @@ export function* inPieces(key: string, value: Dumped, expireAt: number, part?: P
   if ('elements' in value) yield* collectionPieces(key, value, part);
   else if (part !== undefined) yield { commands: partCommands(key, value, part) };
   else for (const commands of batchesOf(key, value)!) yield { commands };
-  if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+  if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, int64Text(expireAt)]] };
 }
 
 /** One command writes a whole part, so that clients, replicas and backups see only valid values. */

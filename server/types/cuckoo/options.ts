@@ -1,14 +1,10 @@
 import { parseInteger } from '../../protocol/formats/index.js';
-import { CommandError, Errors } from '../../protocol/resp/index.js';
+import { Errors, fail } from '../../protocol/resp/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import { powerOfTwoFrom, type Shape } from './layout.js';
 import { BUCKET_SIZE, CAPACITY, EXPANSION, ITERATIONS, type Range } from './ranges.js';
 
 const MAX_CAPACITY = CAPACITY[1];
-
-function fail(line: string): never {
-  throw new CommandError(line);
-}
 
 function shapeFor(capacity: number, bucketSize: number, iterations: number, expansion: number): Shape {
   const buckets = powerOfTwoFrom(Math.floor(capacity / bucketSize));

@@ -1,5 +1,5 @@
 import { parseInteger, parseScore, scoreText } from '../../protocol/formats/index.js';
-import { CommandError, Errors } from '../../protocol/resp/index.js';
+import { Errors, fail } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { type Call, ONE_KEY, textIn } from '../../services/table/index.js';
 import { endOfCells, isDecay, isSize, type Shape, TOP_K } from './shape.js';
@@ -15,10 +15,6 @@ const ADDRESSABLE_BYTES = 2 ** 47;
 const MAX_INCREMENT = 100_000;
 /** Redis's text has this run of spaces. */
 const BAD_INCREMENT = `TopK: increment must be an integer greater or equal to 0${' '.repeat(28)}and smaller or equal to 100,000`;
-
-function fail(line: string): never {
-  throw new CommandError(line);
-}
 
 function sketchOf(call: Call): Sketch {
   const key = call.argv[1];

@@ -1,5 +1,5 @@
 import { parseInteger, parseScore } from '../../../protocol/formats/index.js';
-import { CommandError, Errors } from '../../../protocol/resp/index.js';
+import { Errors, fail } from '../../../protocol/resp/index.js';
 import type { Reservation } from '../shape.js';
 
 export const DEFAULTS: Reservation = { error: 0.01, capacity: 100, growth: 2, isNonScaling: false };
@@ -9,10 +9,6 @@ const MAX_GROWTH = 32_768;
 const isError = (rate: number): boolean => rate > 0 && rate < 1;
 const isCapacity = (items: number): boolean => items >= 1 && items <= MAX_CAPACITY;
 const isGrowth = (factor: number): boolean => factor >= 0 && factor <= MAX_GROWTH;
-
-function fail(line: string): never {
-  throw new CommandError(line);
-}
 
 /** Parses BF.RESERVE, which in Redis ignores words that are no options. */
 export function parseReserve(argv: readonly string[]): Reservation {

@@ -1,9 +1,9 @@
 import { parseInteger } from '../../../protocol/formats/index.js';
-import { Errors } from '../../../protocol/resp/index.js';
+import { Errors, fail } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
 import { clampedIndex, countShallowCopy, isSameJson, type JsonValue, parsePath } from '../documents/index.js';
 import { type Edit, editEach, type Misses, pathOrRoot, readEach } from './each-match.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 import { JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
 import { formatOf, writeFormatted } from './value-reply.js';

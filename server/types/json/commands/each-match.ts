@@ -1,9 +1,8 @@
 // A `$` path gets one answer for each match, and null for a match of another type. A legacy path gets one
 // answer or an error: a read answers for the first match, and an edit for the last one that it could change.
 
-import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import { fail, type ReplyWriter } from '../../../protocol/resp/index.js';
 import { type JsonPath, type JsonValue, parsePath } from '../documents/index.js';
-import { fail } from './errors.js';
 import type { JsonKey } from './json-key.js';
 
 /** Returns the answer for a value, or undefined if the value has another type. */

@@ -1,5 +1,3 @@
-import { CommandError } from '../../../protocol/resp/index.js';
-
 /** RedisJSON's error texts, to the letter. Some have no code. */
 export const JsonErrors = {
   wrongType: 'Existing key has wrong Redis type',
@@ -22,7 +20,3 @@ export const JsonErrors = {
   formatInResp2: 'ERR FORMAT argument is not supported on RESP2',
   expected: (type: string) => `WRONGTYPE wrong type of path value - expected ${type}`,
 } as const;
-
-export function fail(line: string): never {
-  throw new CommandError(line);
-}

@@ -1,4 +1,4 @@
-import { Errors } from '../../../protocol/resp/index.js';
+import { Errors, fail } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
 import { replyWithSlice, type Text, textIn } from '../../../services/table/index.js';
 import { COPIES } from '../../../settings/config/index.js';
@@ -11,7 +11,7 @@ import {
   printJson,
 } from '../documents/index.js';
 import { pathOrRoot, replyWithList } from './each-match.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 import { budgetOf, JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
 import { type Format, formatOf, writeFormatted } from './value-reply.js';

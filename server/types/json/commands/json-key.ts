@@ -1,4 +1,4 @@
-import { Refusal } from '../../../protocol/resp/index.js';
+import { fail, Refusal } from '../../../protocol/resp/index.js';
 import type { ServerCall } from '../../../services/call/index.js';
 import { KEEP_EXPIRY, textIn, type Value } from '../../../services/table/index.js';
 import { COPIES, requestBytes } from '../../../settings/config/index.js';
@@ -16,7 +16,7 @@ import {
   selectMatches,
   selectValues,
 } from '../documents/index.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 
 /** A RESTORE counts as at most this much longer than its key and its document. */
 const RESTORE_BYTES = 1024;

@@ -1,3 +1,4 @@
+import { fail } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
 import {
   expectDocumentBytes,
@@ -9,7 +10,7 @@ import {
   parsePath,
 } from '../documents/index.js';
 import { type Edit, editEach, edited, lastAnswer, pathOrRoot } from './each-match.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 import { JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
 import { isInt64, writeFormatted } from './value-reply.js';

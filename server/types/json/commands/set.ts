@@ -1,8 +1,8 @@
 import { copyOf } from '../../../../storage/values/index.js';
-import { Errors } from '../../../protocol/resp/index.js';
+import { Errors, fail } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
 import { canonicalJson, type JsonPath, merged, onlyKeyOf } from '../documents/index.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 import { budgetOf, JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
 

@@ -1,7 +1,7 @@
 // Replies that give JSON values in the protocol's own types.
 
 import { scoreText } from '../../../protocol/formats/index.js';
-import type { ReplyWriter } from '../../../protocol/resp/index.js';
+import { fail, type ReplyWriter } from '../../../protocol/resp/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import {
   isContainer,
@@ -13,7 +13,7 @@ import {
   printJson,
   sizeOf,
 } from '../documents/index.js';
-import { fail, JsonErrors } from './errors.js';
+import { JsonErrors } from './errors.js';
 import type { JsonKey } from './json-key.js';
 
 /** The values of FORMAT: JSON text, RESP3's types, or RESP3's types with containers as JSON text. */
