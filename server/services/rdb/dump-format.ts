@@ -57,21 +57,29 @@ function* unframedString(text: Payload, kind: Kind | undefined, context: WriteCo
   yield String.fromCharCode(kind === undefined ? FIRST_VERSION : VERSION_WITH_MODULES, 0);
 }
 
-/** Encodes the dump of a string, perhaps with a kind, in parts like those of `collectionDumpParts`. */
-export function* stringDumpParts(text: Payload, kind?: Kind, context = AMONG_ALL): Iterable<string | number> {
+/** Encodes the dump of a string, perhaps with a kind, as `dumpParts` does. */
+export function stringDumpParts(text: Payload, kind?: Kind, context = AMONG_ALL): Iterable<string | number> {
+  return dumpParts(() => unframedString(text, kind, context), MOST_KEPT_BYTES);
+}
+
+/**
+ * Encodes a dump in parts that each take little time. It yields empty strings, as chances to pause, while a
+ * first pass measures the `texts`. Then it yields the total length as a number, and then the bytes.
+ */
+function* dumpParts(texts: () => Iterable<Text>, mostKeptBytes: number): Iterable<string | number> {
   let length = CHECKSUM_BYTES;
   let bytes = 0;
   let kept: Text[] | undefined = [];
-  for (const one of unframedString(text, kind, context)) {
+  for (const one of texts()) {
     length += one.length;
     bytes += typeof one === 'string' ? one.length : WINDOW_BYTES;
-    if (bytes > MOST_KEPT_BYTES) kept = undefined;
+    if (bytes > mostKeptBytes) kept = undefined;
     if (one !== '') kept?.push(one);
     if (one === '' || bytes > UNPAUSED_BYTES) yield '';
   }
   yield length;
   let sum: Buffer | undefined;
-  for (const one of kept ?? unframedString(text, kind, context)) {
+  for (const one of kept ?? texts()) {
     if (one === '') yield '';
     for (const [slice] of slicesOf(one, 0, one.length)) {
       sum = crc64(Buffer.from(slice, 'latin1'), sum);
@@ -85,36 +93,20 @@ export function encodeCollectionDump(type: CollectionType, elements: Elements): 
   return framed(...packed((out) => writeCollection(out, undefined, type, elements, 'oldest')));
 }
 
-/**
- * Encodes a collection's dump in parts that each take little time. It yields empty strings, as chances to
- * pause, while a first pass measures the dump. Then it yields the total length as a number, and then the
- * bytes.
- */
-export function* collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
-  let length = CHECKSUM_BYTES;
-  for (const part of unframed(type, elements)) {
-    length += part.length;
-    yield '';
-  }
-  yield length;
-  let sum: Buffer | undefined;
-  for (const part of unframed(type, elements)) {
-    sum = crc64(part, sum);
-    yield part.latin1Slice();
-  }
-  yield sum!.latin1Slice();
+export function collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
+  return dumpParts(() => unframed(type, elements), 0);
 }
 
 /** Yields a collection's dump without the checksum: the value, then the RDB version. */
-function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
+function* unframed(type: CollectionType, elements: Elements): Iterable<string> {
   const out = new Output();
   const encoding = writeCollection(out, undefined, type, elements, 'oldest');
   for (;;) {
     const step = encoding.next();
-    yield* out.take();
-    // The version is little-endian.
-    yield Buffer.from(step.done ? [step.value, step.value >> 8] : []);
-    if (step.done) return;
+    for (const part of out.take()) yield part.latin1Slice();
+    // The version is little-endian, and below 256.
+    if (step.done) return yield String.fromCharCode(step.value, 0);
+    yield '';
   }
 }
 
