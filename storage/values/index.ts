@@ -18,6 +18,7 @@ export { Slices } from './bytes/slices.js';
 export { checksumOfText, textBuffer } from './bytes/text-buffer.js';
 export { CHUNKS, ChunkedString, longestWhole, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
+export { Best } from './collections/best.js';
 export {
   ageOf,
   type Collection,

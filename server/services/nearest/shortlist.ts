@@ -1,3 +1,4 @@
+import { MinHeap } from '../../../storage/values/index.js';
 import type { Collector } from './block.js';
 
 /** A new cut is chosen from at most so many bounds. */
@@ -9,8 +10,9 @@ export class Shortlist implements Collector {
   isPartial = false;
   offered = 0;
   private readonly labels: string[] = [];
-  /** After `close` this is a binary heap, since most searches take only the first few. */
   private readonly bounds: number[] = [];
+  /** The places that are left after `close`. They are not sorted, since most searches take only a few. */
+  private readonly left = new MinHeap<number>((a, b) => this.bounds[a] < this.bounds[b]);
 
   constructor(
     public width: number,
@@ -19,12 +21,12 @@ export class Shortlist implements Collector {
   ) {}
 
   get size(): number {
-    return this.bounds.length;
+    return this.left.size;
   }
 
   /** The lowest bound after `close`, unless the list is empty. */
   get least(): number | undefined {
-    return this.bounds[0];
+    return this.size === 0 ? undefined : this.bounds[this.left.first!];
   }
 
   offer(label: string, given: number): void {
@@ -36,33 +38,17 @@ export class Shortlist implements Collector {
   }
 
   close(): void {
-    for (let i = (this.size >> 1) - 1; i >= 0; i--) this.sink(i, this.labels[i], this.bounds[i]);
+    for (let i = 0; i < this.bounds.length; i++) this.left.push(i);
   }
 
   /** Removes the vector with the `least` bound, and returns its label. */
   take(): string {
-    const [first] = this.labels;
-    const [label, bound] = [this.labels.pop()!, this.bounds.pop()!];
-    if (this.size > 0) this.sink(0, label, bound);
-    return first;
-  }
-
-  private sink(from: number, label: string, bound: number): void {
-    const { labels, bounds } = this;
-    let at = from;
-    for (let child = 2 * at + 1; child < bounds.length; child = 2 * at + 1) {
-      if (child + 1 < bounds.length && bounds[child + 1] < bounds[child]) child++;
-      if (bounds[child] >= bound) break;
-      labels[at] = labels[child];
-      bounds[at] = bounds[child];
-      at = child;
-    }
-    labels[at] = label;
-    bounds[at] = bound;
+    return this.labels[this.left.pop()!];
   }
 
   private trim(): void {
-    const { labels, bounds, width, size } = this;
+    const { labels, bounds, width } = this;
+    const size = bounds.length;
     const sample = new Float64Array(Math.min(SAMPLED, size));
     for (let i = 0; i < sample.length; i++) sample[i] = bounds[Math.floor((i * size) / sample.length)];
     const cut = sample.sort()[Math.floor((sample.length * (width - 1)) / size)];

@@ -1,5 +1,5 @@
 // The stages of a pipeline that count or keep rows.
-import { Best } from '../query/index.js';
+import { Best } from '../../../../storage/values/index.js';
 import type { RowBudget } from './budget.js';
 import type { Accumulator, Reducer } from './reducers.js';
 import { identityOf, ORIGIN, type Row, sizeOf, sizeOfRow, type Value } from './values.js';

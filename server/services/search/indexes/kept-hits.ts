@@ -1,6 +1,6 @@
 import type { Task } from '../../../../cluster/long-work.js';
-import { copyOf } from '../../../../storage/values/index.js';
-import { Best, type Document, documentOf, type Hit, type Rank } from '../query/index.js';
+import { Best, copyOf } from '../../../../storage/values/index.js';
+import { type Document, documentOf, type Hit, type Rank } from '../query/index.js';
 import { READING, type Reading } from './reading.js';
 import { detach, tooLarge } from './stored-source.js';
 

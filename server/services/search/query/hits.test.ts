@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { Best } from '../../../../storage/values/index.js';
 import { ReplyWriter } from '../../../protocol/resp/index.js';
-import { Best } from './best.js';
 import { floats, PlainIndex } from './plain-index.test-support.js';
 import { writeSearchReply } from './reply.js';
 

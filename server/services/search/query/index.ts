@@ -1,6 +1,5 @@
 // What a search means: schemas, documents, queries, matching, scores and replies. It knows no storage.
 
-export { Best } from './best.js';
 export { CHINESE_DICTIONARY } from './chinese.js';
 export {
   ARRAYS_DIALECT,

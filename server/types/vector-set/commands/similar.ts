@@ -8,8 +8,7 @@ import { scoreOf } from '../distance.js';
 import { compileFilter, type Filter } from '../filter/index.js';
 import { Pace, type Sliced } from '../pace.js';
 import { quantize, restore } from '../quantization.js';
-import { HIT_BYTES, type Hit } from '../search/best.js';
-import { type Query, Search } from '../search/search.js';
+import { HIT_BYTES, type Hit, type Query, Search } from '../search/search.js';
 import { SetTable } from '../search/set-table.js';
 import type { VectorSet } from '../vector-set.js';
 import {

@@ -9,8 +9,7 @@ import { QUANTIZATIONS, type Quantization, type StoredVector, VECTOR_SET } from 
 import type { Sliced } from '../pace.js';
 import { quantize } from '../quantization.js';
 import { VectorSet } from '../vector-set.js';
-import type { Hit } from './best.js';
-import { type Query, Search } from './search.js';
+import { type Hit, type Query, Search } from './search.js';
 import { SetTable } from './set-table.js';
 
 const DIMENSIONS = 300;

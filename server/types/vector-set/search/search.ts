@@ -1,13 +1,20 @@
-import type { LargeElements } from '../../../../storage/values/index.js';
+import { Best, type LargeElements } from '../../../../storage/values/index.js';
 import { Nearest } from '../../../services/nearest/index.js';
 import { type Distance, distanceFrom } from '../distance.js';
 import type { Filter } from '../filter/index.js';
 import { ATTRIBUTES, decodeVector, endOf, type StoredVector, VECTOR, VECTORS_END } from '../layout.js';
 import { Pace, type Sliced } from '../pace.js';
 import type { VectorSet } from '../vector-set.js';
-import { Best, type Hit } from './best.js';
 import { slackOf, unpacked } from './packing.js';
 import { type SetTable, TableUse } from './set-table.js';
+
+export interface Hit {
+  readonly name: string;
+  readonly distance: number;
+}
+
+/** The memory of a hit with a usual name. */
+export const HIT_BYTES = 128;
 
 export interface Query {
   readonly vector: StoredVector;
@@ -30,7 +37,7 @@ const BATCH = { least: 16, most: 128 };
 export class Search {
   private readonly distanceTo: Distance;
   private readonly pace = new Pace();
-  private best: Best;
+  private best: Best<Hit>;
   /** The members that the filter has rejected. */
   private rejected = 0;
 
@@ -40,21 +47,37 @@ export class Search {
     private readonly findTable: () => SetTable,
   ) {
     this.distanceTo = distanceFrom(query.vector, set.header);
-    this.best = new Best(query.count, query.radius);
+    this.best = new Best(query.count, nearestFirst);
   }
 
   *run(): Sliced<Hit[]> {
-    const { count, radius, filter } = this.query;
+    const { count, filter } = this.query;
     if (!(yield* this.byTable())) {
-      this.best = new Best(count, radius);
+      this.best = new Best(count, nearestFirst);
       yield* filter === undefined ? this.byVectors() : this.byAttributes(filter);
     }
-    return yield* this.best.take();
+    const hits: Hit[] = [];
+    for (let hit = this.best.takeWorst(); hit !== undefined; hit = this.best.takeWorst()) {
+      hits.push(hit);
+      if (this.pace.isDueAfter(0)) yield;
+    }
+    return hits.reverse();
+  }
+
+  /** A hit that is farther than this cannot be among the best. */
+  private get reach(): number {
+    const { worst } = this.best;
+    return worst === undefined ? this.query.radius : Math.min(this.query.radius, rankOf(worst));
+  }
+
+  private offer(name: string, vector: StoredVector): void {
+    const distance = this.distanceTo(vector);
+    if (!(distance > this.reach)) this.best.add({ name, distance });
   }
 
   private *byVectors(): Sliced {
     for (const { name, payload } of this.set.elements.ascending(VECTOR, VECTORS_END)) {
-      this.best.offer(name.slice(1), this.distanceTo(decodeVector(payload)));
+      this.offer(name.slice(1), decodeVector(payload));
       if (this.pace.isDueAfter(payload.length)) yield;
     }
   }
@@ -84,9 +107,9 @@ export class Search {
     const judged = new Set<string>();
     while (!nearest.isDone) {
       if (judged.size > mostLookups + query.count) return false;
-      const wanted = Math.min(BATCH.most, Math.max(BATCH.least, best.missing, this.rejected));
+      const wanted = Math.min(BATCH.most, Math.max(BATCH.least, query.count - best.size, this.rejected));
       // Distances of bytes are cut off at 2, so their bounds may lie beyond it.
-      const reach = best.reach < 2 ? best.reach + slackOf(header) : Number.POSITIVE_INFINITY;
+      const reach = this.reach < 2 ? this.reach + slackOf(header) : Number.POSITIVE_INFINITY;
       yield* this.judge(yield* nearest.next(wanted, reach), judged);
     }
     const unsure = use.unsureLabels();
@@ -139,8 +162,18 @@ export class Search {
     set.elements.version?.fetch(names.map((name) => VECTOR + name));
     for (const name of names) {
       const vector = set.vectorOf(name);
-      if (vector !== undefined) this.best.offer(name, this.distanceTo(vector));
+      if (vector !== undefined) this.offer(name, vector);
       if (this.pace.isDueAfter(vector?.bytes.length ?? 0)) yield;
     }
   }
+}
+
+/** A vector that is not finite has no distance, and comes last. */
+function rankOf({ distance }: Hit): number {
+  return Number.isNaN(distance) ? Number.POSITIVE_INFINITY : distance;
+}
+
+/** Names decide between equal distances, so that the order is the same on every node. */
+function nearestFirst(a: Hit, b: Hit): number {
+  return rankOf(a) - rankOf(b) || (a.name < b.name ? -1 : 1);
 }

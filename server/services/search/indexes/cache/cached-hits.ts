@@ -1,6 +1,6 @@
 import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
+import { Best } from '../../../../../storage/values/index.js';
 import {
-  Best,
   type ColumnReader,
   type Corpus,
   NO_DISTANCES,

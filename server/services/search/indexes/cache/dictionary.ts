@@ -1,6 +1,6 @@
 import type { Steps } from '../../../../../cluster/long-work.js';
-import { fnv1a } from '../../../../../storage/values/index.js';
-import { Best, type Pattern } from '../../query/index.js';
+import { Best, fnv1a } from '../../../../../storage/values/index.js';
+import type { Pattern } from '../../query/index.js';
 import { Bitmap, grownSparingly } from './bitmap.js';
 
 /** A search for a pattern can pause after about so many bytes. */

@@ -1,4 +1,4 @@
-import { MinHeap } from '../../../../storage/values/index.js';
+import { MinHeap } from './min-heap.js';
 
 /** Keeps the first `count` items in an order. */
 export class Best<T> {
@@ -9,6 +9,10 @@ export class Best<T> {
     private readonly order: (a: T, b: T) => number,
   ) {
     this.worstFirst = new MinHeap((a, b) => order(a, b) > 0);
+  }
+
+  get size(): number {
+    return this.worstFirst.size;
   }
 
   /** The item that a better one would replace, or undefined while there is room. */
