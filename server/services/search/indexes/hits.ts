@@ -17,12 +17,17 @@ import { IndexCorpus } from './corpus.js';
 import { KeptHits, type Needed } from './kept-hits.js';
 import { Planner } from './planner.js';
 import { READING, type Reading, type Visit } from './reading.js';
-import type { Found } from './search-index.js';
 import type { VectorTables } from './vector-tables.js';
 import { Walk } from './walk.js';
 
 /** A page of all documents by key is worth waiting for the cache only beyond this share of them. */
 const WALKED_SHARE = 1 / 20;
+
+export interface Found {
+  readonly total: number;
+  /** The hits that the request's offset and limit select, in order. */
+  readonly page: Hit[];
+}
 
 /** How a caller takes the hits that the cache knows. */
 interface CacheUse {

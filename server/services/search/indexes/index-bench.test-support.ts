@@ -20,8 +20,8 @@ import { Aggregation } from '../aggregate/aggregation.js';
 import { AggregateRequest } from '../aggregate/request.js';
 import { plainHits } from '../query/hits.js';
 import { type Document, parseCreate, parseSearch, type SearchRequest } from '../query/index.js';
-import type { Answer, Found, IndexStatistics, SearchIndex } from './search-index.js';
-import { SearchIndexes } from './search-indexes.js';
+import type { Found } from './hits.js';
+import { type Answer, type IndexStatistics, type SearchIndex, SearchIndexes } from './search-indexes.js';
 
 const MOST_STEPS = 200_000;
 

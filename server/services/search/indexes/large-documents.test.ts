@@ -5,9 +5,9 @@ import { GRACE } from '../../../../storage/records/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
 import { JSON_DOCUMENT } from '../../../types/json/documents/index.js';
 import { allFields, fieldReader } from '../query/index.js';
+import type { Found } from './hits.js';
 import { IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
-import type { Found } from './search-index.js';
 
 /** Each object takes 3 bytes as text, and over 200 in a tree. */
 function withObjects(count: number, schema: string): IndexBench {

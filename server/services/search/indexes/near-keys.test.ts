@@ -5,8 +5,8 @@ import { SCANNING } from '../../nearest/nearest.js';
 import { Dice } from '../../nearest/vectors.test-support.js';
 import { plainHits } from '../query/hits.js';
 import type { Document, Hit } from '../query/index.js';
+import type { Found } from './hits.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
-import type { Found } from './search-index.js';
 import { storedDocument } from './stored-source.js';
 import { PRELOADING } from './vector-tables.js';
 

@@ -20,10 +20,10 @@ import { type Document, type Hit, IndexingFailure, type TagField } from '../quer
 import { SPLITTING } from '../query/limits.js';
 import { SCORERS } from '../query/score.js';
 import { CHOICE } from './cache/choice.js';
+import type { Found } from './hits.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
 import { PACKING } from './packed-terms.js';
 import { READING, Reading } from './reading.js';
-import type { Found } from './search-index.js';
 import { storedDocument } from './stored-source.js';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `doc:${i}`);

@@ -3,8 +3,8 @@ import { MANIFEST } from '../../../../storage/records/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
 import { allFields, fieldReader } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
+import type { Found } from './hits.js';
 import { blobOf, IndexBench } from './index-bench.test-support.js';
-import type { Found } from './search-index.js';
 
 const DOCUMENTS = 2000;
 const SCHEMA =

@@ -18,10 +18,9 @@ import {
 } from '../query/index.js';
 import { IndexCache } from './cache/index-cache.js';
 import { COUNTS, rowsOfRecord } from './document-rows.js';
-import { Hits } from './hits.js';
+import { type Found, Hits } from './hits.js';
 import { ABANDONED, type ReadContext, Reading, readFailed } from './reading.js';
 import { ROW_LAYOUT } from './row-names.js';
-import type { Answer, DefinedIndex, Found, IndexStatistics, SearchIndex } from './search-index.js';
 import { tagValues } from './tag-values.js';
 import { VectorTables } from './vector-tables.js';
 
@@ -33,6 +32,28 @@ const STATISTICS_WAIT_MS = 1000;
 const PRELOAD_LOOK_MS = 1000;
 /** The memory of a preload as a request. It reads no documents. */
 const PRELOAD_BYTES = 4 << 20;
+
+/** An index that the node should have. FT.ALTER keeps the `id`. `db` is the stored number of a database. */
+export interface DefinedIndex {
+  readonly id: string;
+  readonly db: number;
+  readonly definition: IndexDefinition;
+}
+
+/** Is called once, and never synchronously. After an error the result is empty. */
+export type Answer<Result> = (error: Error | null, result: Result) => void;
+
+export interface IndexStatistics {
+  readonly documents: number;
+  /** The number of keys whose values do not fit the schema. */
+  readonly failures: number;
+  readonly rows: number;
+  /** The size of the rows before compression. */
+  readonly bytes: number;
+  readonly isFilling: boolean;
+  /** From 0 to 1. */
+  readonly filledShare: number;
+}
 
 interface SearchContext extends ReadContext {
   readonly log: Log;
@@ -96,7 +117,7 @@ export class SearchIndexes {
         if (field.type !== 'VECTOR' || !this.vectors.claimsPreload(set, field, now)) continue;
         this.nextPreloadAt = Number.POSITIVE_INFINITY;
         // After an error the first search loads the rest, and reports what it meets.
-        return new OpenIndex(this, id, definition, () => this.vectors.spareBytes < 0).preload(field, () => {
+        return new SearchIndex(this, id, definition, () => this.vectors.spareBytes < 0).preload(field, () => {
           this.nextPreloadAt = 0;
         });
       }
@@ -106,7 +127,7 @@ export class SearchIndexes {
   /** Opens an index for one request, whose reads end early once it `isAbandoned`. */
   get(id: string, isAbandoned = (): boolean => false): SearchIndex | undefined {
     const known = this.byId.get(id);
-    return known && new OpenIndex(this, id, known.definition, isAbandoned);
+    return known && new SearchIndex(this, id, known.definition, isAbandoned);
   }
 }
 
@@ -121,7 +142,11 @@ function partsOf({ fields, ...options }: IndexDefinition): string[] {
   );
 }
 
-class OpenIndex implements SearchIndex {
+/**
+ * One index on this node. Each read sees every record that was put before it began. It is refused if it would
+ * have to keep more than `mostBytes` of documents or values.
+ */
+export class SearchIndex {
   constructor(
     private readonly all: SearchIndexes,
     readonly id: string,
@@ -138,10 +163,12 @@ class OpenIndex implements SearchIndex {
     return this.all.context.store.writeError ?? this.set?.fillError ?? null;
   }
 
+  /** True while a read would have to wait for the first fill. */
   get mustWait(): boolean {
     return this.set?.filledParts === 0 && this.obstacle === null;
   }
 
+  /** Calls back in a later turn, once `mustWait` is false or the request is abandoned. */
   afterWait(done: () => void): void {
     runTask(this.waitForFill(done));
   }
@@ -152,6 +179,10 @@ class OpenIndex implements SearchIndex {
     runTask(this.answer(read, mostBytes, { total: 0, page: [] }, done));
   }
 
+  /**
+   * Visits each hit once, until `visit` returns false or throws. With a `sink`, hits may go there instead,
+   * and their order may differ between calls.
+   */
   each(
     selection: Selection,
     mostBytes: number,

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { slotOf } from '../../../../../cluster/ring/index.js';
+import type { Found } from '../hits.js';
 import { blobOf, IndexBench } from '../index-bench.test-support.js';
 import { Reading, readFailed } from '../reading.js';
-import type { Found } from '../search-index.js';
 import { CachedIndex } from './cached-index.js';
 
 const DOCUMENTS = 2000;
