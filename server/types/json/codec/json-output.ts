@@ -1,27 +1,24 @@
 import { Refusal } from '../../../protocol/resp/index.js';
-import { COPIES } from '../../../settings/config/index.js';
 import {
   type Budget,
+  CHUNK_BYTES,
   expectDocumentBytes,
   type JsonValue,
   MAX_JSON_DEPTH,
+  Printer,
   printJson,
 } from '../documents/index.js';
 
-/** Short pieces take many times their length in memory, so they are joined after this many bytes. */
-const CHUNK_BYTES = 16 * 1024;
-
 /** Collects the text of a document that is saved in a binary form. A tree would need far more memory. */
-export class JsonOutput {
-  private text = '';
-  private pieces: string[] = [];
-  private pieceBytes = 0;
+export class JsonOutput extends Printer {
   private depth = 0;
 
-  constructor(private readonly limits: { readonly budget: Budget | undefined; readonly mostBytes: number }) {}
+  constructor(private readonly limits: { readonly budget: Budget | undefined; readonly mostBytes: number }) {
+    super(limits);
+  }
 
   scalar(value: JsonValue): void {
-    if (typeof value !== 'string' || value.length <= CHUNK_BYTES) return this.add(printJson(value));
+    if (typeof value !== 'string' || value.length <= CHUNK_BYTES) return this.value(value, 0);
     // Escapes can make a string six times longer, so a long one is counted as it grows.
     this.add('"');
     for (let at = 0; at < value.length; at += CHUNK_BYTES)
@@ -51,22 +48,10 @@ export class JsonOutput {
     this.array(count, member, '{}');
   }
 
-  /** Joins the pieces, and returns all text so far. */
-  finish(): string {
-    const { budget, mostBytes } = this.limits;
-    this.text += this.pieces.join('');
-    expectDocumentBytes(this.text.length);
-    if (this.text.length > mostBytes)
+  protected override expectBytes(bytes: number): void {
+    const { mostBytes } = this.limits;
+    expectDocumentBytes(bytes);
+    if (bytes > mostBytes)
       throw new Refusal(`ERR the text of this JSON document is longer than the limit of ${mostBytes} bytes`);
-    budget?.spend(this.pieces.length);
-    budget?.hold(this.pieceBytes * COPIES.value);
-    [this.pieces, this.pieceBytes] = [[], 0];
-    return this.text;
-  }
-
-  private add(piece: string): void {
-    this.pieces.push(piece);
-    this.pieceBytes += piece.length;
-    if (this.pieceBytes > CHUNK_BYTES) this.finish();
   }
 }

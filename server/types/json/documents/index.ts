@@ -8,7 +8,7 @@ export { JSON_DOCUMENT } from './kind.js';
 export { Budget, expectDocumentBytes, MAX_JSON_DEPTH, UNMETERED_BYTES } from './limits.js';
 export { countShallowCopy, merged } from './members.js';
 export { type JsonPath, onlyKeyOf, parsePath } from './path.js';
-export { type Layout, printJson } from './print.js';
+export { CHUNK_BYTES, type Layout, Printer, printJson } from './print.js';
 export { prunedText, type Reach, reachOf } from './prune.js';
 export { clampedIndex, type Match, selectMatches, selectValues } from './select.js';
 export { endOfChild, endOfString, parseStored, treeBytesOf } from './stored-text.js';

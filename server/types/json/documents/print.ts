@@ -21,7 +21,7 @@ interface PrintOptions {
 /** Longer output is refused. Repeated matches and indentation can make it far longer than its document. */
 const MAX_PRINTED_BYTES = 2 * MAX_DOCUMENT_BYTES;
 /** Short pieces take many times their length in memory, so they are joined after this many bytes. */
-const CHUNK_BYTES = 16 * 1024;
+export const CHUNK_BYTES = 16 * 1024;
 const NEEDS_ESCAPE = /["\\\x00-\x1f]/;
 
 /** Without a layout, the result is the canonical text. */
@@ -35,7 +35,7 @@ function quoted(text: string): string {
   return NEEDS_ESCAPE.test(text) ? JSON.stringify(text) : `"${text}"`;
 }
 
-class Printer {
+export class Printer {
   private printed = '';
   private pieces: string[] = [];
   private pieceBytes = 0;
@@ -51,14 +51,18 @@ class Printer {
 
   /** Joins the pieces, and returns all output so far. */
   finish(): string {
-    if (this.printed.length + this.pieceBytes > MAX_PRINTED_BYTES)
-      throw new Refusal(`ERR this would make more than ${MAX_PRINTED_BYTES} bytes of JSON`);
+    this.expectBytes(this.printed.length + this.pieceBytes);
     this.options.budget?.spend(this.pieces.length);
     this.options.budget?.hold(this.pieceBytes * COPIES.value);
     this.printed += this.pieces.join('');
     this.pieces = [];
     this.pieceBytes = 0;
     return this.printed;
+  }
+
+  protected expectBytes(bytes: number): void {
+    if (bytes > MAX_PRINTED_BYTES)
+      throw new Refusal(`ERR this would make more than ${MAX_PRINTED_BYTES} bytes of JSON`);
   }
 
   private container(container: JsonContainer, depth: number): void {
@@ -83,7 +87,7 @@ class Printer {
     if (indent !== '') for (let i = 0; i < depth; i++) this.add(indent);
   }
 
-  private add(piece: string): void {
+  protected add(piece: string): void {
     this.pieces.push(piece);
     this.pieceBytes += piece.length;
     if (this.pieceBytes > CHUNK_BYTES) this.finish();
