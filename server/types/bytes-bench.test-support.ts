@@ -3,7 +3,7 @@
 import { ChunkedString, patchedText, SMALL_CHUNKS } from '../../storage/values/index.js';
 import { CommandError, joined, ReplyWriter } from '../protocol/resp/index.js';
 import type { ServerCall } from '../services/call/index.js';
-import { type DataType, KeyCommands, type Payload } from '../services/data-types/index.js';
+import { type DataType, KeyCommands, type Payload, tryEdit } from '../services/data-types/index.js';
 import { UNMETERED, type Value } from '../services/table/index.js';
 
 export class BytesBench {
@@ -49,7 +49,7 @@ export class BytesBench {
       },
       key,
     );
-    const steps = this.type.changes!.edit(out, before, this.keys.get(key)!);
+    const steps = tryEdit(this.type.changes!.edit(out, before, this.keys.get(key)!));
     for (let step = steps.next(); ; step = steps.next())
       if (step.done) return step.value ? commands : undefined;
   }

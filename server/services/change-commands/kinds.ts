@@ -11,6 +11,7 @@ import {
   type KeyCommands,
   type Payload,
   type Steps,
+  tryEdit,
   typeOfKind,
 } from '../data-types/index.js';
 import { stringDumpParts } from '../rdb/index.js';
@@ -48,7 +49,7 @@ export function* editKind(out: KeyCommands, kind: Kind, before: Payload, after: 
     return true;
   }
   out.sink.hasSameBytes = false;
-  return type.changes !== undefined && (yield* type.changes.edit(out, before, after));
+  return type.changes !== undefined && (yield* tryEdit(type.changes.edit(out, before, after)));
 }
 
 /** A Redis gets a type only if `replica-features` names it. Otherwise all readers are RingKV's own. */

@@ -118,7 +118,7 @@ interface Links {
 interface Changes {
   /** Creates the value under a missing key. The default is RESTORE. */
   write?(out: KeyCommands, payload: Payload): Steps;
-  /** Changes the value in place. Returns false, before it has sent anything, to have it written anew. */
+  /** Edits in place. Before it has sent anything, false or a `CommandError` has the value written anew. */
   edit(out: KeyCommands, before: Payload, after: Payload): Steps<boolean>;
 }
 

@@ -9,6 +9,7 @@ export {
   KeyCommands,
   PIECE_BYTES,
   type Steps,
+  tryEdit,
   Variadic,
 } from './key-commands.js';
 export { Damage, ModuleData, type ModuleOutput, type Part } from './module-data.js';

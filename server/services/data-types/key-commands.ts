@@ -1,4 +1,5 @@
 import type { ChunkedString, Kind } from '../../../storage/values/index.js';
+import { CommandError } from '../../protocol/resp/index.js';
 import type { Feature } from '../../settings/config/index.js';
 
 type Held = string | ChunkedString | undefined;
@@ -80,6 +81,16 @@ export class Variadic {
     if (this.argv !== undefined) this.out.command(this.argv);
     this.argv = undefined;
     this.bytes = 0;
+  }
+}
+
+/** Runs a type's `Changes.edit`. A command that fails on its model of the replica would fail there too. */
+export function* tryEdit(edit: Steps<boolean>): Steps<boolean> {
+  try {
+    return yield* edit;
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
   }
 }
 

@@ -3,7 +3,6 @@
 // BF.LOADCHUNK then corrects the bits.
 
 import type { RangeWrite } from '../../../storage/values/index.js';
-import { Refusal } from '../../protocol/resp/index.js';
 import {
   chunkLoader,
   type KeyCommands,
@@ -57,18 +56,13 @@ export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<
 function* addItems(out: KeyCommands, filter: Filter, count: number): Steps<string[] | undefined> {
   const items: string[] = [];
   const first = itemsIn(filter.layers);
-  try {
-    for (let i = 0; items.length < count && i < count * MOST_TRIES; i++) {
-      // After a merge an earlier layer may have room, which RingKV uses and Redis does not.
-      const open = filter.layers.findLast(({ size, capacity }) => size < capacity);
-      if (open !== undefined && open !== filter.layers.at(-1)) return undefined;
-      const item = `\0${first + i}`;
-      if (filter.add(item) === true) items.push(item);
-      if (out.shouldPause(filter.layers[0].hashes * BYTES_PER_BIT)) yield;
-    }
-  } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
+  for (let i = 0; items.length < count && i < count * MOST_TRIES; i++) {
+    // After a merge an earlier layer may have room, which RingKV uses and Redis does not.
+    const open = filter.layers.findLast(({ size, capacity }) => size < capacity);
+    if (open !== undefined && open !== filter.layers.at(-1)) return undefined;
+    const item = `\0${first + i}`;
+    if (filter.add(item) === true) items.push(item);
+    if (out.shouldPause(filter.layers[0].hashes * BYTES_PER_BIT)) yield;
   }
   return items;
 }

@@ -1,10 +1,8 @@
 // A replica repeats the increments in the sketch's log, if a model shows that they give the same
 // counters. After any other change it gets the whole sketch.
 
-import { Refusal } from '../../protocol/resp/index.js';
 import { type KeyCommands, rangesToCompare, type Steps, Variadic } from '../../services/data-types/index.js';
 import { type Text, UNMETERED } from '../../services/table/index.js';
-import type { Increment } from './increment-log.js';
 import { HEADER_BYTES, Sketch } from './sketch.js';
 
 /** A sketch is sent whole if more counters were raised, which bounds the memory of the model. */
@@ -20,23 +18,14 @@ export function* editSketch(out: KeyCommands, before: Text, after: Text): Steps<
   // A new expiry changes no byte.
   const increments = position === sketch.log.position ? [] : sketch.log.since(position);
   if (increments === undefined || increments.length * sketch.depth > MOST_COUNTERS) return false;
-  if (!(yield* rehearse(out, replica, increments)) || !(yield* areEqual(out, replica, sketch))) return false;
+  for (const increment of increments) {
+    replica.add([increment]);
+    if (out.shouldPause(replica.depth * (COUNTER_WORK + increment[0].length))) yield;
+  }
+  if (!(yield* areEqual(out, replica, sketch))) return false;
   const command = new Variadic(out, 'CMS.INCRBY');
   for (const [item, amount] of increments) command.add(item, String(amount));
   command.flush();
-  return true;
-}
-
-function* rehearse(out: KeyCommands, replica: Sketch, increments: readonly Increment[]): Steps<boolean> {
-  try {
-    for (const increment of increments) {
-      replica.add([increment]);
-      if (out.shouldPause(replica.depth * (COUNTER_WORK + increment[0].length))) yield;
-    }
-  } catch (error) {
-    if (error instanceof Refusal) return false;
-    throw error;
-  }
   return true;
 }
 

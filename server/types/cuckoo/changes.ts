@@ -2,7 +2,6 @@
 // either. So the replica removes and adds made-up items with the fingerprints and buckets of the changed
 // slots. A model of the replica shows where they land, and CF.LOADCHUNK corrects the rest.
 
-import { Refusal } from '../../protocol/resp/index.js';
 import {
   chunkLoader,
   type KeyCommands,
@@ -97,15 +96,10 @@ function* movesFor(
 /** Applies the moves to the model. Returns false if one fails, or makes the filter grow or compact. */
 function* rehearse(out: KeyCommands, replica: CuckooFilter, moves: readonly Move[]): Steps<boolean> {
   const count = replica.filters.length;
-  try {
-    for (const [name, trace] of moves) {
-      const isDone = name === 'CF.ADD' ? replica.add(trace) : !replica.compactsNext && replica.remove(trace);
-      if (!isDone || replica.filters.length !== count) return false;
-      if (out.shouldPause(ITEM_WORK)) yield;
-    }
-  } catch (error) {
-    if (error instanceof Refusal) return false;
-    throw error;
+  for (const [name, trace] of moves) {
+    const isDone = name === 'CF.ADD' ? replica.add(trace) : !replica.compactsNext && replica.remove(trace);
+    if (!isDone || replica.filters.length !== count) return false;
+    if (out.shouldPause(ITEM_WORK)) yield;
   }
   return true;
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
-import { type CommandSink, KeyCommands } from '../../../services/data-types/index.js';
+import { type CommandSink, KeyCommands, tryEdit } from '../../../services/data-types/index.js';
 import { partsOf, payloadOfParts } from '../../codec.test-support.js';
 import '../../index.js';
 import { SeriesBench } from '../bench.test-support.js';
@@ -57,7 +57,7 @@ class Pair {
 }
 
 function isEdited(out: KeyCommands, before: string, after: string): boolean {
-  const steps = editSeries(out, before, after);
+  const steps = tryEdit(editSeries(out, before, after));
   for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
 }
 

@@ -1,7 +1,6 @@
 // A replica runs a source's rules for each command. But a difference of two versions may stand for several
 // commands, in another order. So they are first rehearsed on copies of the source and its destinations.
 
-import { CommandError } from '../../../protocol/resp/index.js';
 import type { KeyCommands, Steps } from '../../../services/data-types/index.js';
 import type { Destinations } from '../compaction.js';
 import { SeriesDraft } from '../draft.js';
@@ -37,14 +36,9 @@ export function* rehearse(
   for (const rule of created) source.addRule(rule);
   const { length } = source.links.rules;
   const starts = source.openBuckets.map((bucket) => bucket?.start);
-  try {
-    for (const [from, to] of gone) {
-      deleteSamples(source, from, to, destinations);
-      if (out.shouldPause(length * BUCKET_WORK)) yield;
-    }
-  } catch (error) {
-    if (error instanceof CommandError) return undefined;
-    throw error;
+  for (const [from, to] of gone) {
+    deleteSamples(source, from, to, destinations);
+    if (out.shouldPause(length * BUCKET_WORK)) yield;
   }
   // A deletion has opened an earlier bucket again, which Redis does not do.
   if (gone.length > 0 && starts.some((start, i) => start !== source.openBuckets[i]?.start)) return undefined;
