@@ -18,6 +18,16 @@ export class Refusal extends CommandError {
   }
 }
 
+/** Returns undefined if the work ends with an error reply. */
+export function unlessRefused<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
 /** Returns the error line of a `Refusal` without the ending "; nothing was applied". */
 export function reasonOf(refusal: string): string {
   return refusal.slice(0, -NOTHING_APPLIED.length);

@@ -1,6 +1,6 @@
 // The Redis protocol: decoding requests, encoding replies, and the error lines that many commands share.
 
-export { CommandError, fail, isRefusal, Refusal, reasonOf } from './command-error.js';
+export { CommandError, fail, isRefusal, Refusal, reasonOf, unlessRefused } from './command-error.js';
 export { type Decoded, ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';

@@ -1,7 +1,7 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import type { CollectionType, Kind } from '../../../storage/values/index.js';
-import { Refusal } from '../../protocol/resp/index.js';
+import { unlessRefused } from '../../protocol/resp/index.js';
 import type { Payload, WriteContext } from '../data-types/index.js';
 import { type Elements, type Meter, slicesOf, type Text } from '../table/index.js';
 import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
@@ -160,13 +160,10 @@ export function decodeDump(
 
 /** Decodes the dump of a module's value. Returns undefined if RingKV cannot load it, for any reason. */
 export function loadableModuleValue(dump: Buffer): DumpedText | undefined {
-  try {
-    const value = moduleValueOf(dump.subarray(0, -FOOTER_BYTES), constants.MAX_STRING_LENGTH);
-    return typeof value === 'string' ? undefined : value;
-  } catch (error) {
-    if (error instanceof Refusal) return undefined;
-    throw error;
-  }
+  const value = unlessRefused(() =>
+    moduleValueOf(dump.subarray(0, -FOOTER_BYTES), constants.MAX_STRING_LENGTH),
+  );
+  return typeof value === 'string' ? undefined : value;
 }
 
 function moduleValueOf(

@@ -1,15 +1,10 @@
 // The commands that define search indexes, in logs and for the definitions of RDB files.
 
 import { shownKey } from '../../protocol/formats/index.js';
-import { CommandError } from '../../protocol/resp/index.js';
+import { CommandError, unlessRefused } from '../../protocol/resp/index.js';
 import type { SavedIndex } from '../../services/rdb/index.js';
 import { filterOf } from '../../services/search/aggregate/index.js';
-import {
-  createArguments,
-  parseCreate,
-  unlessRefused,
-  withApproximation,
-} from '../../services/search/query/index.js';
+import { createArguments, parseCreate, withApproximation } from '../../services/search/query/index.js';
 import { patiently } from '../operator/index.js';
 import { type Argv, type Limits, passes, type Target } from './target.js';
 

@@ -1,6 +1,6 @@
-import { Refusal } from '../../../protocol/resp/index.js';
+import { Refusal, unlessRefused } from '../../../protocol/resp/index.js';
 import { filterOf } from '../aggregate/index.js';
-import { createArguments, type IndexDefinition, parseCreate, unlessRefused } from '../query/index.js';
+import { createArguments, type IndexDefinition, parseCreate } from '../query/index.js';
 
 /** Every write is compared with the prefixes of all indexes. A further index is refused. */
 const MOST_INDEXES = 1000;

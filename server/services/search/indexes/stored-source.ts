@@ -12,7 +12,7 @@ import {
   visible,
   type WriterTable,
 } from '../../../../storage/values/index.js';
-import { Refusal } from '../../../protocol/resp/index.js';
+import { Refusal, unlessRefused } from '../../../protocol/resp/index.js';
 import {
   type Budget,
   JSON_DOCUMENT,
@@ -34,7 +34,6 @@ import {
   IndexingFailure,
   type Source,
   Unjudged,
-  unlessRefused,
 } from '../query/index.js';
 
 /** The memory of a decoded field, beyond its bytes. */

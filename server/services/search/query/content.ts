@@ -1,6 +1,7 @@
 // The fields of a document, as replies show them.
 
 import { generalText, scoreText, strtod } from '../../../protocol/formats/index.js';
+import { unlessRefused } from '../../../protocol/resp/index.js';
 import {
   Budget,
   isJsonNumber,
@@ -13,7 +14,6 @@ import {
   WholeFloat,
 } from '../../../types/json/documents/index.js';
 import type { JsonSource, Source } from './document.js';
-import { unlessRefused } from './extract.js';
 import { fieldNamed, type IndexDefinition } from './schema.js';
 
 /** From this dialect on, a JSON path gives the array of all its matches instead of the first. */

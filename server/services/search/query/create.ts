@@ -1,8 +1,7 @@
 // The arguments of FT.CREATE and FT.ALTER, to a definition and back.
 
-import { CommandError } from '../../../protocol/resp/index.js';
+import { CommandError, unlessRefused } from '../../../protocol/resp/index.js';
 import { parsePath } from '../../../types/json/documents/index.js';
-import { unlessRefused } from './extract.js';
 import { type Language, readLanguage } from './languages.js';
 import { MAX_DIMENSIONS, MAX_FIELDS } from './limits.js';
 import {

@@ -1,7 +1,7 @@
 // Makes a document of a hash or a JSON value. All fields are checked at once, but split only on demand.
 
 import { parseScore } from '../../../protocol/formats/index.js';
-import { CommandError, Refusal } from '../../../protocol/resp/index.js';
+import { CommandError, Refusal, unlessRefused } from '../../../protocol/resp/index.js';
 import {
   Budget,
   isJsonNumber,
@@ -104,16 +104,6 @@ function oversizedOf(
 function bytesOf(value: Checked): number {
   if (typeof value === 'number') return VALUE_BYTES;
   return typeof value === 'string' ? Math.max(VALUE_BYTES, value.length) : value.length * VALUE_BYTES;
-}
-
-/** Returns undefined if the work ends with an error reply. */
-export function unlessRefused<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof CommandError) return undefined;
-    throw error;
-  }
 }
 
 function lenientValuesOf(field: Field, source: Source): readonly Checked[] {

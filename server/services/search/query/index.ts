@@ -19,7 +19,7 @@ export {
   Unsifted,
   type Vector,
 } from './document.js';
-export { documentOf, unlessRefused } from './extract.js';
+export { documentOf } from './extract.js';
 export { byDistance, hitMaker, hitOrder, NO_DISTANCES, sortColumn } from './hits.js';
 export { CHINESE } from './languages.js';
 export { isInRange, needsPositions } from './match.js';

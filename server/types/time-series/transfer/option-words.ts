@@ -1,4 +1,4 @@
-import { CommandError } from '../../../protocol/resp/index.js';
+import { unlessRefused } from '../../../protocol/resp/index.js';
 import { parseCreateOptions } from '../create-options.js';
 import { LABELS, type Options } from '../layout.js';
 import type { Series } from '../series.js';
@@ -39,11 +39,5 @@ export function alterWords(
 
 /** An imported series may have options or labels that commands refuse. */
 function isAccepted(words: readonly string[]): boolean {
-  try {
-    parseCreateOptions(['TS.ALTER', ...words], 1);
-    return true;
-  } catch (error) {
-    if (error instanceof CommandError) return false;
-    throw error;
-  }
+  return unlessRefused(() => parseCreateOptions(['TS.ALTER', ...words], 1)) !== undefined;
 }

@@ -1,5 +1,6 @@
 import { inSteps, type Steps } from '../../../../../cluster/long-work.js';
-import { type Cell, type ColumnReader, type Document, unlessRefused } from '../../query/index.js';
+import { unlessRefused } from '../../../../protocol/resp/index.js';
+import type { Cell, ColumnReader, Document } from '../../query/index.js';
 import { type Bitmap, grownSparingly } from './bitmap.js';
 import { Dictionary } from './dictionary.js';
 import { Projection } from './projection.js';
