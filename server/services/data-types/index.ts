@@ -9,6 +9,7 @@ export {
   KeyCommands,
   PIECE_BYTES,
   type Steps,
+  toEnd,
   tryEdit,
   Variadic,
 } from './key-commands.js';

@@ -25,6 +25,14 @@ export interface CommandSink {
 /** Work that yields every few milliseconds. */
 export type Steps<Result = void> = Generator<void, Result>;
 
+/** Runs the steps to their end, without a pause. */
+export function toEnd<Result>(steps: Iterator<unknown, Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
+
 /** A command that can be split ends after about this many bytes. */
 export const PIECE_BYTES = 64 * 1024;
 /** Handling an element or an argument takes about as long as copying this many bytes. */

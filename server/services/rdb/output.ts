@@ -1,3 +1,5 @@
+import { toEnd } from '../data-types/index.js';
+
 /**
  * The output counts as full, and encoders pause, at this many buffered bytes: a few milliseconds of work at
  * most.
@@ -128,9 +130,6 @@ export type Packed = readonly [parts: readonly Buffer[], version: number];
 /** Runs an encoder to its end. */
 export function packed(encode: (out: Output) => Encoding): Packed {
   const out = new Output();
-  const encoding = encode(out);
-  for (;;) {
-    const step = encoding.next();
-    if (step.done) return [[...out.take()], step.value];
-  }
+  const version = toEnd(encode(out));
+  return [[...out.take()], version];
 }

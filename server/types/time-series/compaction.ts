@@ -1,9 +1,10 @@
+import { toEnd } from '../../services/data-types/index.js';
 import { SUMMARIZED, Totals } from './aggregators.js';
 import type { SeriesDraft } from './draft.js';
 import type { Rule } from './layout.js';
 import { bucketEnd, type OpenBucket, resultOf } from './open-bucket.js';
 import type { Sample } from './samples.js';
-import { found, Selection } from './selection.js';
+import { Selection } from './selection.js';
 import { bucketStart, later, minus, plus, type Time } from './time.js';
 
 /** The destinations of one source's rules. */
@@ -124,7 +125,7 @@ export class Compaction {
 
   private neighbour(time: Time, isBackwards: boolean): Sample | undefined {
     if (this.rule.aggregator !== 'twa') return undefined;
-    return found(new Selection(this.source).nearest(time, isBackwards, false));
+    return toEnd(new Selection(this.source).nearest(time, isBackwards, false));
   }
 
   private gathered(start: Time): OpenBucket {

@@ -99,11 +99,3 @@ function filtered(samples: Samples, { times, values }: Filters): Samples {
   }
   return passed;
 }
-
-/** Runs a search to its end, without a pause. */
-export function found<T>(search: Search<T>): T {
-  for (;;) {
-    const step = search.next();
-    if (step.done) return step.value;
-  }
-}

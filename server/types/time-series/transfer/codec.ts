@@ -5,15 +5,16 @@
 
 import { NamedElements } from '../../../../storage/values/index.js';
 import { Refusal } from '../../../protocol/resp/index.js';
-import type {
-  Codec,
-  ModuleData,
-  ModuleOutput,
-  Payload,
-  Pieces,
-  ReadContext,
-  Steps,
-  WriteContext,
+import {
+  type Codec,
+  type ModuleData,
+  type ModuleOutput,
+  type Payload,
+  type Pieces,
+  type ReadContext,
+  type Steps,
+  toEnd,
+  type WriteContext,
 } from '../../../services/data-types/index.js';
 import { DUPLICATE_POLICIES } from '../choices.js';
 import { SeriesDraft } from '../draft.js';
@@ -42,15 +43,10 @@ const COPIES = 2;
 export const codec: Codec = {
   encodings: Array.from({ length: NEWEST + 1 }, (_, version) => version),
   written: NEWEST,
-  read: readWhole,
+  read: (data, version, context) => toEnd(readSeries(data, version, context, Infinity)),
   readInPieces: readSeries,
   write: writeSeries,
 };
-
-function readWhole(data: ModuleData, version: number, context: ReadContext): string {
-  const steps = readSeries(data, version, context, Infinity);
-  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
-}
 
 function* readSeries(data: ModuleData, version: number, context: ReadContext, most = PIECE_SAMPLES): Pieces {
   yield MOST_PARTS;

@@ -16,6 +16,7 @@ import {
   type Pieces,
   type ReadContext,
   type Steps,
+  toEnd,
 } from '../../../services/data-types/index.js';
 import {
   type Header,
@@ -49,7 +50,7 @@ const floatBits = new BigUint64Array(floats.buffer);
 export const codec: Codec = {
   encodings: [0],
   written: 0,
-  read: readWhole,
+  read: (data, version, context) => toEnd(readSet(data, version, context, Infinity)),
   readInPieces: readSet,
   writtenBytes: (payload) => payload.length + NODE_BYTES * new VectorSet(NamedElements.in(payload)).size,
   write: writeSet,
@@ -57,11 +58,6 @@ export const codec: Codec = {
 
 function damaged(what: string): never {
   throw new Damage(`its vector set has ${what}`);
-}
-
-function readWhole(data: ModuleData, version: number, context: ReadContext): string {
-  const steps = readSet(data, version, context, Infinity);
-  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
 }
 
 function* readSet(data: ModuleData, _: number, context: ReadContext, pieceBytes = PIECE.bytes): Pieces {
