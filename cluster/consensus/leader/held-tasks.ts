@@ -10,8 +10,8 @@ import { type HeldTasksHost, SuspendedTask } from './suspended-task.js';
 
 /**
  * Keeps tasks out of a leader's rounds while they wait for something other than votes: for data that their
- * last run lacked, for their own suspended run, or for keys that a long script on this node holds. That script
- * may be one of the leader's tasks, or part of a plain transaction.
+ * last run lacked, for their own suspended run, or for keys that a long script on this node holds. That
+ * script may be one of the leader's tasks, or part of a plain transaction.
  */
 export class HeldTasks {
   /** The task whose run goes on between the rounds, or has finished and waits for its round. */
@@ -29,7 +29,8 @@ export class HeldTasks {
 
   /**
    * Call between batches. Returns woken tasks to the queue, and sets aside those that must wait, with the
-   * later steps of their connections. If a script has run for too long, the tasks that it blocks fail instead.
+   * later steps of their connections. If a script has run for too long, the tasks that it blocks fail
+   * instead.
    */
   park(): void {
     if (this.isWoken) this.queue.unpark();

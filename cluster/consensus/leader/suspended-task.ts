@@ -49,7 +49,8 @@ export class SuspendedTask implements KeySource {
 
   reach(db: number, slot: number, key: string): boolean {
     return reachKey(this.task, this.world, db, slot, key, (entry) =>
-      // A pending proposal may still change the key. Once the run holds it, no later batch does (`HeldTasks`).
+      // A pending proposal may still change the key. Once the run holds it, no later batch does
+      // (`HeldTasks`).
       !entry.unsettled && this.host.knows(entry) ? entry.record : undefined,
     );
   }
