@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 static char bytes[4096];
 
@@ -41,6 +42,8 @@ static int connect_to(const char *host, const char *port) {
 
 int main(int argc, char **argv) {
   int requests = atoi(argv[3]), clients = atoi(argv[4]), keys = atoi(argv[5]), value_bytes = atoi(argv[6]);
+  // Otherwise each run would read the same keys, which the one before has left in the caches.
+  srand(getpid());
   char header[16];
   int reply_bytes = sprintf(header, "$%d\r\n", value_bytes) + value_bytes + 2;
   int poller = epoll_create1(0), sent = 0;
