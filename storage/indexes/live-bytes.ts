@@ -62,10 +62,22 @@ export class BodyWalk {
 
   /** Measures all queued collections. */
   catchUp(done: Done): void {
-    const next = this.queue.shift();
-    if (next === undefined) return done(null);
+    // Rows that were read ahead come at once. A recursion for each collection would overflow the stack.
+    let isWaiting = false;
+    while (!isWaiting && this.queue.length > 0) {
+      let isMeasured = false;
+      this.measure(...this.queue.shift()!, (error) => {
+        if (error !== null) done(error);
+        else if (isWaiting) this.catchUp(done);
+        else isMeasured = true;
+      });
+      isWaiting = !isMeasured;
+    }
+    if (!isWaiting) done(null);
+  }
+
+  private measure(row: DataKey, version: Version, done: Done): void {
     const { store } = this;
-    const [row, version] = next;
     const head = decodeHead(version, store.writers);
     let bytes = 0;
     let expires = false;
@@ -77,9 +89,8 @@ export class BodyWalk {
       expires ||= element.expireAt !== 0;
     };
     readRows(walkOf(this.view, elementRange(bodyKey(row, head.body))), ROWS_AT_ONCE, count, (error) => {
-      if (error !== null) return done(error);
-      this.measured(row.db, headerBytes(head, expires) + bytes);
-      this.catchUp(done);
+      if (error === null) this.measured(row.db, headerBytes(head, expires) + bytes);
+      done(error);
     });
   }
 
