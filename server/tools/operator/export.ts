@@ -28,6 +28,8 @@ const BYTES_AT_ONCE = 16 << 20;
 const FOR_EVER = -1;
 const GONE = -2;
 const LOADING_POLL_MS = 500;
+/** An export connects only once, and a busy server is late with its TLS handshake. */
+const CONNECT_PATIENCE_MS = 10_000;
 const UNAVAILABLE = /^(ERR unknown command|NOPERM)/;
 
 /** Callbacks that report problems of an export. Keys are formatted for display by `shownKey`. */
@@ -63,7 +65,7 @@ export async function exportKeys(
 ): Promise<Exported> {
   // The dump of a large key may take any time. A lost connection is final: an export with a gap must not look
   // complete.
-  const link = await NodeLink.open({ ...address, mayBeOpen: true }, 0);
+  const link = await NodeLink.open({ ...address, mayBeOpen: true }, 0, CONNECT_PATIENCE_MS);
   let refusal: Error | undefined;
   try {
     while (await isLoading(link)) await wait(LOADING_POLL_MS);

@@ -9,6 +9,8 @@ import { call, type NodePort } from './call.js';
  */
 const REPLY_WAIT_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
+/** After this much silence, TCP probes whether the server's machine is still there. */
+const KEEP_ALIVE_MS = 30_000;
 
 /** A node's address, and the credentials for logging in. */
 export interface NodeAddress extends NodePort {
@@ -28,10 +30,15 @@ export class NodeLink extends RespLink {
    * Connects and logs in. Rejects with `Unreachable`, or with the node's error reply to AUTH. With a
    * `replyWaitMs` of 0, replies may take any time.
    */
-  static async open(address: NodeAddress, replyWaitMs = REPLY_WAIT_MS): Promise<NodeLink> {
+  static async open(
+    address: NodeAddress,
+    replyWaitMs = REPLY_WAIT_MS,
+    connectMs = CONNECT_PATIENCE_MS,
+  ): Promise<NodeLink> {
     // A node that rejects a connection because of TLS sends no error reply, so suggest that cause.
     const hint = address.tls ? 'trust the certificate of --cert and --key' : 'want --tls';
-    const link = new NodeLink((await reach(address)).setTimeout(replyWaitMs), `: does the node ${hint}?`);
+    const socket = (await reach(address, connectMs)).setKeepAlive(true, KEEP_ALIVE_MS);
+    const link = new NodeLink(socket.setTimeout(replyWaitMs), `: does the node ${hint}?`);
     const { user, password } = address;
     try {
       if (user !== undefined) await link.command('AUTH', user, password);
@@ -66,7 +73,7 @@ export function addressOfMember(first: NodeAddress, member: string): NodeAddress
 }
 
 /** Connects to the node. Rejects with `Unreachable` if the connection fails or times out. */
-function reach(address: NodeAddress): Promise<Socket> {
+function reach(address: NodeAddress, patienceMs: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void =>
       reject(
@@ -79,7 +86,7 @@ function reach(address: NodeAddress): Promise<Socket> {
       socket.off('timeout', late);
       resolve(socket);
     });
-    afterLookup(socket, address.host, () => socket.setTimeout(CONNECT_PATIENCE_MS));
+    afterLookup(socket, address.host, () => socket.setTimeout(patienceMs));
     socket.on('error', failed);
     socket.on('timeout', late);
   });
