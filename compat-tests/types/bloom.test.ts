@@ -13,6 +13,7 @@ function testsOn(count: number): void {
   let turn = 0;
   beforeAll(async () => {
     ring = await RingCluster.start(count);
+    await send('KV.AT ALL SET text 1');
   });
   afterAll(() => ring.stop());
 
