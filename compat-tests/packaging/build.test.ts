@@ -20,7 +20,7 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   cpSync('server/tools/page/tsconfig.json', join(project, 'server/tools/page/tsconfig.json'));
   writeFileSync(join(project, 'server/tools/page/main.ts'), 'export const title = document.title;\n');
   cpSync('server/bundle', join(project, 'server/bundle'), { recursive: true });
-  writeFileSync(join(project, 'server/run-server.ts'), "export { value } from '../changed.js';\n");
+  writeFileSync(join(project, 'server/run-server.ts'), "export { value } from './changed.js';\n");
   const write = (name: string, value: number): void =>
     writeFileSync(join(project, `server/${name}.ts`), `export const value = ${value};\n`);
   const build = (): void =>
