@@ -190,11 +190,11 @@ export class SharedKeys {
     // A client's steps nearly always keep their order, and get the right replies during a flush, even where
     // that is not promised. A search that demands it is far shorter, and any order that it finds is valid.
     const isEasy = (more: Partial<Answer>): boolean => {
-      const ordered = events.map((one) => ({
+      const ordered = withBases(events).map((one) => ({
         ...one,
         answer: one.answer && { ...one.answer, connection: one.client, ...more },
       }));
-      return linearize({ keys, events: ordered }).kind === 'linearizable';
+      return linearize({ keys, events: ordered }, MOST_TRIES).kind === 'linearizable';
     };
     if ((this.flushes !== undefined && isEasy({ isUnjudged: false })) || isEasy({})) return [];
     const verdict = linearize({ keys, events }, MOST_TRIES);
@@ -202,6 +202,23 @@ export class SharedKeys {
     if (verdict.kind === 'linearizable') return [];
     return [`${name}: no order of its steps was found in time, nor that there is none`];
   }
+}
+
+/**
+ * Notes on each append the value that it extended, if a later read shows that. An append's reply is only a
+ * length, which fits many orders. The notes can only rule orders out.
+ */
+function withBases(events: readonly Event[]): Event[] {
+  const seen = events.flatMap(({ answer }) => answer?.saw ?? []).filter((value) => value !== null);
+  return events.map((event) => {
+    const { step, answer } = event;
+    if (step.do !== 'append' || answer === null) return event;
+    // Each text ends in a number, so a further digit belongs to another text.
+    const pattern = new RegExp(`${step.text.replaceAll('.', '\\.')}(?!\\d)`);
+    const value = seen.find((one) => pattern.test(one));
+    if (value === undefined) return event;
+    return { ...event, answer: { ...answer, saw: [value.slice(0, value.search(pattern)) || null] } };
+  });
 }
 
 function isOpen({ answer }: Event): boolean {
