@@ -15,7 +15,8 @@ function testsOn(count: number): void {
   let cluster: RingCluster;
   let node: RingNode;
   beforeAll(async () => {
-    cluster = await RingCluster.start(count);
+    // Otherwise the lead would move to the node that gets the writes.
+    cluster = await RingCluster.start(count, { 'handover-min-writes': '0' });
     // A follower forwards the writes, and has the leader confirm its reads.
     node = count === 1 ? cluster.nodes[0] : (await leaderFirst(cluster.nodes))[1];
   });
