@@ -1,7 +1,7 @@
 // @module-tag long
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { leaderFirst } from '../harness/cluster-sight.js';
+import { leaderFirst, stableRing } from '../harness/cluster-sight.js';
 import type { RespConnection } from '../harness/connection.js';
 import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { bulk } from '../harness/replies.js';
@@ -82,7 +82,8 @@ describe('KV.REPAIR', () => {
     await two.serves();
     await set(two, KEYS.slice(20, 50), () => 'from two');
     await one.start();
-    await one.serves();
+    // At ONE a node serves before it has met the other.
+    await stableRing(cluster.nodes);
     const connection = await two.connect();
     expect(await own(connection, KEYS.slice(0, 1))).toEqual([bulk('old')]);
     const reply = await connection.command('KV.REPAIR', 'WAIT', '60000');
