@@ -9,6 +9,7 @@ import {
 } from '../cluster/ring/index.js';
 import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
+import { isCorruption } from '../storage/engine/index.js';
 import { DamagedRow } from '../storage/records/index.js';
 import { boundExpiredFields } from '../storage/values/index.js';
 import { type AfterCopy, type Restart, ServerAssembly } from './assembly.js';
@@ -78,7 +79,8 @@ export async function startServer(
     );
   } catch (error) {
     const isLost = error instanceof LostClock;
-    const isDamaged = error instanceof DamagedRow && !isLost;
+    const isDamaged =
+      error instanceof Error && (error instanceof DamagedRow || isCorruption(error)) && !isLost;
     await engine.close();
     if (isDamaged) await folder.markDamaged(error.message);
     // Nothing was served, so the next start need not assume that writes were lost.

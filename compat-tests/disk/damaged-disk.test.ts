@@ -25,6 +25,24 @@ async function stopped(node: RingNode): Promise<void> {
   expect(await node.process.stop()).toBe(0);
 }
 
+/**
+ * Places in the table that holds `KEYS`, as shares of its length. The keys fill a little over a third of it.
+ * The node's metadata comes next, and the node does not start without that.
+ */
+const KEY_BLOCKS = [0.05, 0.2];
+const METADATA_BLOCK = [0.5];
+
+async function damageTableOfKeys(node: RingNode, places: readonly number[]): Promise<void> {
+  await emptyLog(node.dir);
+  let tables = 0;
+  damageFiles(node.dir, /\.sst$/, (bytes) => {
+    if (bytes.length < 20_000) return;
+    tables++;
+    for (const share of places) bytes[Math.floor(share * bytes.length)] ^= 0x10;
+  });
+  expect(tables).toBeGreaterThan(0);
+}
+
 describe('records that are damaged on one node of three', () => {
   it('are never returned, and are replaced from the others', async () => {
     cluster = await RingCluster.start(3);
@@ -106,14 +124,10 @@ describe('a table of the database that is damaged', () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
-    await writer.pipeline(KEYS.map((key) => ['SET', key, key.repeat(20)]));
+    await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
     await allAreFull(writer);
     await stopped(third);
-    await emptyLog(third.dir);
-    const flipped = damageFiles(third.dir, /\.sst$/, (bytes) => {
-      for (let at = 3000; at < bytes.length / 2; at += 9000) bytes[at] ^= 0x10;
-    });
-    expect(flipped).toBeGreaterThan(0);
+    await damageTableOfKeys(third, KEY_BLOCKS);
     await third.start();
     await third.serves();
     const reader = await third.connect();
@@ -196,6 +210,24 @@ describe("a node's damaged metadata", () => {
     // Once it has everything again, nobody needs the one before.
     await until(async () => !existsSync(join(third.dir, 'db.broken-1')));
     expect(await (await third.connect()).command('GET', KEYS[3])).toBe(bulk(KEYS[3]));
+  });
+
+  it('is treated in the same way if RocksDB finds the damage', async () => {
+    cluster = await RingCluster.start(3);
+    const [first, second, third] = cluster.nodes;
+    const writer = await first.connect();
+    await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
+    await allAreFull(writer);
+    for (const node of [second, third]) {
+      await stopped(node);
+      await damageTableOfKeys(node, METADATA_BLOCK);
+    }
+    second.spawn();
+    expect(await second.process.ended()).toBe(1);
+    expect(second.process.output.trim().split('\n').at(-1)).toMatch(/Corruption: .*--rebuild yes/);
+    // This is the first start since the damage.
+    await third.start({ rebuild: 'yes' });
+    expect(existsSync(join(third.dir, 'db.broken-1', 'CURRENT'))).toBe(true);
   });
 
   it('costs a single node only a new incarnation if it is the saved clock', async () => {
@@ -284,19 +316,17 @@ describe('a database that does not open', () => {
     cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
-    await writer.pipeline(KEYS.map((key) => ['SET', key, key.repeat(20)]));
+    await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
     await allAreFull(writer);
     await stopped(third);
-    await emptyLog(third.dir);
-    damageFiles(third.dir, /\.sst$/, (bytes) => {
-      for (let at = 3000; at < bytes.length / 2; at += 9000) bytes[at] ^= 0x10;
-    });
+    await damageTableOfKeys(third, KEY_BLOCKS);
     await third.start({ rebuild: 'yes' });
     await third.serves();
     expect(existsSync(join(third.dir, 'db.broken-1'))).toBe(false);
     const reader = await third.connect();
-    await reader.pipeline(KEYS.map((key) => ['GET', key]));
-    expect(third.process.output).toMatch(/is damaged: Corruption/);
+    // At a higher level the leader may answer, and this node need not read its disk.
+    await reader.pipeline(KEYS.map((key) => ['KV.AT', 'ONE', 'GET', key]));
+    await third.process.says(/is damaged: Corruption/);
     await third.process.stop();
     await third.start({ rebuild: 'yes' });
     await third.serves();
