@@ -55,6 +55,7 @@ function look(seconds: number, state: EngineHealth, failing = true): void {
 
 it('says nothing of other failures', () => {
   health.failed(new Error('IO error: no space left on device'));
+  health.failed(new Error('Corruption: While appending to file: MANIFEST-000004: No space left on device'));
   look(60, FINE, false);
   // A full disk is no damage, and passes.
   look(60, { ...STOPPED, roomBytes: 1e6 });

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { forgetFacts } from '../../cluster/node/index.js';
+import { NOT_REACHED } from '../../storage/engine/engine.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { isLoss } from '../../storage/engine/recovery/dropped-log.js';
@@ -30,12 +31,6 @@ const LOOK_EVERY_MS = 100;
 const SUSPICIOUS = 5;
 /** Matches the errors of a database that is damaged or incomplete, so that a retry will not open it. */
 const BROKEN = /Corruption|No such file or directory|Invalid argument|is gone|is damaged/;
-/**
- * Matches permission and resource errors, which do not indicate damage, although RocksDB may wrap them in
- * text that matches `BROKEN`.
- */
-const NOT_REACHED =
-  /Permission denied|Operation not permitted|EACCES|EPERM|Too many open files|No space left|Cannot allocate memory/;
 
 /** Whether this error from opening the database means damage, so that a rebuild is justified. */
 export function isBroken(message: string): boolean {

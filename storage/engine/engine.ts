@@ -6,14 +6,18 @@
  */
 export type Done = (error: Error | null) => void;
 
+/** Matches permission and resource errors. They are no damage, even if RocksDB says "Corruption". */
+export const NOT_REACHED =
+  /Permission denied|Operation not permitted|EACCES|EPERM|Too many open files|No space left|Cannot allocate memory/;
+
 /** Whether a read failed because the stored data is damaged, so that a retry will not help. */
-export function isCorruption(error: Error): boolean {
-  return error.message.startsWith('Corruption');
+export function isCorruption({ message }: Error): boolean {
+  return message.startsWith('Corruption') && !NOT_REACHED.test(message);
 }
 
 /** Whether a scan failed on damaged data or a disk error, so that it would fail again at the same place. */
 export function isUnreadable(error: Error): boolean {
-  return isCorruption(error) || error.message.startsWith('IO error');
+  return /^(Corruption|IO error)/.test(error.message);
 }
 
 /**
