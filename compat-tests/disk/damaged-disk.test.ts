@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RespConnection } from '../harness/connection.js';
+import { allAreFull } from '../harness/cluster-sight.js';
 import { damageFiles, damageOwnRow, damageRecords, emptyLog } from '../harness/damage.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
@@ -13,13 +13,6 @@ import { until } from '../harness/waiting.js';
 const KEYS = Array.from({ length: 400 }, (_, i) => `key ${i}`);
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
-
-/**
- * All have their memory: who starts again without is not asked at ONE before it was compared with the others.
- */
-async function allAreFull(connection: RespConnection): Promise<void> {
-  await until(async () => !(await connection.command('KV.NODES')).includes('filling\r\n:1'));
-}
 
 async function stopped(node: RingNode): Promise<void> {
   expect(await node.process.stop()).toBe(0);
@@ -50,7 +43,7 @@ describe('records that are damaged on one node of three', () => {
     const writer = await first.connect();
     // At ALL, so that the third node has every record that is to be damaged.
     await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key]));
-    await allAreFull(writer);
+    await allAreFull(cluster.nodes);
     await stopped(third);
     const damaged = await damageRecords(third.dir, ({ key }) => Number(key.slice(4)) % 4 === 0);
     expect(damaged).toHaveLength(100);
@@ -125,7 +118,7 @@ describe('a table of the database that is damaged', () => {
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
     await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
-    await allAreFull(writer);
+    await allAreFull(cluster.nodes);
     await stopped(third);
     await damageTableOfKeys(third, KEY_BLOCKS);
     await third.start();
@@ -217,7 +210,7 @@ describe("a node's damaged metadata", () => {
     const [first, second, third] = cluster.nodes;
     const writer = await first.connect();
     await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
-    await allAreFull(writer);
+    await allAreFull(cluster.nodes);
     for (const node of [second, third]) {
       await stopped(node);
       await damageTableOfKeys(node, METADATA_BLOCK);
@@ -317,7 +310,7 @@ describe('a database that does not open', () => {
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
     await writer.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, key.repeat(20)]));
-    await allAreFull(writer);
+    await allAreFull(cluster.nodes);
     await stopped(third);
     await damageTableOfKeys(third, KEY_BLOCKS);
     await third.start({ rebuild: 'yes' });

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { allAreFull } from '../harness/cluster-sight.js';
 import { damageFiles, emptyLog } from '../harness/damage.js';
 import { TestProcess } from '../harness/process.js';
 import { parseReply } from '../harness/replies.js';
@@ -20,6 +21,7 @@ async function withDamagedName(count: number) {
     createHash('shake128', { outputLength: 500 }).update(key).digest('binary');
   const pairs = KEYS.flatMap((key) => [key, valueFor(key)]);
   expect(await node.command('KV.AT', 'ALL', 'MSET', ...pairs)).toBe('+OK\r\n');
+  await allAreFull(cluster.nodes);
   await node.process.stop();
   await emptyLog(node.dir);
   damageFiles(node.dir, /\.sst$/, (bytes) => {

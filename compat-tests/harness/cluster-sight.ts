@@ -68,6 +68,18 @@ export async function stableRing(nodes: readonly RingNode[], patienceMs = MOVE_M
   return epoch;
 }
 
+/**
+ * Waits until no node sees a member that is filling. The nodes of a new cluster serve at once, but all count
+ * as filling for a second or two. Meanwhile none stands in for another's damaged disk, and in the first
+ * moments they may disagree on the coordinators.
+ */
+export function allAreFull(nodes: readonly RingNode[]): Promise<void> {
+  return until('no member is filling', async () => {
+    const lists = await Promise.all(nodes.map((node) => node.command('KV.NODES')));
+    return lists.every((list) => !list.includes('filling\r\n:1'));
+  });
+}
+
 /** The same nodes, with that leader first. */
 export async function leaderFirst(nodes: readonly RingNode[]): Promise<RingNode[]> {
   const leader = await leaderOf(nodes);
