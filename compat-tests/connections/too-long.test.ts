@@ -1,7 +1,7 @@
 // @module-tag long
 import { connect } from 'node:net';
 import { expect, it } from 'vitest';
-import { allAreFull, leaderOf } from '../harness/cluster-sight.js';
+import { leaderOf } from '../harness/cluster-sight.js';
 import { encode } from '../harness/connection.js';
 import { CLUSTERS, startAs } from '../harness/layouts.js';
 
@@ -28,7 +28,6 @@ it.each(CLUSTERS)(
   async (layout) => {
     const ring = await startAs(layout);
     try {
-      await allAreFull(ring.nodes);
       const writer = await ring.nodes[0].connect();
       expect(await writer.command('SET', 'k', 'x'.repeat(1 << 20))).toBe('+OK\r\n');
       const gets = Array.from({ length: GETS }, () => ['GET', 'k']);

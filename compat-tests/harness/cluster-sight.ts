@@ -70,8 +70,7 @@ export async function stableRing(nodes: readonly RingNode[], patienceMs = MOVE_M
 
 /**
  * Waits until no node sees a member that is filling. The nodes of a new cluster serve at once, but all count
- * as filling for a second or two. Meanwhile none stands in for another's damaged disk, and in the first
- * moments they may disagree on the coordinators.
+ * as filling for a second or two. Meanwhile none stands in for another's damaged disk.
  */
 export function allAreFull(nodes: readonly RingNode[]): Promise<void> {
   return until('no member is filling', async () => {

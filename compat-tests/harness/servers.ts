@@ -5,12 +5,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { RespConnection } from './connection.js';
 import { freePorts } from './ports.js';
 import { TestProcess } from './process.js';
+import { settles } from './waiting.js';
 
 export const DIST_MAIN = resolve('dist/server/main.js');
 /** The same program in fewer files, where tests have made it (`suites/bundle.ts`). */
 export const MAIN = process.env['BUNDLED_MAIN'] ?? DIST_MAIN;
 const HOST = '127.0.0.1';
 const READY_PATIENCE_MS = 20_000;
+/** So many keys have each node of a small cluster among their coordinators. */
+const SAMPLED_KEYS = 20;
 
 /** A temporary folder and the way to remove it. */
 export function temporaryFolder(): { path: string; remove(): void } {
@@ -143,6 +146,7 @@ export class RingCluster {
     const cluster = new RingCluster(nodes, shared, folder);
     try {
       await cluster.startAll();
+      if (count > 1) await cluster.agrees();
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -153,6 +157,24 @@ export class RingCluster {
   async startAll(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start()));
     await Promise.all(this.nodes.map((node) => node.serves()));
+  }
+
+  /**
+   * Waits until all nodes name the same coordinators. In the first moments of a new cluster each may name
+   * itself, and a test that looked for the leader then would pick a follower.
+   */
+  private async agrees(): Promise<void> {
+    const questions = Array.from({ length: SAMPLED_KEYS }, (_, i) => ['KV.WHERE', `key ${i}`]);
+    const viewOf = async (node: RingNode): Promise<string> => {
+      const connection = await node.connect();
+      return (await connection.pipeline(questions).finally(() => connection.close())).join('');
+    };
+    await settles(
+      () => Promise.all(this.nodes.map(viewOf)),
+      (views) => new Set(views).size === 1,
+      READY_PATIENCE_MS,
+      'all nodes name the same coordinators',
+    );
   }
 
   async stop(): Promise<void> {
