@@ -5,16 +5,20 @@
  */
 export const MEASURED = {
   /** The CPU time for reading a 100-byte value, in µs. `writeUs` is the time for writing one. */
-  readUs: 12,
-  writeUs: 145,
-  /** The extra CPU time of a read per further KB of value, in µs, from the rows for 100 KB. */
-  readUsPerKb: 2,
-  writeUsPerKb: 76,
+  readUs: 7,
+  writeUs: 60,
+  /**
+   * The extra CPU time of a read per further KB of value, in µs. It is an estimate that leaves room for
+   * forwarding; a read at the leader costs less.
+   */
+  readUsPerKb: 1,
+  /** The same for a write, from the row for 100 KB. */
+  writeUsPerKb: 37,
   /**
    * The factors by which `readUs` and `writeUs` grow as a node's share of the keys goes to zero: more
    * requests are forwarded, and fewer share a round. They fit plain clients on six and twelve nodes.
    */
-  awayTimes: { read: 8, write: 3 },
+  awayTimes: { read: 8, write: 4.5 },
   /** The disk overhead of a record, in addition to its key and value. */
   recordBytes: 60,
   /** The network overhead of a message, in addition to its key and value. */
