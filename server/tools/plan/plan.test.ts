@@ -39,7 +39,7 @@ describe('the plan', () => {
   const isWithin = (loads: Plan['loads']): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
 
   it.each([
-    [{ reads: '1M', 'value-size': '100' }, 'processor'],
+    [{ reads: '5M', 'value-size': '100' }, 'processor'],
     [{ data: '100TB', hot: '0%' }, 'disk'],
     [{ data: '10TB', hot: '50%', disk: '100TB' }, 'memory'],
     [{ 'value-size': '1MB', reads: '20k', network: '1Gbit', disk: '100TB', memory: '1TB' }, 'network'],
