@@ -228,6 +228,18 @@ function reordersByItself(name: string, event: Event): boolean {
   return name === 'GLIDE' || (name === 'ioredis' && event === 'a kill');
 }
 
+/**
+ * When a master vanishes from the slot map, node-redis destroys its connection to that master, and fails the
+ * commands that are under way there. No reply of the server can prevent that; docs/cluster.md says so.
+ */
+function withoutOwnDisconnect(name: string, event: Event, verdict: Verdict): Verdict {
+  if (name !== 'node-redis' || event !== 'a leave') return verdict;
+  return {
+    ...verdict,
+    errors: verdict.errors.filter((error) => !error.startsWith('DisconnectsClientError')),
+  };
+}
+
 function expectNoErrorOrRepeat(name: string, { errors, repeated }: Verdict): void {
   expect(errors.filter((error) => name !== 'GLIDE' || !error.startsWith(GLIDE_TIMEOUT))).toEqual([]);
   expect(repeated).toEqual([]);
@@ -254,7 +266,7 @@ describe.each(Object.keys(EVENTS) as Event[])('through %s', (event) => {
     expect(during[name].lost).toEqual([]);
     if (!reordersByItself(name, event)) expect(during[name].reordered).toEqual([]);
     // A killed node leaves writes in doubt, which a library reports or sends again.
-    if (event !== 'a kill') expectNoErrorOrRepeat(name, during[name]);
+    if (event !== 'a kill') expectNoErrorOrRepeat(name, withoutOwnDisconnect(name, event, during[name]));
     expect(after[name]).toMatchObject({ lost: [], reordered: [] });
     expectNoErrorOrRepeat(name, after[name]);
   });
