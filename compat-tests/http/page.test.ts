@@ -58,7 +58,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     await page.value('location.hash = "#plan"');
     await page.says(/3 machines/);
     await type('reads', '1M');
-    await page.says(/The processor decides/);
+    await page.says(/The network decides/);
     await type('keys', '100 billion');
     await page.says(/The memory decides/);
     await click('Add a node');
