@@ -12,7 +12,7 @@ export const DIST_MAIN = resolve('dist/server/main.js');
 export const MAIN = process.env['BUNDLED_MAIN'] ?? DIST_MAIN;
 const HOST = '127.0.0.1';
 const READY_PATIENCE_MS = 20_000;
-/** So many keys have each node of a small cluster among their coordinators. */
+/** With this many keys, each node of a small cluster is likely to coordinate at least one. */
 const SAMPLED_KEYS = 20;
 
 /** A temporary folder and the way to remove it. */
