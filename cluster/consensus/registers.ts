@@ -103,7 +103,7 @@ export class Registers implements SerialOperations {
     store.attach({
       unsettledPut: (entry) => this.held.changed(entry),
       flushed: (db) => this.held.flushed(db),
-      whenRecordSettles: (entry, run, certainty) => this.held.readers.add(entry, run, certainty),
+      whenRecordSettles: (entry, run, certainty) => this.held.whenSettled(entry, run, certainty),
     });
     const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
     this.startedMs = clock.elapsed();

@@ -8,6 +8,7 @@ import {
   loadAll,
   type RecordEntry,
   type RecordStore,
+  type WhenCertain,
   whenLogged,
 } from '../../../storage/records/index.js';
 import { type KeyRecord, LONG_BYTES, SingleRecord, seenOf } from '../../../storage/values/index.js';
@@ -102,6 +103,16 @@ export class PendingProposals {
   get isAnyOpen(): boolean {
     for (const list of this.bySlot.values()) if (list.some(isOpen)) return true;
     return false;
+  }
+
+  /**
+   * Like `WaitingReaders.add`. A write needs the chosen records in the entry, so those that the disk has
+   * refused are merged again. The other replicas can then confirm the write without this disk.
+   */
+  whenSettled(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
+    this.readers.add(entry, run, certainty);
+    if (certainty !== 'stored') return;
+    for (const held of proposalsOf(entry)) if (held.open && held.refused === 'data') this.loadAndCheck(held);
   }
 
   /** Calls `run` once the open proposals with clients' keys are decided, or with false after a timeout. */
