@@ -77,7 +77,7 @@ export class FreshnessGates {
       const entry = operation.places[i].entry!;
       // A key with one replica needs no verification. Nor does an unreadable record: the write is either
       // refused or overwrites the lost record.
-      if (entry.record === undefined || topology.sizeOf(entry.slot) === 1) continue;
+      if (isUnreadable(entry) || topology.sizeOf(entry.slot) === 1) continue;
       const isVerified = stateOf(entry).verifiedEpoch === topology.membershipVersion;
       if (isVerified && !entry.unsettled) continue;
       operation.pending++;
@@ -221,8 +221,13 @@ export class FreshnessGates {
  * Whether the entry needs no further verification: it is verified, has no other replica, or is unreadable.
  */
 function isFresh(entry: RecordEntry, topology: Topology): boolean {
-  const { record, slot, verifiedEpoch } = stateOf(entry);
-  return record === undefined || topology.sizeOf(slot) === 1 || verifiedEpoch === topology.membershipVersion;
+  const { slot, verifiedEpoch } = stateOf(entry);
+  return isUnreadable(entry) || topology.sizeOf(slot) === 1 || verifiedEpoch === topology.membershipVersion;
+}
+
+/** A record that a failed commit has dropped is not unreadable: it is reloaded, and verified again. */
+function isUnreadable({ record, loadFailure }: RecordEntry): boolean {
+  return record === undefined && loadFailure !== null;
 }
 
 function notApplied(failure: string | null): string | null {
