@@ -28,8 +28,6 @@ import { WritePause } from './write-pause.js';
 
 const PAUSED =
   'NOQUORUM the write timed out while a flush or a backup had paused writes: try again; the write was not applied';
-const TAKEN_BACK =
-  'MISCONF Errors writing to disk: the latest write of this key could not be saved; nothing was read';
 
 /**
  * Carries out operations: fetches their records, runs them, and makes their writes durable on enough
@@ -78,7 +76,7 @@ export class Coordinator extends Versioning {
   private readonly sequencer: Sequencer;
   private readonly coldPages: ColdPages;
   private readonly sweepWaits: SweepWaits;
-  private readonly commitWaiters = new CommitWaiters();
+  private readonly commitWaiters: CommitWaiters;
   private readonly progress: CoordinatorContext['progress'];
 
   constructor(
@@ -118,11 +116,15 @@ export class Coordinator extends Versioning {
     this.ledger = new MemoryLedger(clock);
     this.replyRoom = new ReplyRoom(context, this.ledger, options, resume);
     this.pause = new WritePause(clock, progress);
+    const setDeadline = (operation: Operation): void => this.setDeadline(operation);
+    this.commitWaiters = new CommitWaiters(store, topology, setDeadline, (operation, entries) =>
+      this.confirm(operation, entries),
+    );
     this.freshnessGates = new FreshnessGates(
       store,
       this.reads,
       progress,
-      (operation) => this.setDeadline(operation),
+      setDeadline,
       topology,
       resume,
       this.counters,
@@ -184,8 +186,8 @@ export class Coordinator extends Versioning {
   }
 
   /**
-   * Replicates the records that a register has chosen, as for a plain write. This is needed when the
-   * operation's level asks for more replicas than a majority.
+   * Replicates the entries' records as for a plain write, and then ends the operation. A register needs this
+   * if the operation's level asks for more replicas than a majority.
    */
   confirm(operation: Operation, entries: readonly RecordEntry[]): void {
     operation.needed = this.neededBy(operation);
@@ -240,7 +242,9 @@ export class Coordinator extends Versioning {
     if (suspension?.source instanceof PlainSource && suspension.source.fetchEnds()) return;
     if (suspension?.isIntact === false) operation.endSuspension();
     if (operation.isConfirming)
-      return operation.failure === null ? this.finishRead(operation) : operation.fail(operation.failure);
+      return operation.failure === null
+        ? this.commitWaiters.finish(operation)
+        : operation.fail(operation.failure);
     if (
       operation.request.serial &&
       operation.failure === null &&
@@ -314,7 +318,7 @@ export class Coordinator extends Versioning {
         operation.deadline = 0;
       operation.shipment!.add(operation);
     } else if (operation.isWrite && !this.topology().sloppy) return this.confirmSeen(operation);
-    else this.finishRead(operation);
+    else this.commitWaiters.finish(operation);
     this.release(operation);
   }
 
@@ -326,6 +330,7 @@ export class Coordinator extends Versioning {
     const topology = this.topology();
     operation.isConfirming = true;
     operation.pending = 1;
+    operation.keepRecords();
     for (let i = 0; i < operation.count; i++) {
       const place = operation.places[i];
       const needed = topology.needed(place.slot, operation.request.readLevel, this.options.readQuorum());
@@ -509,26 +514,6 @@ export class Coordinator extends Versioning {
   private checkDisk(operation: Operation, topology: Topology): void {
     if (this.store.idle || othersSuffice(operation, topology)) return;
     operation.failure = `MISCONF Errors writing to disk: ${this.store.writeError!.message}; the write was not applied`;
-  }
-
-  private finishRead(operation: Operation): void {
-    const { committedSeq, failedSeq } = this.store;
-    let seq = 0;
-    let from = Number.MAX_SAFE_INTEGER;
-    for (let i = 0; i < operation.count; i++) {
-      const { dirtySeq, entry } = operation.places[i];
-      // Fail a quorum read that saw a local write whose commit may have failed. A read with a pinned entry
-      // needs no such check, because the entry shows the reloaded record.
-      if (entry === undefined && dirtySeq > operation.begunSeq && dirtySeq <= failedSeq)
-        return operation.fail(TAKEN_BACK);
-      if (dirtySeq <= committedSeq) continue;
-      if (dirtySeq > seq) seq = dirtySeq;
-      if (dirtySeq < from) from = dirtySeq;
-    }
-    if (seq === 0) return operation.end(null);
-    this.setDeadline(operation);
-    this.store.hurry();
-    this.commitWaiters.add(from, seq, operation);
   }
 
   /** Starts the operation's timeout when it first has to wait for a disk or a peer. */

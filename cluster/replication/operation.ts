@@ -367,12 +367,22 @@ export class Operation implements LoadWaiter, ReadOwner {
     place.found = record;
     place.foundSeq = read.ownSeq;
     // Copying another key's value may take longer than the pages of this one are kept.
-    if (this.pending > 1 && isHuge(record)) {
-      this.releases ??= [];
-      this.releases.push(this.owner.hold(record));
-    }
+    if (this.pending > 1 && isHuge(record)) this.holdPages(record);
     this.failure ??= failure;
     this.owner.fetched(this);
+  }
+
+  /** Keeps the records that the run saw until the operation ends, whatever becomes of their entries. */
+  keepRecords(): void {
+    for (const place of this.places) {
+      place.freeze();
+      this.holdPages(place.record);
+    }
+  }
+
+  private holdPages(record: KeyRecord | null): void {
+    this.releases ??= [];
+    this.releases.push(this.owner.hold(record));
   }
 
   /** Runs `work` on an overlay, so that it has no effect if it lacks data or throws. */

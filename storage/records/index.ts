@@ -61,7 +61,7 @@ export {
   tombstoneRange,
 } from './key-layout.js';
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
-export { loadAll } from './load-all.js';
+export { isLoaded, loadAll } from './load-all.js';
 export { cursorOf, HASHES, LAST_CURSOR } from './names/listed-name.js';
 export type { NameList } from './names/name-list.js';
 export { loadStubs, loadStubsNow } from './page-file.js';

@@ -128,6 +128,73 @@ it.each([
   }
 });
 
+describe.each(['default', false] as const)(
+  'with sloppy %s, a coordinator whose disk has just filled',
+  (sloppy) => {
+    /** `SETNX` goes through the key's register, so the coordinator must store what was chosen there. */
+    const STEPS = [
+      [['SET', 'mine'], 'OK'],
+      [['SETNX', 'yours'], 0],
+      [['PERSIST'], 0],
+      [['APPEND', '!'], 5],
+      [['GET'], 'mine!'],
+    ] as const;
+
+    it.each([1, 2, 3, 4, 5, 6])('runs the plain writes that follow a round (seed %i)', (seed) => {
+      const world = cluster(seed, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy });
+      world.runFor(3000);
+      world.network.delay = () => world.random.between(0.1, 2);
+      for (const { disk } of world.nodes) disk.delay = () => world.random.between(0.1, 3);
+      world.replicasOf('{t}')[0].disk.full = true;
+      const replies = Array.from({ length: 12 }, (_, client) => {
+        const link = new ClientLink(world.nodes[client % 3]);
+        const got: Reply[] = [];
+        const next = (): void => {
+          const [[name, ...rest]] = STEPS[got.length];
+          link.send([[name, `{t}${client}`, ...rest]], ([reply]) => {
+            if (got.push(reply) < STEPS.length) next();
+          });
+        };
+        next();
+        return got;
+      });
+      world.runUntil(() => replies.every(({ length }) => length === STEPS.length));
+      for (const got of replies) expect(got).toEqual(STEPS.map(([, reply]) => reply));
+      expect(world.checker.violations).toEqual([]);
+    });
+  },
+);
+
+it('a write that changes nothing has the others log what it saw, if the disk refuses that', () => {
+  const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: 'default' });
+  const [coordinator, other] = world.replicasOf('{t}');
+  for (let i = 0; i < 6; i++) {
+    const key = `{t}${i}`;
+    world.runFor(10_000);
+    send(world, coordinator, ['SADD', key, 'first']);
+    coordinator.disk.full = true;
+    expect(send(world, coordinator, ['SADD', key, 'a'], ['SADD', key, 'a'])).toEqual([1, 0]);
+    expect(send(world, other, ['SCARD', key])).toEqual([2]);
+    coordinator.disk.full = false;
+  }
+  expect(world.checker.violations).toEqual([]);
+});
+
+it('a write whose record a failed commit drops while it waits in its pipeline runs after the reload', () => {
+  const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: 'default' });
+  const [coordinator] = world.replicasOf('{t}');
+  coordinator.disk.delay = () => world.random.between(0.1, 6);
+  for (let i = 0; i < 12; i++) {
+    const [key, unverified] = [`{t}${i}`, `{t}new${i}`];
+    world.runFor(10_000);
+    send(world, coordinator, ['INCR', key]);
+    coordinator.disk.full = true;
+    expect(send(world, coordinator, ['INCR', key], ['INCR', unverified], ['INCR', key])).toEqual([2, 1, 3]);
+    coordinator.disk.full = false;
+  }
+  expect(world.checker.violations).toEqual([]);
+});
+
 it("a write that a slot's only replica has refused does not return in part (seed 38 of five nodes)", () => {
   const world = cluster(1, 2, { sharding: 'yes', replicas: 1 });
   const [node] = world.replicasOf('{t}');
