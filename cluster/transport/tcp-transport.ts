@@ -399,7 +399,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private noteRefusal(link: Link, kind: 'refused' | 'unwanted', reason: string, text: string): void {
     this.counters.refused++;
     this.outcomes.set(link, { kind, nodeId: link.nodeId, reason });
-    if (this.isNormal(reason)) return;
+    // Members refuse the first call of every node that joins. Only the refused node knows if that lasts.
+    if (this.isNormal(reason) || (kind === 'unwanted' && reason === NOT_YET)) return;
     this.limitedLog.warn('refusal', { node: link.nodeId, address: link.remote, reason }, text);
   }
 

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { STARTING_MS } from '../../cluster/rpc/transport.js';
-import { idOf, realClock, TestNode } from '../../cluster/transport/nodes.test-support.js';
+import { NOT_YET, STARTING_MS } from '../../cluster/rpc/transport.js';
+import { idOf, realClock, TestNode, until } from '../../cluster/transport/nodes.test-support.js';
 import { ringFields } from '../harness/cluster-sight.js';
 import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { freeClusterPorts } from '../harness/ports.js';
@@ -47,4 +47,19 @@ it('a node warns at once of a wrong secret, and of an absent peer only when the 
   elapsed.mockReturnValue(STARTING_MS);
   fail('connect ECONNREFUSED');
   expect(logged).toEqual(['secret', 'ECONNREFUSED'].map((word) => expect.stringContaining(word)));
+});
+
+it('a member does not warn of a newcomer that has yet to learn its address, but the newcomer does later', async () => {
+  const [member, newcomer] = [await new TestNode(idOf('a')).listen(), await new TestNode(idOf('b')).listen()];
+  const real = realClock.elapsed.bind(realClock);
+  const elapsed = vi.spyOn(realClock, 'elapsed').mockImplementation(() => real() + STARTING_MS);
+  onTestFinished(async () => {
+    await Promise.all([member.transport.close(), newcomer.transport.close()]);
+    elapsed.mockRestore();
+  });
+  member.verdict = () => ({ accept: false, reason: NOT_YET });
+  newcomer.transport.connect(member.address);
+  await until('the newcomer is refused', () => newcomer.count('dial refused') > 0);
+  expect(member.logged.join()).not.toContain('refused');
+  expect(newcomer.logged.join()).toContain('refused');
 });
