@@ -248,7 +248,7 @@ export class Members implements RingHost {
   private leave(before: RingState | undefined): void {
     const left = before?.phase === 'clearing' && before.current.every(({ name }) => name !== this.ownName);
     this.awaited = undefined;
-    this.context.log.error(
+    this.context.log[left ? 'info' : 'error'](
       { ring: this.ring!.epoch },
       left
         ? 'this node has left the cluster; to join one again it needs an empty data folder'

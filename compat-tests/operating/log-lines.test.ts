@@ -73,7 +73,7 @@ describe('a cluster of three logs', () => {
     expect(epochs).toEqual([...new Set(epochs)]);
     expect(epochs.at(-1)).toBe(Number((await ringFields(first))['ring_epoch']));
     expect(Object.keys(lines[0])).toEqual(expect.arrayContaining(['epoch', 'phase', 'members', 'slots']));
-    expect(textsOf(fourth, /has left/)).toHaveLength(1);
+    expect(linesOf(fourth, /has left/)).toMatchObject([{ level: 30 }]);
     expect(textsOf(fourth, NEW_DISK)).toEqual([]);
     await first.process.says(/peer disconnected: it is no longer a member/);
   });

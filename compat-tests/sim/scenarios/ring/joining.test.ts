@@ -162,9 +162,7 @@ describe('a node that is in the ring no longer', () => {
     const gone = world.nodes[3];
     takeOut(world, gone.address, world.nodes[0]);
     expect(world.runUntil(() => !gone.running, 5000)).toBe(true);
-    expect(world.logged).toContain(
-      'this node has left the cluster; to join one again it needs an empty data folder',
-    );
+    expect(world.logged).toEqual([]);
     const rest = world.nodes.slice(0, 3);
     expect(world.runUntil(() => agree(rest), 5000)).toBe(true);
     expect(namesIn(ringOf(rest[0])!)).toHaveLength(3);
