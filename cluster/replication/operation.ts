@@ -2,7 +2,7 @@ import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/reco
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
-import { stateOf } from '../versions/index.js';
+import { contextDominates, stateOf } from '../versions/index.js';
 import type { Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
@@ -364,8 +364,12 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   readDone(read: KeyRead, record: KeyRecord | null, failure: string | null): void {
     const place = this.places[read.index];
-    place.found = record;
-    place.foundSeq = read.ownSeq;
+    // After a failed commit, the read may lack what a write that changed nothing has seen. The place then
+    // keeps that record and its commit's number, so that `CommitWaiters` finds the failure.
+    if (!this.isConfirming || contextDominates(record?.context ?? [], place.found?.context ?? [])) {
+      place.found = record;
+      place.foundSeq = read.ownSeq;
+    }
     // Copying another key's value may take longer than the pages of this one are kept.
     if (this.pending > 1 && isHuge(record)) this.holdPages(record);
     this.failure ??= failure;

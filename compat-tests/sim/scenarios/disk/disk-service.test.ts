@@ -180,6 +180,32 @@ it('a write that changes nothing has the others log what it saw, if the disk ref
   expect(world.checker.violations).toEqual([]);
 });
 
+it.each([6, 7, 8, 9])(
+  'with sloppy no, no crash undoes what a write that changed nothing saw on full disks (seed %i)',
+  (seed) => {
+    const world = cluster(seed, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: false });
+    world.runFor(3000);
+    const [coordinator, ...others] = world.replicasOf('{t}');
+    send(world, coordinator, ['SADD', '{t}k', 'first']);
+    world.runFor(500);
+    world.network.delay = () => world.random.between(0.1, 4);
+    for (const { disk } of world.nodes) {
+      disk.delay = () => world.random.between(0.1, 3);
+      disk.full = true;
+    }
+    world.queue.after(6, () => {
+      for (const { disk } of others) disk.full = false;
+    });
+    const [, again] = send(world, coordinator, ['SADD', '{t}k', 'a'], ['SADD', '{t}k', 'a']);
+    expect(again).toBe(0);
+    coordinator.crash();
+    coordinator.disk.full = false;
+    coordinator.start();
+    world.runFor(5000);
+    expect(send(world, others[0], ['SISMEMBER', '{t}k', 'a'])).toEqual([1]);
+  },
+);
+
 it('a write whose record a failed commit drops while it waits in its pipeline runs after the reload', () => {
   const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: 'default' });
   const [coordinator] = world.replicasOf('{t}');
