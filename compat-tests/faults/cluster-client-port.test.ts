@@ -230,7 +230,7 @@ function reordersByItself(name: string, event: Event): boolean {
 
 /**
  * When a master vanishes from the slot map, node-redis destroys its connection to that master, and fails the
- * commands that are under way there. No reply of the server can prevent that; docs/cluster.md says so.
+ * commands that are under way there. It does so with a Redis Cluster too. docs/cluster.md tells users.
  */
 function withoutOwnDisconnect(name: string, event: Event, verdict: Verdict): Verdict {
   if (name !== 'node-redis' || event !== 'a leave') return verdict;
