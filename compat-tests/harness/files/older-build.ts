@@ -6,6 +6,8 @@ import { cached } from './cache.js';
 
 /** Commits, by the variable that names their build. */
 const RELEASES = {
+  /** Version 0.36.0, the last release. */
+  LAST_BUILD: '46415de2',
   /** Version 0.32.10, the oldest from which clusters upgrade without a stop. */
   OLDER_BUILD: 'ba671f3e',
   /** Version 0.25.0, which is refused as a peer. */
@@ -35,7 +37,7 @@ export function buildRelease(variable: keyof typeof RELEASES): string | undefine
   // The project's own entry is left out, so that a new version number costs no build.
   const libraries = { ...JSON.parse(readFileSync('package-lock.json', 'utf8')).packages, '': null };
   const kept = cached(commit + JSON.stringify(libraries), (folder) => {
-    execFileSync(process.execPath, ['build.js'], { cwd: path, stdio: 'inherit' });
+    execFileSync('npm', ['run', '--silent', 'build'], { cwd: path, stdio: 'inherit' });
     cpSync(dist, folder, { recursive: true });
   });
   if (!existsSync(dist)) cpSync(kept, dist, { recursive: true });
