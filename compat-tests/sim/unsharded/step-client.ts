@@ -220,7 +220,7 @@ export class StepClient extends BusyClient {
 
   /**
    * Runs a payment as an optimistic transaction: it watches the accounts, reads them, and writes the new
-   * balances.
+   * balances. Like most programs, it does not give up when a `WATCH` fails.
    */
   private watch(object: SharedKeys, choice: Choice, amount: number, goOn: () => void): void {
     const { keys } = choice;
@@ -233,16 +233,27 @@ export class StepClient extends BusyClient {
     const readIn = (replies: readonly Reply[]): Reply[] => replies.filter((_, i) => commands[i][0] === 'GET');
     const isSteady = (read: readonly Reply[]): boolean => `${read.slice(0, 2)}` === `${read.slice(-2)}`;
     const isFresh = this.isSerial ? () => true : this.freshnessCheck();
-    const write = (replies: readonly Reply[]): void => {
+    const write = (replies: readonly Reply[], isGuarded: boolean): void => {
       const read = readIn(replies).map(Number);
       const values = [read[0] - amount, read[1] + amount];
       const calls = keys.map(({ db, name }, i) => ({ db, command: ['SET', name, String(values[i])] }));
       const sending = sendingOf('transaction', calls, keys, this.world.random);
-      this.send(object, choice, 'watch', sending, () => ({ reply: values.join(' ') }));
+      // A second `WATCH` comes too late for the balances that were read.
+      if (!isGuarded && this.world.random.chance(0.5)) this.link!.send(each('WATCH'), () => {});
+      this.send(object, choice, 'watch', sending, () => {
+        if (!isGuarded)
+          this.world.checker.violation(`${this.name}: EXEC ran after a failed WATCH`, keys[0].name);
+        return { reply: values.join(' ') };
+      });
     };
     this.link!.send(commands, (replies) =>
       this.world.queue.defer(() => {
-        if (errorIn(replies) === undefined && isFresh() && isSteady(readIn(replies))) write(replies);
+        const hasWatchFailed = replies.some(
+          (reply, i) => commands[i][0] === 'WATCH' && reply instanceof Error,
+        );
+        if (hasWatchFailed && this.link!.isOpen) write(replies, false);
+        else if (errorIn(replies) === undefined && isFresh() && isSteady(readIn(replies)))
+          write(replies, true);
         else this.link!.send([['UNWATCH']], () => {});
         goOn();
       }),

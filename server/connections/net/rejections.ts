@@ -12,7 +12,10 @@ export function reject(call: CommandCall, objection: string): void {
   client.transaction.spoil();
   row.rejectedCalls++;
   call.inStats = false;
-  const isExec = argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
+  const name = argv[0].toLowerCase();
+  // Redis rejects a WATCH for the other reasons too, and then runs the transaction.
+  if (name === 'watch' && isRefusal(objection)) client.transaction.refuseWatch();
+  const isExec = name === 'exec' && !objection.startsWith('ERR unknown command');
   // Treat a command that was too long to read as a write, so that its error still says that nothing was
   // applied.
   call.isWrite ||= isRefusal(objection);

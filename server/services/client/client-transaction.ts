@@ -84,6 +84,8 @@ export interface ClientTransaction {
   discard(): void;
   /** Watches the keys of the WATCH command `call`, and replies to it at once or later. */
   watch(call: Call): void;
+  /** Records that a WATCH was too large to run, so that EXEC will fail. */
+  refuseWatch(): void;
   unwatch(): void;
   readsWatchedKey(row: CommandRow, argv: readonly string[]): boolean;
   /** Runs the queued commands, and replies to the EXEC command `call` at once or later. */

@@ -16,6 +16,7 @@ import type { Executor } from '../executor.js';
 import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
 import { routeAnySize, shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
+import { FailedWatches } from './failed-watches.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
@@ -61,8 +62,9 @@ export class Transaction implements ClientTransaction {
   private spoiled = false;
   /** The watched keys, by `nameOf`. Most connections never watch one. */
   private watches: Map<string, WatchedKey> | undefined;
-  /** The keys whose WATCH failed, by `nameOf`. While there are any, EXEC is refused. */
-  private failedWatches: Set<string> | undefined;
+  /** While this is set, EXEC is refused. */
+  private failedWatches: FailedWatches | undefined;
+  private watchesRun = 0;
   /** The keys whose tombstones must not be collected, from before WATCH reads them until EXEC has run. */
   private readonly kept: string[][] = [];
 
@@ -168,28 +170,33 @@ export class Transaction implements ClientTransaction {
     if (added.length > 0) this.kept.push(added);
     this.executor.node.watched.add(added);
     const done: WatchDone = (outcome) => {
+      const commandsBefore = this.client.commandsRun - this.watchesRun++;
       if (outcome instanceof Failure) {
-        // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
-        // not check its reply.
-        this.failedWatches ??= new Set();
-        for (const key of keys) this.failedWatches.add(nameOf(command.db, key));
+        this.failedWatches ??= new FailedWatches(commandsBefore);
+        for (const key of added) this.failedWatches.add(nameOf(command.db, key));
         late.reply.error(outcome.line);
       } else {
         this.watches ??= new Map();
         for (const [i, key] of keys.entries()) {
           const name = nameOf(command.db, key);
-          this.failedWatches?.delete(name);
+          this.failedWatches?.retried(name, commandsBefore);
           if (!this.watches.has(name)) this.watches.set(name, { db: command.db, key, state: outcome[i] });
         }
         this.client.watching = this.watches.size;
         late.reply.ok();
       }
+      if (this.failedWatches?.isEmpty) this.failedWatches = undefined;
       late.done();
     };
     const call = callOf(command);
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
     routeAnySize(this.executor, new WatchRead(this.executor, call.settings, keys, done), [command]);
+  }
+
+  refuseWatch(): void {
+    this.failedWatches ??= new FailedWatches(this.client.commandsRun - this.watchesRun);
+    this.failedWatches.addUnknown();
   }
 
   /**
@@ -211,9 +218,9 @@ export class Transaction implements ClientTransaction {
     if (!this.active) return command.reply.error('ERR EXEC without MULTI');
     this.refusal ??= searchRefusalAtExec(executor.server, commands);
     if (this.refusal !== null) return command.reply.error(this.abort(this.refusal));
-    const kept = failedWatches?.size || spoiled ? [] : this.kept.splice(0);
+    const kept = failedWatches !== undefined || spoiled ? [] : this.kept.splice(0);
     this.discard();
-    if (failedWatches?.size) return command.reply.error(UNGUARDED);
+    if (failedWatches !== undefined) return command.reply.error(UNGUARDED);
     if (spoiled) return command.reply.error('EXECABORT Transaction discarded because of previous errors.');
     // The user's rights may have changed. As in Redis, a denied command gets an error, and the others run.
     const { name, rights } = client.user;
