@@ -15,7 +15,9 @@ const time: ServerCommandSpec = {
   summary: 'Reads the clock of this node',
   complexity: 'O(1)',
   syntax: 'TIME',
-  run({ now, reply }) {
+  run({ now, reply, whole }) {
+    // A script that has seen the time must not go on to stamp a sample with an earlier one.
+    whole.receivedAt = now;
     reply.value([String(Math.floor(now / 1000)), String((now % 1000) * 1000)]);
   },
 };

@@ -14,6 +14,7 @@ import type { ServerContext } from '../../services/call/index.js';
 import type { AwaitedSlots, ClientState } from '../../services/client/index.js';
 import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
+import { ArrivalTimes } from './arrival-times.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
 import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
 import { LongReplies } from './long-replies.js';
@@ -86,6 +87,8 @@ export class Session implements Pipeline, Applicant, Reader {
    */
   private unreadMs = 0;
   private unreadUpTo = 0;
+  /** Null until input has had to wait. */
+  private arrivals: ArrivalTimes | null = null;
   private readonly slots = new PendingSlots();
   /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
@@ -185,11 +188,15 @@ export class Session implements Pipeline, Applicant, Reader {
   }
 
   /**
-   * If the input received so far may have lain unread while the process was suspended, records for how long.
-   * That time is added to the age of its commands when they start.
+   * Records when the input received so far has arrived, if it must wait. If it may have lain unread while the
+   * process was suspended, also records for how long. That is added to the age of its commands.
    */
   noteUnreadTime(): void {
     const { node, server } = this.host.executor;
+    if (this.blocked && this.decoder.buffered > 0) {
+      this.arrivals ??= new ArrivalTimes();
+      this.arrivals.add(this.client.bytesIn, server.nowMs());
+    }
     const unreadMs = node.calls.unread.ofClient(server.preciseNow());
     if (unreadMs === 0) return;
     this.unreadMs = Math.max(this.unreadMs, unreadMs);
@@ -290,6 +297,7 @@ export class Session implements Pipeline, Applicant, Reader {
     // still running.
     const wasAlone = entry === this.alone;
     if (wasAlone) this.alone = null;
+    if (wasAlone && command.row.spec.flags.includes('blocking')) this.receiveAnew();
     if (wasAlone || command.row.alone) endCaching(command);
     const { stats } = this.host.server;
     const error = command.reply.errorLine;
@@ -297,6 +305,12 @@ export class Session implements Pipeline, Applicant, Reader {
     if (call.inStats) stats.finished(call, error !== undefined);
     this.long.finished(command, this.closed);
     this.emitDone();
+  }
+
+  /** Redis reads no further command of a client until its blocking command has ended. */
+  private receiveAnew(): void {
+    this.arrivals?.clear();
+    if (this.waiting !== null) this.waiting.call.receivedAt = this.host.server.nowMs();
   }
 
   private emitDone(): void {
@@ -422,6 +436,8 @@ export class Session implements Pipeline, Applicant, Reader {
     if (this.tidied > this.free.length) this.tidied = this.free.length;
     entry.reset();
     call.init(argv, row, this.client, entry, call.server.nowMs());
+    if (this.arrivals !== null)
+      call.receivedAt = this.arrivals.take(this.client.bytesIn - this.decoder.buffered) ?? call.now;
     call.command.startedAt = call.server.preciseNow();
     this.queue.push(entry);
     return entry;

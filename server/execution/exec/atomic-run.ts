@@ -45,6 +45,8 @@ export interface RunInput extends ExecRequest {
   readonly call?: CommandCall | undefined;
   /** True if the queued flushes run with the commands that have keys (`flush.ts`). */
   readonly flushesInside?: boolean;
+  /** For a forwarded run: see `WholeRequest.receivedAt`. */
+  readonly receivedAt?: number;
 }
 
 /** A request on the node that its client is connected to. */

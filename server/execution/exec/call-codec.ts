@@ -37,6 +37,11 @@ export interface RemoteSettings {
   readonly isStaged?: boolean;
   /** Set if the answer must carry the request's uses of keys, for CLIENT TRACKING. */
   readonly traceMode?: TraceMode | undefined;
+  /**
+   * How long ago the client's node received a request that may stamp something with that time. A duration
+   * travels instead of the time, so that only one node's clock decides.
+   */
+  readonly waitedMs?: number | undefined;
 }
 
 /**
@@ -117,8 +122,9 @@ const DRAWN = 'd';
 const HOLDING = 'h';
 const WATCH = 'w';
 const VISIT = 'b';
-/** The flags `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage. */
-const SETTINGS = /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?$/;
+/** `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage, `waitedMs`. */
+const SETTINGS =
+  /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?$/;
 
 export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
   if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
@@ -296,7 +302,8 @@ function encodeSettings(settings: RemoteSettings): string {
   const { db, resp, readLevel, writeLevel, stage, noTouch, isReplayed, isStaged } = settings;
   const flags = (isStaged ? 's' : '') + (isReplayed ? 'f' : '') + (noTouch ? 'n' : '');
   const levels = `${flags}${settings.traceMode ?? ''}${db} ${resp} ${readLevel} ${writeLevel}`;
-  return stage === undefined ? levels : `${levels} ${stage}`;
+  const text = stage === undefined ? levels : `${levels} ${stage}`;
+  return settings.waitedMs === undefined ? text : `${text} +${settings.waitedMs}`;
 }
 
 /**
@@ -315,6 +322,7 @@ function decodeSettings(text = ''): RemoteSettings | undefined {
     isReplayed: replayed === 'f',
     isStaged: staged === 's',
     traceMode: traceMode as TraceMode | undefined,
+    waitedMs: Number(words[5]) || undefined,
   };
   last = { text, settings: { db, resp: resp as RespVersion, readLevel, writeLevel, stage, ...flags } };
   return last.settings;

@@ -134,7 +134,7 @@ export class CommandCall extends Routable implements OwnCall {
 
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.command.load(argv, row, client);
-    this.now = now;
+    this.now = this.receivedAt = now;
     this.isWrite = row.isWrite;
     this.notices = null;
     this.owner = owner;
@@ -357,6 +357,8 @@ export class CommandCall extends Routable implements OwnCall {
       this.held ??= valueToHold(store.peek(db, key)?.record, row.spec.shows(argv), writers);
       if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held));
     }
+    if (row.spec.stampsTime)
+      return encodeCommand({ ...this.settings, waitedMs: this.waitedMs(this.server) }, argv);
     return encodeCommand(this.settings, argv);
   }
 

@@ -4,7 +4,13 @@ import { awaitedBy } from '../../services/call/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { withUses } from '../../services/tracking/index.js';
 import { BlockingAttempt } from './blocking/blocking-attempt.js';
-import { decodeRequest, encodeOutcome, encodeReply, type RemoteRequest } from './call-codec.js';
+import {
+  decodeRequest,
+  encodeOutcome,
+  encodeReply,
+  type RemoteRequest,
+  type RemoteSettings,
+} from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { erases } from './flush.js';
@@ -39,6 +45,7 @@ export class RemoteCommands implements CallOwner {
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
       if (call === undefined) return reply(UNKNOWN);
+      if (call.command.row.spec.stampsTime) call.receivedAt = this.receivedAt(incoming, settings);
       if (settings.stage === 'joint') call.makeJoint(server.topology());
       else if (incoming.step !== undefined) call.promote();
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
@@ -49,6 +56,7 @@ export class RemoteCommands implements CallOwner {
       const input = {
         client: this.clientOf(incoming.from),
         flushesInside: request.queued.some(erases),
+        receivedAt: this.receivedAt(incoming, settings),
         ...request,
       };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
@@ -58,6 +66,12 @@ export class RemoteCommands implements CallOwner {
     }
     const read = new WatchRead(this.executor, settings, request.keys, done);
     node.takeForwarded(read, incoming, () => coordinator.begin(read));
+  }
+
+  /** Returns when the client's node received the request, by this node's clock. */
+  private receivedAt({ awaitedAt }: IncomingCall, { waitedMs = 0 }: RemoteSettings): number {
+    const { server } = this.executor;
+    return server.nowMs() - Math.floor(server.preciseNow() - awaitedAt) - waitedMs;
   }
 
   finished(call: CommandCall): void {

@@ -6,6 +6,7 @@ import {
   type Topology,
 } from '../../../cluster/ring/index.js';
 import type { Failure, ForwardedRequest } from '../../../cluster/rpc/index.js';
+import type { ServerContext } from '../../services/call/index.js';
 import type { KeyTrace, KeyUse } from '../../services/tracking/index.js';
 import type { Payload } from './call-codec.js';
 
@@ -17,6 +18,8 @@ export abstract class Routable implements Request {
   readonly keys = new RequestKeys();
   isWrite = false;
   now = 0;
+  /** See `WholeRequest.receivedAt`. */
+  receivedAt = 0;
   serial = false;
   /**
    * True if `promote` has sent the request through a register although its consistency level does not require
@@ -103,6 +106,12 @@ export abstract class Routable implements Request {
       return false;
     this.demote();
     return true;
+  }
+
+  /** Returns `RemoteSettings.waitedMs`, if there is any and all nodes can read it. */
+  protected waitedMs(server: ServerContext): number | undefined {
+    const ms = server.nowMs() - this.receivedAt;
+    return ms > 0 && server.topology()!.clusterLevel >= 27 ? ms : undefined;
   }
 
   protected leaveRegister(): void {

@@ -56,6 +56,11 @@ export interface WholeRequest {
   /** The client's levels. A forwarded command's `client` is a stand-in that lacks them. */
   readonly readLevel: Level;
   readonly writeLevel: Level;
+  /**
+   * When the client's node received the request, in Unix ms of this node's clock. Redis would have run it
+   * then, while here it may have waited for a commit.
+   */
+  receivedAt: number;
   readonly workingSet: {
     /** Throws a `Refusal` if values of this length, or the memory `needed` for them, exceed a request's. */
     expectValues(bytes: number, needed?: number): void;

@@ -338,6 +338,8 @@ export interface CommandSpec<C extends Call = Call> {
    * `reaches`, it runs as a plain command. A read then takes none of the ways that serve only its own keys.
    */
   readonly followsLinks?: true | ((argv: readonly string[]) => boolean);
+  /** Set if the handler reads `WholeRequest.receivedAt`, which then travels with a forwarded command. */
+  readonly stampsTime?: true;
   /** Set if the handler publishes its keyspace events itself, by `ServerCall.notify`. */
   readonly notifies?: true;
   /** Set by `queryCommand`: the command names no keys, and finds them in the index of a kind. */

@@ -90,6 +90,7 @@ export class ExecRun extends AtomicRun {
     super(executor, input, input.settings.isReplayed ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
     this.now = now;
+    this.receivedAt = input.call?.receivedAt ?? input.receivedAt ?? now;
     needs.hasRoom ||= settings.stage === 'large';
     this.isReplayed = settings.isReplayed === true;
     this.mayReach = queued.some(({ row }) => row.reaches);
@@ -137,7 +138,9 @@ export class ExecRun extends AtomicRun {
     const caller = callerToForward(this.input);
     const stage = this.isJoint ? 'joint' : this.needs.hasRoom ? 'large' : undefined;
     const { traceMode } = this;
-    const sent = stage || traceMode ? { ...settings, stage: stage ?? settings.stage, traceMode } : settings;
+    const mayStamp = queued.some(({ row }) => row.isScript || row.spec.stampsTime);
+    const waitedMs = mayStamp ? this.waitedMs(this.executor.server) : undefined;
+    const sent = { ...settings, stage: stage ?? settings.stage, traceMode, waitedMs };
     const firstKey = withFirstKey ? this.keys.at(0) : undefined;
     const drawn = withFirstKey ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
     return encodeExec({ settings: sent, watches, queued, caller, firstKey, drawn });

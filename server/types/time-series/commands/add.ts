@@ -7,6 +7,7 @@ import type { SeriesDraft } from '../draft.js';
 import { Drafts } from '../drafts.js';
 import type { Label } from '../layout.js';
 import type { Sample } from '../samples.js';
+import { serverTime } from '../server-time.js';
 import { parseTime, type Time } from '../time.js';
 import { fail, indexOfOption, wrongArity } from '../words.js';
 import { addSample } from '../writes.js';
@@ -52,9 +53,9 @@ function add(drafts: Drafts): Time | string {
   const { call } = drafts;
   const { argv } = call;
   const key = argv[1];
-  const sample = parseSample(argv[2], argv[3], call.now);
-  if (typeof sample === 'string') return sample;
   const old = drafts.find(key);
+  const sample = parseSample(argv[2], argv[3], serverTime(call, [old]));
+  if (typeof sample === 'string') return sample;
   if (old === undefined && call.exists(key)) return NO_SERIES;
   const series = old ?? createdBySample(drafts, key, 4);
   const policy = (old && parsePolicy(argv, 'on_duplicate', 4)) ?? series.options.duplicatePolicy;
@@ -66,6 +67,7 @@ export const addCommand: ServerCommandSpec = {
   name: 'ts.add',
   arity: -4,
   followsLinks: true,
+  stampsTime: true,
   summary: 'Adds a sample to a time series, and creates the series if needed',
   complexity: 'O(M) for M rules; a late sample also reads its bucket of each rule',
   syntax: `TS.ADD key timestamp value ${CREATE_OPTIONS} [ON_DUPLICATE policy] ${LABELS_OPTION}`,
@@ -89,13 +91,20 @@ export const maddCommand: ServerCommandSpec = {
   arity: -4,
   keys: { first: 1, last: -1, step: 3 },
   followsLinks: true,
+  stampsTime: true,
   summary: 'Adds samples to time series that exist',
   complexity: 'O(N * M) for N samples and M rules',
   syntax: 'TS.MADD key timestamp value [key timestamp value ...]',
   run(call) {
-    const { argv, reply, now } = call;
+    const { argv, reply } = call;
     if (argv.length % 3 !== 1) wrongArity('ts.madd');
     const drafts = new Drafts(call);
+    // As in Redis, all samples with `*` get one time.
+    const stamped = argv.filter((_, at) => at % 3 === 1 && argv[at + 1] === '*');
+    const now = serverTime(
+      call,
+      stamped.map((key) => drafts.find(key)),
+    );
     reply.array((argv.length - 1) / 3);
     for (let at = 1; at < argv.length; at += 3) {
       const sample = parseSample(argv[at + 1], argv[at + 2], now);
@@ -122,7 +131,9 @@ function increment(call: ServerCall, name: string, sign: 1 | -1): void {
   const amount = parseScore(argv[2]) ?? fail('invalid increase/decrease value');
   const at = indexOfOption(argv, 'timestamp', 3);
   const time =
-    at < 0 || argv[at + 1] === '*' ? call.now : (parseTime(argv[at + 1]) ?? fail('invalid timestamp'));
+    at < 0 || argv[at + 1] === '*'
+      ? serverTime(call, [old])
+      : (parseTime(argv[at + 1]) ?? fail('invalid timestamp'));
   const series = old ?? createdBySample(drafts, key, 3);
   const last = series.last ?? { time: 0, value: 0 };
   if (time < last.time)
@@ -142,6 +153,7 @@ function incrementCommand(name: string, sign: 1 | -1, summary: string): ServerCo
     name,
     arity: -3,
     followsLinks: true,
+    stampsTime: true,
     summary,
     complexity: 'O(M) for M rules',
     syntax: `${name.toUpperCase()} key amount [TIMESTAMP timestamp] ${CREATE_OPTIONS} ${LABELS_OPTION}`,

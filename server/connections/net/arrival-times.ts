@@ -1,0 +1,26 @@
+/** Input beyond this many times gets the time at which it is decoded, which is later. */
+const TIMES_MAX = 4096;
+
+/** Remembers when a connection's input arrived, while its commands wait behind an earlier one. */
+export class ArrivalTimes {
+  /** Each part ends at a position in the connection's input. */
+  private readonly parts: { end: number; readonly ms: number }[] = [];
+
+  /** Notes that the input up to `end` has arrived by the Unix time `ms`. */
+  add(end: number, ms: number): void {
+    const last = this.parts.at(-1);
+    if (last?.ms === ms) last.end = end;
+    else if (this.parts.length < TIMES_MAX) this.parts.push({ end, ms });
+  }
+
+  /** Returns when the command that ends at `end` arrived, unless it has not waited. Forgets earlier input. */
+  take(end: number): number | undefined {
+    const { parts } = this;
+    while (parts.length > 0 && parts[0].end < end) parts.shift();
+    return parts[0]?.ms;
+  }
+
+  clear(): void {
+    this.parts.length = 0;
+  }
+}
