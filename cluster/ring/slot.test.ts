@@ -59,7 +59,13 @@ describe('against redis-server', { tags: ['redis'] }, () => {
   let connection: RawConnection;
   beforeAll(async () => {
     const [bus] = await freePorts(1);
-    redis = await RedisOracle.start('--cluster-enabled', 'yes', '--cluster-port', String(bus));
+    redis = await RedisOracle.start(
+      'redis-server',
+      '--cluster-enabled',
+      'yes',
+      '--cluster-port',
+      String(bus),
+    );
     connection = await redis.open();
   });
   afterAll(async () => {
@@ -77,9 +83,7 @@ describe('against redis-server', { tags: ['redis'] }, () => {
       5000,
     );
     const command = (key: string) => `*3\r\n$7\r\nCLUSTER\r\n$7\r\nKEYSLOT\r\n$${key.length}\r\n${key}\r\n`;
-    await connection.send(`${keys.map(command).join('')}PING\r\n`);
-    while (!connection.received.endsWith('+PONG\r\n')) await redis.settle();
-    const slots = connection.received.split('\r\n').slice(0, -2);
+    const slots = (await connection.ask(keys.map(command).join(''))).split('\r\n').slice(0, -1);
     expect(slots).toHaveLength(keys.length);
     for (const [i, key] of keys.entries())
       expect(`${JSON.stringify(key)} :${slotOf(key)}`).toBe(`${JSON.stringify(key)} ${slots[i]}`);

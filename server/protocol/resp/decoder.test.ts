@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 import type { DecoderLimits } from './limits.js';
-import { RedisOracle } from './redis-oracle.test-support.js';
+import { ORACLES, RedisOracle } from './redis-oracle.test-support.js';
 
 const LINE = 64 * 1024;
 const INT32_MAX = 2 ** 31 - 1;
@@ -81,12 +81,18 @@ const token = fc.oneof(
 const stream = fc.array(token, { maxLength: 8 }).map((tokens) => tokens.join(''));
 const places = fc.array(fc.nat(), { maxLength: 12 });
 
-describe('against redis-server', { tags: ['redis'] }, () => {
+describe.each(ORACLES)('against $name', { tags: ['redis'] }, ({ program }) => {
   let open: RedisOracle;
   let locked: RedisOracle;
+  /** Redis 8.8 neither answers nor closes if it finds an error in a command that an earlier read began. */
+  let missesLateErrors: boolean;
+  /** Redis 7.0, like our decoder, finds no end of a line behind a NUL. Redis 8.8 does in a frame's heads. */
+  let readsPastNul: boolean;
   beforeAll(async () => {
-    open = await RedisOracle.start();
-    locked = await RedisOracle.start('--requirepass', 'secret');
+    open = await RedisOracle.start(program);
+    locked = await RedisOracle.start(program, '--requirepass', 'secret');
+    missesLateErrors = !(await open.exchange(['*1\r\n', '%4\r\n'])).closed;
+    readsPastNul = (await open.exchange(['*1\r\n\x004\r\n'])).closed;
   });
   afterAll(async () => {
     await open.stop();
@@ -99,27 +105,17 @@ describe('against redis-server', { tags: ['redis'] }, () => {
    */
   async function expectSame(oracle: RedisOracle, pieces: readonly string[]): Promise<void> {
     const ours = decode(pieces, { authenticated: () => oracle === open });
-    const [raw, clean] = await Promise.all([oracle.open(), oracle.open()]);
-    try {
-      for (const command of ours.commands) await clean.send(encode(command));
-      await oracle.settle();
-      for (const piece of pieces) {
-        await raw.send(piece);
-        if (pieces.length > 1) await oracle.settle();
-      }
-      const expected = clean.received + (ours.error === null ? '' : `-${ours.error}\r\n`);
-      if (ours.error !== null) await raw.untilClosed();
-      else await raw.receive(expected.length);
-      await oracle.settle();
-      expect({ reply: raw.received, closed: raw.closed }).toEqual({
-        reply: expected,
-        closed: ours.error !== null,
-      });
-    } finally {
-      raw.close();
-      clean.close();
-    }
+    const clean = await oracle.exchange(ours.commands.map(encode));
+    const isSentWhole = missesLateErrors && ours.error !== null && !ours.error.includes('too big');
+    expect(await oracle.exchange(isSentWhole ? [pieces.join('')] : pieces)).toEqual({
+      reply: clean.reply + (ours.error === null ? '' : `-${ours.error}\r\n`),
+      closed: ours.error !== null,
+    });
   }
+
+  /** Whether this Redis can tell what is right for the stream. */
+  const judges = (stream: string): boolean =>
+    !readsPastNul || decode([stream]).error === decode([stream.replaceAll('\0', '\x01')]).error;
 
   const lengths = [
     '',
@@ -203,7 +199,8 @@ describe('against redis-server', { tags: ['redis'] }, () => {
     'ECHO "" \'\'\r\n',
     '"PI""NG"\r\n',
   ];
-  it.each(whole)('%j, whole and in pieces', async (stream) => {
+  it.for(whole)('%j, whole and in pieces', async (stream, { skip }) => {
+    skip(!judges(stream));
     await expectSame(open, [stream]);
     await expectSame(open, bytewise(stream));
   });
@@ -222,7 +219,10 @@ describe('against redis-server', { tags: ['redis'] }, () => {
     'a bulk line one byte longer': ['*1\r\n', `$${filler}`, '\r\n'],
     'a bulk line of something else': ['*1\r\n', `${filler}a`],
   };
-  it.each(Object.entries(tooLong))('%s', (_name, pieces) => expectSame(open, pieces));
+  it.for(Object.entries(tooLong))('%s', ([_name, pieces], { skip }) => {
+    skip(missesLateErrors && pieces[0].startsWith('*1\r\n'));
+    return expectSame(open, pieces);
+  });
 
   it.each([
     ['at most ten arguments', '*10\r\n'],
@@ -236,28 +236,23 @@ describe('against redis-server', { tags: ['redis'] }, () => {
   it('without the password: as many inline arguments as fit', async () => {
     const line = `PING ${'a '.repeat(20)}\r\n`;
     expect(decode([line], { authenticated: () => false }).commands).toEqual([line.trim().split(' ')]);
-    const raw = await locked.open();
-    await raw.send(line);
-    await locked.settle();
-    expect(raw.received).toMatch(/^-NOAUTH /);
-    expect(raw.closed).toBe(false);
-    raw.close();
+    expect(await locked.exchange([line])).toEqual({
+      reply: expect.stringMatching(/^-NOAUTH /),
+      closed: false,
+    });
   });
 
   it('a full query buffer closes the connection without a reply', async () => {
-    const small = await RedisOracle.start('--client-query-buffer-limit', '1mb');
+    const small = await RedisOracle.start(program, '--client-query-buffer-limit', '1mb');
     const pieces = ['*2\r\n$4\r\nECHO\r\n$2000000\r\n', 'v'.repeat(1_200_000)];
     expect(decode(pieces, { maxQueryBuffer: () => 1024 * 1024 })).toEqual({ commands: [], error: '' });
-    const raw = await small.open();
-    for (const piece of pieces) await raw.send(piece);
-    await raw.untilClosed();
-    expect(raw.received).toBe('');
+    expect(await small.exchange(pieces)).toEqual({ reply: '', closed: true });
     await small.stop();
   });
 
   it('generated streams', async () => {
     await fc.assert(
-      fc.asyncProperty(stream, (stream) => expectSame(open, [stream])),
+      fc.asyncProperty(stream.filter(judges), (stream) => expectSame(open, [stream])),
       { numRuns: 400 },
     );
   });

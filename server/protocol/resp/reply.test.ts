@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisOracle } from './redis-oracle.test-support.js';
+import { ORACLES, RedisOracle } from './redis-oracle.test-support.js';
 import { type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';
 
 type Write = (reply: ReplyWriter) => void;
@@ -13,26 +13,23 @@ function written(resp: RespVersion, ...writes: Write[]): ReplyBytes {
   return reply.take();
 }
 
-describe('sends what redis-server sends', { tags: ['redis'] }, () => {
+describe.each(ORACLES)('sends what $name sends', { tags: ['redis'] }, ({ program }) => {
   let redis: RedisOracle;
   beforeAll(async () => {
-    redis = await RedisOracle.start();
+    redis = await RedisOracle.start(program);
   });
   afterAll(() => redis.stop());
 
   /** What Redis answers to an inline command on a connection that speaks `resp`. */
   async function ask(resp: RespVersion, command: string): Promise<string> {
     const raw = await redis.open();
-    await raw.send(`FLUSHALL\r\nHELLO ${resp}\r\n`);
-    await redis.settle();
-    const before = raw.received.length;
-    await raw.send(`${command}\r\n`);
-    await redis.settle();
+    await raw.ask(`FLUSHALL\r\nHELLO ${resp}`);
+    const reply = await raw.ask(command);
     raw.close();
-    return raw.received.slice(before);
+    return reply;
   }
 
-  const cases: Array<[string, Write, RespVersion[]?]> = [
+  const cases: Array<[string, Write]> = [
     ['DEBUG PROTOCOL string', (r) => r.bulk('Hello World')],
     ['DEBUG PROTOCOL integer', (r) => r.integer(12345)],
     ['DEBUG PROTOCOL double', (r) => r.double('3.141')],
@@ -65,16 +62,6 @@ describe('sends what redis-server sends', { tags: ['redis'] }, () => {
       },
     ],
     [
-      'DEBUG PROTOCOL push',
-      (r) => {
-        r.push(2);
-        r.bulk('server-cpu-usage');
-        r.integer(42);
-        r.bulk('Some real reply following the push reply');
-      },
-      [3],
-    ],
-    [
       'SUBSCRIBE c',
       (r) => {
         r.push(3);
@@ -102,13 +89,22 @@ describe('sends what redis-server sends', { tags: ['redis'] }, () => {
     ['INCRBY n -9223372036854775808', (r) => r.integer(-9223372036854775808n)],
     ['GET', (r) => r.error("ERR wrong number of arguments for 'get' command")],
     ['EVAL "return redis.error_reply(\'MY a\\\\r\\\\nb\\\\nc\')" 0', (r) => r.error('MY a\r\nb\nc')],
-    ['"a\\r\\nb"', (r) => r.error("ERR unknown command 'a\r\nb', with args beginning with: ")],
+    ['"a\\r\\nb" c', (r) => r.error("ERR unknown command 'a\r\nb', with args beginning with: 'c' ")],
   ];
-  const rows = cases.flatMap(([command, write, versions = [2, 3]]) =>
-    versions.map((resp) => ({ command, resp, write })),
-  );
+  const rows = cases.flatMap(([command, write]) => [2, 3].map((resp) => ({ command, resp, write })));
   it.each(rows)('$command in RESP$resp', async ({ command, resp, write }) => {
     expect(join(written(resp as RespVersion, write))).toBe(await ask(resp as RespVersion, command));
+  });
+
+  it('a push message, which newer versions send behind the reply', async () => {
+    const push = (r: ReplyWriter) => {
+      r.push(2);
+      r.bulk('server-cpu-usage');
+      r.integer(42);
+    };
+    const reply = (r: ReplyWriter) => r.bulk('Some real reply following the push reply');
+    const orders = [written(3, push, reply), written(3, reply, push)];
+    expect(orders.map(join)).toContain(await ask(3, 'DEBUG PROTOCOL push'));
   });
 
   it.each([1023, 1024, 1025, 65535, 65536, 65537, 200_000])('a bulk string of %i bytes', async (length) => {
