@@ -175,7 +175,7 @@ async function answerOf(caller: Caller, ...command: string[]): Promise<Reply> {
 
 export async function fight(serial: boolean, jobs: number, seed: number): Promise<Told> {
   // Unsharded, plain commands are linearizable too, so the two levels would not differ.
-  const cluster = await RingCluster.start(3, { sharding: 'yes' });
+  const cluster = await RingCluster.start(3, { sharding: 'dynamo' });
   try {
     return await new Fight(cluster, serial, jobs, seeded(seed)).run();
   } finally {

@@ -55,7 +55,7 @@ async function steps(): Promise<void> {
 
 async function besideRedis(): Promise<void> {
   const systems = [await redis(), ...(await others()), await ringkv(1)];
-  const cluster = { ...(await ringkv(3, { sharding: 'yes' })), name: 'Dynamo mode' };
+  const cluster = { ...(await ringkv(3, { sharding: 'dynamo' })), name: 'Dynamo mode' };
   systems.push({ ...(await ringkv(3)), name: 'unsharded' }, cluster);
   const alone = systems.at(-RING_SYSTEMS)!;
   const names = systems.map(({ name }) => name);

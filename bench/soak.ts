@@ -36,7 +36,7 @@ else await soak(Number(options.minutes), Number(options.spinners));
 
 async function soak(minutes: number, spinnerCount: number): Promise<void> {
   if (!(minutes > 0 && spinnerCount >= 0)) throw new Error(HELP);
-  const { nodes, stop } = await ringkv(3, isDynamo ? { sharding: 'yes' } : {});
+  const { nodes, stop } = await ringkv(3, isDynamo ? { sharding: 'dynamo' } : {});
   const addresses = (): string[] =>
     nodes.filter((node) => node.process.running).map(({ port }) => `127.0.0.1:${port}`);
   const spinners = Array.from(

@@ -32,7 +32,7 @@ export async function measureSteps(sizes: Sizes): Promise<string> {
   try {
     systems.push(await ringkv(1));
     systems.push({ ...(await ringkv(3)), name: 'unsharded' });
-    systems.push({ ...(await ringkv(3, { sharding: 'yes' })), name: 'Dynamo mode' });
+    systems.push({ ...(await ringkv(3, { sharding: 'dynamo' })), name: 'Dynamo mode' });
     const rounds = await orElse(Number.NaN, pipelinedRounds(systems[1]));
     const pipelined = `${whole(PIPELINED)} scripts pipelined on one connection, unsharded, take ${whole(rounds)} rounds.`;
     return [await queues(systems, sizes), pipelined].join('\n\n');

@@ -8,9 +8,7 @@ import type { Level, Sharding } from './ring/index.js';
 export interface ClusterSettings {
   readonly replicas: number;
   readonly vnodes: number;
-  /**
-   * Whether this node wants a sharded cluster: `yes`, `no`, or `auto` to leave it to the number of members.
-   */
+  /** The kind of cluster that this node wants to found. `auto` leaves it to the number of members. */
   readonly sharding: Sharding;
   /** Patterns of key prefixes that put matching keys into one slot. See `setSlotPrefixes`. */
   readonly slotPrefixes: string;

@@ -4,7 +4,7 @@
  *
  *     npm run example -- cart
  *
- * It starts four nodes of its own, cuts the wires between two and two, and heals them. Carts are JSON arrays under `cart:*`, for
+ * It starts four nodes in Dynamo mode, cuts the wires between two and two, and heals them. Carts are JSON arrays under `cart:*`, for
  * which the cluster is told to show the union of concurrent versions; under `list:*` it shows them as what they are, and the
  * program decides. As in the paper, the union never loses what was added, but may bring back what was taken out meanwhile.
  */
@@ -13,7 +13,7 @@ import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';
 import { WiredCluster } from '../compat-tests/harness/wired-cluster.js';
 
-const POLICY = { 'conflict-policy': 'cart:* union list:* siblings' };
+const SETTINGS = { sharding: 'dynamo', 'conflict-policy': 'cart:* union list:* siblings' };
 
 type Items = readonly string[];
 
@@ -55,7 +55,7 @@ export interface Told {
 
 /** Alice fills her carts on her phone and on her laptop while the two cannot know of each other. */
 export async function story(say: (line: string) => void = () => {}): Promise<Told> {
-  const cluster = await WiredCluster.start(4, POLICY);
+  const cluster = await WiredCluster.start(4, SETTINGS);
   const clients = cluster.nodes.map(({ port }) => new Redis(port));
   const [phone, , laptop] = clients;
   try {

@@ -3,7 +3,7 @@
  *
  *     npm run example -- leaderboard
  *
- * It starts four nodes of its own, cuts the wires between two and two, and heals them.
+ * It starts four nodes in Dynamo mode, cuts the wires between two and two, and heals them.
  */
 import { pathToFileURL } from 'node:url';
 import { Redis } from 'ioredis';
@@ -27,7 +27,7 @@ export async function best(redis: Redis, count: number): Promise<Places> {
 export async function story(
   say: (line: string) => void = () => {},
 ): Promise<{ readonly east: Places; readonly west: Places; readonly together: Places }> {
-  const cluster = await WiredCluster.start(4);
+  const cluster = await WiredCluster.start(4, { sharding: 'dynamo' });
   const clients = cluster.nodes.map(({ port }) => new Redis(port));
   const [east, , west] = clients;
   try {

@@ -10,7 +10,7 @@ import { type RingView, ringView } from '../../server/tools/operator/ring-view.j
 const HOST = '127.0.0.1';
 const LOOK_EVERY_MS = 250;
 const RING_CHANGE_WAIT_MS = 30 * 60_000;
-const SETTINGS = { 'cluster-secret': 'of the bench', sharding: 'yes' };
+const SETTINGS = { 'cluster-secret': 'of the bench', sharding: 'dynamo' };
 
 /** Node processes that come and go, on folders and ports that are known beforehand. */
 export class ChangingRing {

@@ -40,7 +40,7 @@ class RingNode {
     args.push('--host', this.address[0], '--port', String(PORT), '--bus-port', String(BUS_PORT));
     args.push('--dir', join(this.folder, `node-${this.number + 1}`), '--seeds', this.seeds);
     args.push('--cluster-secret', 'of the faults', '--protected-mode', 'no', '--appendfsync', 'everysec');
-    args.push('--replicas', '3');
+    args.push('--replicas', '3', '--sharding', 'dynamo');
     const log = openSync(this.log, 'a');
     // `ip netns exec` becomes the command, so signals meet the node itself.
     this.process = spawn('ip', args, { stdio: ['ignore', log, log] });

@@ -10,7 +10,7 @@ import { AT_LEADER, coversCosts, GrowthSummary, IDLE, type Measurement } from '.
 
 const SYSTEMS: Readonly<Record<string, () => GrowingCluster>> = {
   shards: () => new GrowingRing('Shards', {}),
-  dynamo: () => new GrowingRing('Dynamo mode', { sharding: 'yes' }),
+  dynamo: () => new GrowingRing('Dynamo mode', { sharding: 'dynamo' }),
   redis: () => new RedisMasters(),
 };
 const FIRST_SIZE = 3;

@@ -78,7 +78,7 @@ async function walk(): Promise<number> {
   const lines = WALK.slice(first).filter((line) => wanted.includes(line));
   const target = await redis(process.env['NEWEST_REDIS']);
   const settings = {
-    sharding: isDynamo ? 'yes' : 'auto',
+    sharding: isDynamo ? 'dynamo' : 'auto',
     'migrate-targets': `127.0.0.1:${target.ports[0]}`,
   };
   let cluster: RingSystem | undefined;

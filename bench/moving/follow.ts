@@ -32,7 +32,7 @@ else await main(Number(options.rate), Number(options.seconds));
 
 async function main(rate: number, seconds: number): Promise<void> {
   const redis = await RedisServer.start('--repl-diskless-sync-delay', '0');
-  const cluster = await RingCluster.start(3, { sharding: isDynamo ? 'yes' : 'auto' });
+  const cluster = await RingCluster.start(3, { sharding: isDynamo ? 'dynamo' : 'auto' });
   const move = Move.of(redis, cluster.nodes[0]);
   try {
     const importer = await move.follow();

@@ -46,7 +46,7 @@ async function main(keys: number): Promise<void> {
       'one node, `redis-cli --pipe`': () => into(1, 'auto', piping, keys),
       'three nodes, `ringkv import`': () => into(3, 'auto', importing, keys),
       'three nodes, `redis-cli --pipe`': () => into(3, 'auto', piping, keys),
-      'three Dynamo nodes, `ringkv import`': () => into(3, 'yes', importing, keys),
+      'three Dynamo nodes, `ringkv import`': () => into(3, 'dynamo', importing, keys),
     };
     const report = new Report();
     report.say(head([`${whole(keys)} keys`, 'seconds', 'CPU s, servers', 'sender']));

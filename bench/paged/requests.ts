@@ -123,7 +123,7 @@ function peakOf(pid: number): number {
 }
 
 async function trial(kinds: readonly string[]): Promise<void> {
-  const sharding = isSharded ? 'yes' : 'no';
+  const sharding = isSharded ? 'dynamo' : 'no';
   const { nodes, ports, pids, stop } = await ringkv(options.nodes, {
     'memory-limit': `${LIMIT_MB}mb`,
     sharding,

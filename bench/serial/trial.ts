@@ -28,7 +28,9 @@ export interface Trial extends Conditions, Judgement {
  */
 export async function trial(conditions: Conditions): Promise<Trial> {
   const random = seeded(conditions.seed);
-  const cluster = await WiredCluster.start(conditions.nodes, SETTINGS);
+  // Both kinds of register are tried: one for all keys, and one for each slot.
+  const sharding = conditions.nodes > 3 ? 'dynamo' : 'auto';
+  const cluster = await WiredCluster.start(conditions.nodes, { ...SETTINGS, sharding });
   const campaign = new Campaign(cluster.nodes, random);
   const chaos = new Chaos(cluster, random);
   const harm = chaos.run();

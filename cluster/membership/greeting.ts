@@ -5,7 +5,7 @@ import {
   isWeight,
   type Line,
   type Member,
-  type Sharding,
+  type ToldSharding,
   UNNAMED_CLUSTER_LEVEL,
 } from '../ring/index.js';
 
@@ -35,8 +35,7 @@ export interface Greeting {
   readonly clientAddress: string;
   readonly rack: string;
   readonly weight: number;
-  /** The sender's `sharding` setting. It is omitted if the setting is `yes`. */
-  readonly sharding?: Sharding | undefined;
+  readonly sharding?: ToldSharding;
   /** The settings that must be equal on all nodes of the cluster. */
   readonly shared: Readonly<Record<string, string | number>>;
   /**

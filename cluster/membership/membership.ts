@@ -1,10 +1,10 @@
 import {
-  beginsUnsharded,
   clusterLevelObjection,
   continuedBy,
   DEFAULT_PRIORITY,
   everybody,
   firstRing,
+  foundedKind,
   type LastingShape,
   type Line,
   type Member,
@@ -425,14 +425,13 @@ export class Membership {
     // If some node already has a ring, wait to receive it. A first ring built from the current greetings
     // might differ from it.
     if (all.some((one) => one.addresses.join() !== list || one.epoch > 0)) return false;
-    const unsharded = beginsUnsharded(all, this.shape.replicas);
-    if (typeof unsharded === 'string') {
-      this.discord = unsharded;
+    const kind = foundedKind(all, this.shape.replicas);
+    if (typeof kind !== 'string') {
+      this.discord = kind.discord;
       return false;
     }
-    const ring = firstRing(seatAll(all.map(memberOf), this.shape), unsharded);
-    const hasShards = all.some(({ sharding }) => sharding === 'consensus');
-    this.adopt(hasShards ? withShards(ring, shardsFor(ring.current), this.shape.replicas) : ring);
+    const ring = firstRing(seatAll(all.map(memberOf), this.shape), kind === 'unsharded');
+    this.adopt(kind === 'shards' ? withShards(ring, shardsFor(ring.current), this.shape.replicas) : ring);
     this.settling = false;
     return true;
   }

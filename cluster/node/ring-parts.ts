@@ -11,7 +11,7 @@ import {
   RingRegister,
   voteCutoff,
 } from '../rebalance/index.js';
-import { inModeAlone } from '../ring/index.js';
+import { inModeAlone, toldSharding } from '../ring/index.js';
 import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 
@@ -25,7 +25,7 @@ export function ownMembership(inputs: NodeInputs, generations: FolderGenerations
   // Omit the `slot-prefixes` field from greetings if no prefixes are set.
   const prefixes: Record<string, string> = slotPrefixes === '' ? {} : { 'slot-prefixes': slotPrefixes };
   const boot = Math.floor(random.next() * 2 ** 48);
-  const sharding = settings.sharding !== 'yes' ? settings.sharding : undefined;
+  const sharding = toldSharding(settings.sharding);
   // Keep the sharding mode while undecided proposals remain from a larger cluster. They must be settled in
   // the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;

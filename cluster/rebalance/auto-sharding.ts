@@ -5,8 +5,8 @@ import {
   membersToBe,
   type RingState,
   replicasToBe,
-  type Sharding,
   shardsFor,
+  type ToldSharding,
   type Topology,
 } from '../ring/index.js';
 import { type CrossSlotUses, isSplit } from './cross-slot-uses.js';
@@ -47,11 +47,8 @@ export interface AutoShardingWorld {
   readonly awaitsMirrors: () => boolean;
   /** Returns the connected nodes that are asking to join. */
   readonly applicants: () => readonly Member[];
-  /**
-   * Returns the names of the members and joining nodes whose `sharding` setting has this value. It finds none
-   * for `yes`, which nodes do not report.
-   */
-  readonly whoWants: (sharding: Sharding) => readonly string[];
+  /** Returns the names of the members and joining nodes whose `sharding` setting has this value. */
+  readonly whoWants: (sharding: ToldSharding) => readonly string[];
 }
 
 /**
@@ -84,7 +81,7 @@ export class AutoSharding {
     const { uses, whoWants, control } = this.world;
     const rule = `a cluster of more than ${this.replicas} members is sharded`;
     if (control.shardingObjection !== null) return `${rule}, but ${control.shardingObjection}`;
-    const waysOn = `for more safety with any keys, run ringkv replicas ${saferReplicas(this.replicas)}; for more room, run ringkv shard --consensus`;
+    const waysOn = `for more safety with any keys, run ringkv replicas ${saferReplicas(this.replicas)}; for more room, run ringkv shard`;
     if (uses.all.length > 0) {
       // Refused commands come first, because they break a program for certain.
       const all = uses.all.toSorted((a, b) => Number(isSplit(a)) - Number(isSplit(b)));

@@ -101,7 +101,7 @@ export function nextRingForReplicas(ring: RingState, replicas: number, founded: 
   if (replicas === from) return null;
   const { length } = membersToBe(ring);
   if (ring.unsharded && length > replicas)
-    return `every member of an unsharded cluster is a replica, and this one has ${length}: first let ${length - replicas} leave (ringkv leave), or shard the cluster (ringkv shard --consensus)`;
+    return `every member of an unsharded cluster is a replica, and this one has ${length}: first let ${length - replicas} leave (ringkv leave), or shard the cluster (ringkv shard)`;
   const next = resized(ring, from, replicas);
   return next === null ? WAIT : dealt(next, replicas);
 }

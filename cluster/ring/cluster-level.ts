@@ -19,6 +19,8 @@ export const ClusterLevel = {
   FurtherKind: 26,
   /** From this level, a new `HNSW` field of a search index may be searched approximately. */
   ApproximateVectors: 26,
+  /** If all founders support this level, and outnumber the replicas, they get shards without asking. */
+  FoundsShards: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

@@ -69,7 +69,15 @@ export {
   slotRegistersSeeAllWrites,
   writesThroughRegisters,
 } from './sharded-by-slot.js';
-export { beginsUnsharded, mayBeIn, modeName, ONLY_SHARD, type Sharding } from './shards.js';
+export {
+  foundedKind,
+  mayBeIn,
+  modeName,
+  ONLY_SHARD,
+  type Sharding,
+  type ToldSharding,
+  toldSharding,
+} from './shards.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
 export { vitalRacks } from './vital-racks.js';

@@ -101,14 +101,16 @@ export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'ra
 
 /**
  * Returns the saved ring in the given mode if it is stable and has one member, and otherwise unchanged. A
- * cluster that grows from this node inherits the mode.
+ * cluster that grows from this node inherits the mode. With `yes`, a ring that is sharded keeps its kind.
  */
 export function inModeAlone(saved: SavedRing, sharding: Sharding): SavedRing {
-  const { epoch, phase, current, replicas } = saved.ring;
+  const { epoch, phase, current, replicas, unsharded } = saved.ring;
   if (phase !== 'stable' || current.length > 1) return saved;
+  if (sharding === 'yes' && !unsharded) return saved;
   const isUnsharded = sharding === 'auto' || sharding === 'no';
   const ring = { ...firstRing(current, isUnsharded), epoch, ...(replicas && { replicas }) };
-  return { ...saved, ring: sharding === 'consensus' ? withShards(ring, shardsFor(current), 1) : ring };
+  const hasShards = !isUnsharded && sharding !== 'dynamo';
+  return { ...saved, ring: hasShards ? withShards(ring, shardsFor(current), 1) : ring };
 }
 
 function fixed(name: string, given: number | string, kept: number | string): string {

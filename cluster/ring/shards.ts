@@ -1,3 +1,4 @@
+import { ClusterLevel, type ClusterLevels } from './cluster-level.js';
 import { slotOf } from './slot.js';
 
 /**
@@ -24,26 +25,51 @@ export function modeName({ unsharded }: { readonly unsharded: boolean }): string
   return unsharded ? 'unsharded' : 'sharded';
 }
 
-/** The values of the setting `sharding`. */
-export type Sharding = 'auto' | 'no' | 'yes' | 'consensus';
+/**
+ * The values of the setting `sharding`. `yes` differs from `consensus` only in that it leaves a single node
+ * in Dynamo mode as it is.
+ */
+export type Sharding = 'auto' | 'no' | 'yes' | 'consensus' | 'dynamo';
 
-/** One of a new cluster's first nodes, with its `sharding` setting. A node with `yes` sends no value. */
-interface Founder {
-  readonly busAddress: string;
-  readonly sharding?: Sharding | undefined;
+/** A node's `sharding` as other nodes hear of it. Dynamo mode is told as no value. */
+export type ToldSharding = 'auto' | 'no' | 'consensus' | undefined;
+
+export function toldSharding(sharding: Sharding): ToldSharding {
+  if (sharding === 'dynamo') return undefined;
+  return sharding === 'yes' ? 'consensus' : sharding;
 }
 
-/** Returns whether a new cluster starts unsharded, or an error text if the founders' settings conflict. */
-export function beginsUnsharded(founders: readonly Founder[], replicas: number): boolean | string {
-  const against = founders.find(({ sharding }) => sharding === 'no');
-  const sharded = founders.find(({ sharding }) => sharding !== 'auto' && sharding !== 'no');
-  const withShards = founders.find(({ sharding }) => sharding === 'consensus');
-  const withDynamo = founders.find(({ sharding = 'yes' }) => sharding === 'yes');
+/** One of a new cluster's first nodes. */
+interface Founder {
+  readonly busAddress: string;
+  readonly sharding?: ToldSharding;
+  readonly levels: ClusterLevels;
+}
+
+/**
+ * Returns the kind of a new cluster, or why the founders' settings conflict. Each founder decides this for
+ * itself, so all must come to the same result.
+ */
+export function foundedKind(
+  founders: readonly Founder[],
+  replicas: number,
+): 'unsharded' | 'shards' | 'dynamo' | { readonly discord: string } {
+  const [against, withShards, withDynamo] = (['no', 'consensus', undefined] as const).map(
+    (told) => founders.find(({ sharding }) => sharding === told)?.busAddress,
+  );
   if (withShards !== undefined && withDynamo !== undefined)
-    return `sharding is consensus on ${withShards.busAddress}, but ${withDynamo.busAddress} wants Dynamo mode`;
-  if (against === undefined) return sharded === undefined && founders.length <= replicas;
-  const no = `sharding is no on ${against.busAddress}`;
-  if (sharded !== undefined) return `${no}, but ${sharded.busAddress} wants a sharded cluster`;
-  if (founders.length <= replicas) return true;
-  return `${no}, but an unsharded cluster has at most ${replicas} members, the number of replicas, and the seeds are ${founders.length}`;
+    return { discord: `${withShards} wants shards, but ${withDynamo} wants Dynamo mode` };
+  const sharded = withShards ?? withDynamo;
+  const no = `sharding is no on ${against}`;
+  if (sharded !== undefined) {
+    if (against !== undefined) return { discord: `${no}, but ${sharded} wants a sharded cluster` };
+    return sharded === withShards ? 'shards' : 'dynamo';
+  }
+  if (founders.length <= replicas) return 'unsharded';
+  if (against !== undefined)
+    return {
+      discord: `${no}, but an unsharded cluster has at most ${replicas} members, the number of replicas, and the seeds are ${founders.length}`,
+    };
+  // A founder of an older release chooses Dynamo mode here, and one cluster must not have two first rings.
+  return founders.every(({ levels }) => levels.supported >= ClusterLevel.FoundsShards) ? 'shards' : 'dynamo';
 }

@@ -186,7 +186,7 @@ it('a node that has yet to load its file stops at SHUTDOWN SAVE, and leaves the 
   expect(readFileSync(file)).toEqual(empty);
 });
 
-it.each(['yes', 'auto'])(
+it.each(['dynamo', 'auto'])(
   'any node saves the whole cluster, also in a transaction: sharding %s',
   async (sharding) => {
     const cluster = await RingCluster.start(3, { sharding });

@@ -30,7 +30,7 @@ it('MODULE LIST, HELLO and INFO name the same modules, and COMMAND their command
 });
 
 it('a sharded server does not offer search', async () => {
-  const sharded = await RingCluster.start(1, { sharding: 'yes' });
+  const sharded = await RingCluster.start(1, { sharding: 'dynamo' });
   onTestFinished(() => sharded.stop());
   expect((await sharded.nodes[0].command('INFO', 'modules')).match(/(?<=name=)\w+/g)).toEqual([
     'ReJSON',

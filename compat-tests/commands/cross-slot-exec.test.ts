@@ -9,7 +9,7 @@ let cluster: RingCluster;
 beforeAll(async () => {
   [redis, cluster] = await Promise.all([
     RedisServer.start(),
-    RingCluster.start(3, { sharding: 'yes', 'write-quorum': 'all' }),
+    RingCluster.start(3, { sharding: 'dynamo', 'write-quorum': 'all' }),
   ]);
 });
 afterAll(() => Promise.all([redis.stop(), cluster.stop()]));

@@ -10,7 +10,7 @@ import { itOn } from '../suites/on-layouts.js';
  * What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two
  * hold nothing of a key.
  */
-function testsOn(count: number, sharding: 'auto' | 'consensus' | 'yes'): void {
+function testsOn(count: number, sharding: 'auto' | 'consensus' | 'dynamo'): void {
   let ring: RingCluster;
   let clients: RespConnection[];
   let asked = 0;
@@ -174,8 +174,8 @@ function testsOn(count: number, sharding: 'auto' | 'consensus' | 'yes'): void {
 describe('on one node', () => testsOn(1, 'auto'));
 describe('on three nodes', () => testsOn(3, 'auto'));
 describe('on five sharded nodes', () => testsOn(5, 'consensus'));
-describe('on three Dynamo nodes', () => testsOn(3, 'yes'));
-describe('on five Dynamo nodes', { tags: ['long'] }, () => testsOn(5, 'yes'));
+describe('on three Dynamo nodes', () => testsOn(3, 'dynamo'));
+describe('on five Dynamo nodes', { tags: ['long'] }, () => testsOn(5, 'dynamo'));
 
 /**
  * Nothing linearizable is done while a majority of the replicas is away; a read has nothing to say about what
@@ -222,7 +222,7 @@ describe('while most home replicas of a key are away', () => {
   });
 
   it('fallbacks accept plain writes, and take no part in linearizable operations', async () => {
-    const ring = await RingCluster.start(5);
+    const ring = await RingCluster.start(5, { sharding: 'dynamo' });
     try {
       const first = await ring.nodes[0].connect();
       const [, replicas] = parseReply(await first.command('KV.WHERE', 'k')).elements;

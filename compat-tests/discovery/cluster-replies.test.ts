@@ -25,7 +25,7 @@ let ring: Side;
 beforeAll(async () => {
   [theirs, ours] = await Promise.all([
     RedisCluster.start(),
-    RingCluster.start(3, { sharding: 'yes', 'cluster-redirects': 'yes' }),
+    RingCluster.start(3, { sharding: 'dynamo', 'cluster-redirects': 'yes' }),
   ]);
   redis = await sideOf(theirs.masters[0]);
   redisReplica = await sideOf(theirs.replica);

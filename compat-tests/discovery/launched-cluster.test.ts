@@ -38,13 +38,18 @@ it('a new cluster with shards gets the ports, and keeps them unless a start turn
   expect(await portsAtStart()).toEqual([free, free + 1]);
 });
 
+it.each<Record<string, string>>([{ sharding: 'yes' }, { 'cluster-redirects': 'yes' }, { replicas: '1' }])(
+  'a cluster founded with %j has shards, and gets the ports',
+  async (flags) => expect(await portsAtStart(flags)).toEqual([free, free + 1]),
+);
+
 it('a config file can ask for the shards', async () => {
   const config = join(dir, 'ringkv.conf');
   writeFileSync(config, 'sharding Consensus\n');
   expect(await portsAtStart({ config })).toEqual([free, free + 1]);
 });
 
-it.each<Record<string, string>>([{}, { sharding: 'yes' }, { ...SHARDS, [SETTING]: '-1' }])(
+it.each<Record<string, string>>([{}, { sharding: 'dynamo' }, { ...SHARDS, [SETTING]: '-1' }])(
   'a cluster founded with %j stays without the ports',
   async (flags) => {
     expect(await portsAtStart(flags)).not.toContain(free);

@@ -121,7 +121,7 @@ UNSUBSCRIBE;SUBSCRIBE a;PSUBSCRIBE b*;PING;ROLE;UNSUBSCRIBE;PUNSUBSCRIBE b*;PING
   });
 });
 
-describe.each(['auto', 'yes'])('with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'])('with sharding %s', (sharding) => {
   let ring: WiredCluster;
   beforeAll(async () => {
     ring = await WiredCluster.start(3, {

@@ -30,7 +30,7 @@ async function connectionAfter(node: RingNode, line: string) {
   return connection;
 }
 
-describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'])('single-master with sharding %s', (sharding) => {
   let ring: WiredCluster;
   beforeAll(async () => {
     ring = await WiredCluster.start(3, { sharding, 'single-master': 'yes' });
@@ -103,7 +103,7 @@ describe.each(['auto', 'yes'])('single-master with sharding %s', (sharding) => {
   });
 });
 
-describe.each(['auto', 'yes'])('a planned change of master with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'])('a planned change of master with sharding %s', (sharding) => {
   let ring: WiredCluster;
   beforeAll(async () => {
     ring = await WiredCluster.start(3, { sharding, 'single-master': 'yes', 'sentinel-port': '0' });

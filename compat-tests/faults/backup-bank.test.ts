@@ -20,7 +20,7 @@ const BALLAST_BYTES = 20_000;
 const ROUNDS = IS_LONG ? 20 : 1;
 const CLUSTERS: readonly [name: string, nodes: number, sharding: string, banks: string[]][] = [
   ['over all slots of an unsharded cluster', 3, 'auto', ['bank']],
-  ['within the slots of a sharded cluster', 4, 'yes', ['{north}', '{south}', '{east}', '{west}']],
+  ['within the slots of a sharded cluster', 4, 'dynamo', ['{north}', '{south}', '{east}', '{west}']],
 ];
 const CLEAR_FAILURE = /snapshot cannot be completed: .+|no snapshot was taken/;
 

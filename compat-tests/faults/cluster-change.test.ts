@@ -132,7 +132,7 @@ describe.each(andIfLong(['auto'], ['yes']))('clients of three nodes, cluster-red
     // Everybody has the machine at once: replicas that are merely slow are no failure here, and moving slots
     // must not wait for idle time.
     cluster = await RingCluster.start(3, {
-      sharding: 'yes',
+      sharding: 'dynamo',
       'cluster-redirects': redirects,
       'request-timeout': '8000',
       'stream-share': '100',

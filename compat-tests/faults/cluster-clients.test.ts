@@ -15,7 +15,7 @@ let cluster: RingCluster;
 afterEach(() => cluster?.stop());
 
 async function start(settings: Record<string, string> = {}): Promise<void> {
-  cluster = await RingCluster.start(3, { sharding: 'yes', ...settings });
+  cluster = await RingCluster.start(3, { sharding: 'dynamo', ...settings });
 }
 
 /** Writes that came to another node than their coordinator, all nodes together. */

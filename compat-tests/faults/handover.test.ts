@@ -6,7 +6,7 @@ import { RingCluster } from '../harness/servers.js';
 
 let cluster: RingCluster;
 beforeAll(async () => {
-  cluster = await RingCluster.start(3, { sharding: 'yes', 'handover-min-writes': '10' });
+  cluster = await RingCluster.start(3, { sharding: 'dynamo', 'handover-min-writes': '10' });
 }, 60_000);
 afterAll(() => cluster?.stop());
 

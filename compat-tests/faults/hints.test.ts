@@ -110,7 +110,7 @@ describe('a node that was away', { timeout: 180_000 }, () => {
   });
 
   it('gets what fallbacks took in its place; they keep nothing of it', async () => {
-    cluster = await RingCluster.start(5, { ...NO_REPAIR, sloppy: 'yes' });
+    cluster = await RingCluster.start(5, { ...NO_REPAIR, sharding: 'dynamo', sloppy: 'yes' });
     const [victim, ...others] = cluster.nodes;
     const keysOn = (node: RingNode): Promise<number> =>
       asked(node, async (connection) => {

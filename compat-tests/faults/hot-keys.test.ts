@@ -16,7 +16,7 @@ let far: RespConnection;
 let hot: string;
 
 beforeAll(async () => {
-  cluster = await RingCluster.start(3, { replicas: '1' });
+  cluster = await RingCluster.start(3, { sharding: 'dynamo', replicas: '1' });
   [near, far] = await Promise.all(cluster.nodes.slice(0, 2).map((node) => node.connect()));
   for (let i = 0; hot === undefined; i++) {
     const replicas = await near.command('KV.WHERE', `hot:${i}`);

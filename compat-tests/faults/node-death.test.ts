@@ -72,14 +72,14 @@ describe.each(
       // Without handovers the lead does not move to the clients' node, so the leader dies.
       ['one of three', 3, { 'handover-min-writes': '0' }, 1],
       ['one of three sharded nodes', 3, { sharding: 'consensus' }, 1],
-      ['one of three Dynamo nodes', 3, { sharding: 'yes', sloppy: 'no' }, 1],
+      ['one of three Dynamo nodes', 3, { sharding: 'dynamo', sloppy: 'no' }, 1],
       // With fallbacks a second one may die once the first is known to be dead.
-      ['two of five, with fallbacks', 5, { sloppy: 'yes' }, 2],
+      ['two of five, with fallbacks', 5, { sharding: 'dynamo', sloppy: 'yes' }, 2],
     ],
-    [['one of five', 5, { sloppy: 'no' }, 1]],
+    [['one of five', 5, { sharding: 'dynamo', sloppy: 'no' }, 1]],
   ),
 )('kill -9 of %s, under the load of clients of another node', (_, count, settings, deaths) => {
-  const tags = count === 3 && settings['sharding'] !== 'yes' ? [] : ['long'];
+  const tags = settings['sharding'] !== 'dynamo' ? [] : ['long'];
 
   it('no SET, GET or walk fails', { tags, timeout: 120_000 }, async () => {
     cluster = await RingCluster.start(count, settings);

@@ -329,7 +329,7 @@ withCluster(
 
     procedure(['Where writes come in'], 'one node becomes preferred, and ceases to be', async () => {
       // The failed join has left shards, whose leaders follow no traffic.
-      for (const change of ['unshard', 'shard'])
+      for (const change of ['unshard', 'shard --dynamo'])
         await machines.run(FIRST, `ringkv ${change} --host ${FIRST}`);
       const busy = await machines.connect(FIRST);
       const isPreferred = async (): Promise<boolean> =>

@@ -15,7 +15,7 @@ async function connections(node: RingNode, count: number): Promise<RespConnectio
   return Promise.all(Array.from({ length: count }, () => node.connect()));
 }
 
-it.each(['no', 'yes'])(
+it.each(['no', 'dynamo'])(
   'sharding %s: beyond max-requests clients wait, and INFO answers',
   { timeout: 120_000 },
   async (sharding) => {
@@ -47,7 +47,7 @@ it('a node that was stopped for a while holds nobody back once it goes on', { ti
 it('more than the wires can carry cuts nobody off: every write waits and succeeds', {
   timeout: 120_000,
 }, async () => {
-  cluster = await RingCluster.start(3, { sharding: 'yes' });
+  cluster = await RingCluster.start(3, { sharding: 'dynamo' });
   const [node, other] = cluster.nodes;
   const clients = await connections(node, 4);
   const [reader] = await connections(other, 1);

@@ -32,6 +32,7 @@ async function start(): Promise<void> {
       seeds,
       rack,
       'cluster-secret': 'of the tests',
+      sharding: 'dynamo',
       sloppy: 'no',
       'bus-port': String(buses[i]),
     };

@@ -34,7 +34,7 @@ describe.each([3, 5])('20 clients of %i nodes fight for SET lock id NX PX 2000',
   const tags = count === 3 ? [] : ['long'];
 
   it('across a partition that moves every second', { tags, timeout: 120_000 }, async () => {
-    cluster = await WiredCluster.start(count);
+    cluster = await WiredCluster.start(count, { sharding: count === 3 ? 'auto' : 'dynamo' });
     const tally = new Tally();
     const fight = new LockFight('lock', LOCK_MS);
     const clients = actors(tally);

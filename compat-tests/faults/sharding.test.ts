@@ -74,7 +74,7 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
       ({ text }) => /no node can join.*EVAL/.test(text),
     );
     expect(status.text).toMatch(/, unsharded\nno node can join: .*\(EVAL on queue:mail:\*[;)]/);
-    expect(status.text).toMatch(/ringkv replicas 5;.*ringkv shard --consensus/);
+    expect(status.text).toMatch(/ringkv replicas 5;.*run ringkv shard,/);
     const check = await settles(
       () => ringkv('shard', '--check'),
       ({ text }) => text.includes('MSET') && text.includes('EVAL'),
@@ -82,7 +82,10 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
     expect(check.text).toMatch(/not atomic:.*^MSET +job:\* owner:\* +none$.*`ringkv replicas 5`/ms);
     expect(check.code).toBe(3);
     expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:mail:"/ms);
-    expect(await ringkv('shard')).toMatchObject({ code: 0, text: expect.stringMatching(/is sharded\n$/) });
+    expect(await ringkv('shard')).toMatchObject({
+      code: 0,
+      text: expect.stringMatching(/one leader for each shard\n$/),
+    });
     const fourth = await joining;
     expect(await fourth.command('GET', 'queue:mail:7')).toBe('$3\r\njob\r\n');
     expect(await fourth.command('RENAME', 'queue:mail:7', 'done')).toMatch(/^-CROSSSLOT/);

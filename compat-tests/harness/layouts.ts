@@ -5,7 +5,7 @@ const SETTINGS = {
   // Unsharded, by default.
   'three nodes': {},
   'three sharded nodes': { sharding: 'consensus' },
-  'three Dynamo nodes': { sharding: 'yes' },
+  'three Dynamo nodes': { sharding: 'dynamo' },
 } as const;
 
 /** The servers on which a test runs. */

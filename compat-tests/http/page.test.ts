@@ -14,7 +14,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
   let cluster: RingCluster;
   let page: BrowserPage;
   beforeAll(async () => {
-    const settings = { sharding: 'yes', 'http-port': '0', 'stream-throttle': '64kb' };
+    const settings = { sharding: 'dynamo', 'http-port': '0', 'stream-throttle': '64kb' };
     cluster = await RingCluster.start(3, settings, undefined, undefined, [{}, { sharding: 'auto' }]);
     page = await BrowserPage.open(browser!, await cluster.nodes[0].httpUrl(), LAPTOP);
   });

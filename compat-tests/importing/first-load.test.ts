@@ -227,7 +227,7 @@ it('a new cluster serves nobody until one founder has loaded its file, and count
   };
   const dirs = [folderWith({ 'appendonly.aof': INCR.repeat(count) }), folderWith({}), folderWith({})];
   const member = (dir: string, i: number): Promise<RingNode> =>
-    nodeIn(dir, { ...shared, 'bus-port': `${buses[i]}`, 'http-port': '0', sharding: 'yes' });
+    nodeIn(dir, { ...shared, 'bus-port': `${buses[i]}`, 'http-port': '0', sharding: 'dynamo' });
   const nodes = await Promise.all(dirs.map(member));
   const [loader, other, third] = nodes;
   await loader.start();

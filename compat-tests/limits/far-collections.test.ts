@@ -11,7 +11,7 @@ let cluster: WiredCluster;
 let far: RespConnection;
 
 beforeAll(async () => {
-  cluster = await WiredCluster.start(2, { replicas: '1' });
+  cluster = await WiredCluster.start(2, { sharding: 'dynamo', replicas: '1' });
   const replicas = await (await cluster.nodes[0].connect()).command('KV.WHERE', 'set');
   far = await cluster.nodes.find(({ port }) => !replicas.includes(`:${port}\r\n`))!.connect();
   await far.command('SADD', 'set', ...Array.from({ length: MEMBERS }, (_, i) => `member ${i}`));

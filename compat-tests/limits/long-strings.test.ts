@@ -85,4 +85,4 @@ function testsOn(count: number, sharding: string): void {
 describe('on one node', { tags: ['long'] }, () => testsOn(1, 'auto'));
 describe('on three nodes', () => testsOn(3, 'auto'));
 describe('on four sharded nodes', () => testsOn(4, 'consensus'));
-describe('on four Dynamo nodes', { tags: ['long'] }, () => testsOn(4, 'yes'));
+describe('on four Dynamo nodes', { tags: ['long'] }, () => testsOn(4, 'dynamo'));

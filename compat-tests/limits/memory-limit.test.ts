@@ -53,7 +53,7 @@ it('a string of a script that is longer than the heap does not end the node', as
 });
 
 it('a sharded node refuses an MGET of too many values, though it holds few of them', async () => {
-  const ring = await RingCluster.start(3, { 'memory-limit': '384mb', replicas: '1' });
+  const ring = await RingCluster.start(3, { 'memory-limit': '384mb', sharding: 'dynamo', replicas: '1' });
   onTestFinished(() => ring.stop());
   const client = await ring.nodes[0].connect();
   const keys = Array.from({ length: 520 }, (_, i) => `long${i}`);

@@ -11,7 +11,7 @@ const programs = installed(PROGRAMS.filter(({ name }) => asked.length === 0 || a
 tell('one node', await trial(programs, 1));
 tell('three nodes', await trial(programs, 3));
 if (programs.some(({ name }) => name === TAGGED_BULLMQ.name))
-  tell('three Dynamo nodes, with a hash tag', await trial([TAGGED_BULLMQ], 3, 'yes'));
+  tell('three Dynamo nodes, with a hash tag', await trial([TAGGED_BULLMQ], 3, 'dynamo'));
 
 function tell(where: string, outcomes: readonly Outcome[]): void {
   for (const { name, passed, output } of outcomes) {

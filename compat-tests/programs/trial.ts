@@ -25,7 +25,7 @@ export interface Outcome {
 export async function trial(
   programs: readonly Program[],
   nodeCount: number,
-  sharding: 'auto' | 'yes' = 'auto',
+  sharding: 'auto' | 'dynamo' = 'auto',
 ): Promise<Outcome[]> {
   const cluster = await RingCluster.start(nodeCount, { sharding });
   const balancer = new Balancer(() => cluster.nodes.map(({ port }) => port));

@@ -331,7 +331,7 @@ it('an index outlives a restart, joins, the death of each node, a refill and a r
   );
   await fill(nodes[0], documents);
   await nodes[0].process.stop('SIGKILL');
-  await nodes[0].start({ sharding: 'yes' });
+  await nodes[0].start({ sharding: 'dynamo' });
   await writeAndFind(nodes);
   await nodes[0].process.stop('SIGTERM');
   await nodes[0].start();

@@ -61,7 +61,7 @@ describe('rename-command, on three nodes whose files differ', () => {
     [redis, cluster] = await Promise.all([
       RedisServer.start(...flags),
       // Sharded, each node runs the commands of some keys.
-      RingCluster.start(3, { sharding: 'yes' }, undefined, MAIN, [
+      RingCluster.start(3, { sharding: 'dynamo' }, undefined, MAIN, [
         { 'rename-command': textOf(RENAMES) },
         {},
         { 'rename-command': textOf(ofMute), 'http-port': '0' },

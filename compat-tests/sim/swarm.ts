@@ -240,7 +240,7 @@ function withModeChanges(plan: Plan, random: SimRandom): Plan {
   return {
     ...plan,
     troubles: { ...plan.troubles!, faults: [...new Set([...faults, ...steps]), ...changes] },
-    settings: { ...plan.settings, sharding: random.pick(['auto', 'auto', 'yes']) },
+    settings: { ...plan.settings, sharding: random.pick(['auto', 'auto', 'dynamo']) },
     steps: { ...plan.steps!, usages: ['default', 'serial', 'tagged'] },
   };
 }

@@ -198,7 +198,7 @@ it('a running Redis is followed through its snapshot and its changes', SLOW, asy
 });
 
 it('a cluster with shards imports them, also from a logged command across slots', LONG, async () => {
-  const node = await started(3, { sharding: 'yes' });
+  const node = await started(3, { sharding: 'dynamo' });
   const log = commands('TS.CREATE a; TS.CREATE b; TS.MADD a 1 1 b 1 2 a 2 3');
   const path = join(folder.path, 'preamble.aof');
   writeFileSync(path, Buffer.concat([readFileSync(RDB_FILE), logOf(log)]));

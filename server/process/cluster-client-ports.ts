@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { WholeFile } from '../../storage/folder/index.js';
+import { SETTINGS } from '../settings/config/index.js';
 
 /** Halfway to the bus ports, where a second cluster on this machine is unlikely to be started. */
 const PORT_OFFSET = 5000;
@@ -32,14 +33,20 @@ export async function chosenClusterClientPort(launch: Launch): Promise<number | 
   const given = launch.given('cluster-client-port');
   if (launch.isNew) {
     const wanted = Number(given ?? launch.port + PORT_OFFSET);
-    const hasShards = launch.given('sharding')?.toLowerCase() === 'consensus';
-    if (hasShards && wanted >= 0) await WholeFile.put(path, `${wanted}\n`);
+    if (foundsShards(launch) && wanted >= 0) await WholeFile.put(path, `${wanted}\n`);
     // A start that failed on its settings may have left the file.
     else rmSync(path, { force: true });
   }
   if (given !== undefined || !existsSync(path)) return undefined;
   const wanted = Number.parseInt(readFileSync(path, 'utf8'), 10);
   return wanted > 0 ? firstOfFreePorts(wanted, launch) : ANY_PORT;
+}
+
+function foundsShards({ given, nodes }: Launch): boolean {
+  const sharding = given('sharding')?.toLowerCase() ?? 'auto';
+  if (sharding !== 'auto') return sharding === 'consensus' || sharding === 'yes';
+  const replicas = Number(given('replicas') ?? SETTINGS.replicas.byDefault);
+  return nodes > replicas || given('cluster-redirects')?.toLowerCase() === 'yes';
 }
 
 /** The command line did not ask for these ports, so one that is taken must not fail the start. */

@@ -70,7 +70,7 @@ function levelSetting(settings: Settings, name: SettingName, text: () => string)
   return () => level;
 }
 
-/** Among nodes Dynamo mode is always `yes`, because versions before 0.32.0 know no other spelling. */
+/** A node that answers as a Redis Cluster refuses keys of several slots anyway, so it loses nothing by shards. */
 function shardingOf({ sharding, clusterRedirects }: Settings['values']): Sharding {
-  return sharding === 'dynamo' || (sharding === 'auto' && clusterRedirects === 'yes') ? 'yes' : sharding;
+  return sharding === 'auto' && clusterRedirects === 'yes' ? 'yes' : sharding;
 }

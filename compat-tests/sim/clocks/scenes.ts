@@ -132,7 +132,7 @@ export function sweptKeysStayAway(
 
 /** A node takes writes by a clock that is ahead. They reach the others only once that clock is right. */
 export function oneClockAhead(seed: number): readonly string[] {
-  const scene = new WrongClocks(seed, { sharding: 'yes' });
+  const scene = new WrongClocks(seed, { sharding: 'dynamo' });
   const { world, first, second, third } = scene;
   first.skewMs = AHEAD_MS;
   for (const key of 'abcdefgh') scene.send(first, AT_ONE, `SET ${key} 1`);

@@ -29,7 +29,7 @@ function restartWithRightClocks(scene: WrongClocks) {
   scene.world.runFor(1000);
 }
 
-describe.each(['auto', 'consensus', 'yes'] as const)(
+describe.each(['auto', 'consensus', 'dynamo'] as const)(
   'after all clocks were ahead, sharding %s',
   (sharding) => {
     it('takes writes again within a second', () => {
@@ -100,7 +100,7 @@ it('idle times go by the corrected time', () => {
 });
 
 it('a merge judges expiries by the corrected time', () => {
-  const scene = new WrongClocks(1, { sharding: 'yes' });
+  const scene = new WrongClocks(1, { sharding: 'dynamo' });
   const { world, first, third } = scene;
   scene.whileAhead('SET other 1');
   world.runFor(1000);
@@ -147,7 +147,7 @@ it('writes go on if the only trace of the wrong time is an undecided proposal', 
 
 it('a record that is ahead begins a slew when it is read, if the summaries do not know its timestamp', () => {
   vi.spyOn(LocalStore.prototype, 'highestOnDisk', 'get').mockReturnValue(0);
-  const scene = new WrongClocks(1, { sharding: 'yes', syncMode: 'always' });
+  const scene = new WrongClocks(1, { sharding: 'dynamo', syncMode: 'always' });
   scene.whileAhead('SET n 1');
   restartWithRightClocks(scene);
   scene.ask(scene.first, 'GET n');
@@ -156,7 +156,7 @@ it('a record that is ahead begins a slew when it is read, if the summaries do no
 });
 
 it('the later of two concurrent writes still wins', () => {
-  const scene = new WrongClocks(1, { sharding: 'yes' });
+  const scene = new WrongClocks(1, { sharding: 'dynamo' });
   const { world, first, third } = scene;
   scene.whileAhead('SET k 0');
   world.runFor(NOTICED_MS);
@@ -199,7 +199,7 @@ it('a leader whose clock alone was ahead leaves no trace in the timestamps', () 
 });
 
 it('one clock with an absurd time does not use up the timestamps of the others', () => {
-  const scene = new WrongClocks(1, { sharding: 'yes' });
+  const scene = new WrongClocks(1, { sharding: 'dynamo' });
   const { world, first, second } = scene;
   first.skewMs = Date.UTC(2085, 0, 1) - WORLD_BEGINS;
   world.runFor(NOTICED_MS);
@@ -230,7 +230,7 @@ it.each(andIfLong([1, 2], [3, 4, 5, 6, 7, 8]))('seed %i: clocks jump together wh
   const faults = ['clocks jump together', 'crash', 'crash of all', 'partition'];
   const { violations, acknowledged } = simulate({
     ...{ seed, nodes: 3, seconds: 40, troubles: { faults, everyMs: 6000, first: faults[0] } },
-    settings: { sharding: seed % 2 === 0 ? 'auto' : 'yes' },
+    settings: { sharding: seed % 2 === 0 ? 'auto' : 'dynamo' },
   });
   expect(violations).toEqual([]);
   expect(acknowledged).toBeGreaterThan(50);

@@ -29,7 +29,7 @@ class Import extends ThreeNodes {
   }
 }
 
-describe.each(['auto', 'yes'] as const)('a followed import, with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'] as const)('a followed import, with sharding %s', (sharding) => {
   it('keeps what has expired for a late renewal, also on a node that has missed its beginning', () => {
     const scene = new Import(1, { sharding });
     const { world, first, second, third } = scene;
@@ -62,7 +62,7 @@ describe.each(['auto', 'yes'] as const)('a followed import, with sharding %s', (
       const scene = new Import(1, { sharding });
       const { world } = scene;
       scene.begin(scene.first);
-      const [leader, other] = sharding === 'yes' ? world.replicasOf('{t}') : [scene.first, scene.second];
+      const [leader, other] = sharding === 'dynamo' ? world.replicasOf('{t}') : [scene.first, scene.second];
       if (ms === 'cut off') scene.isolate(leader);
       scene.batch(leader, 1, 'INCR {t}count', 'LPUSH {t}list a');
       world.runFor(ms === 'cut off' ? 6 : ms);

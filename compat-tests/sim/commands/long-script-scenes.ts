@@ -25,7 +25,7 @@ const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item);
 const longScript = (lines: readonly string[]): Command => ['EVAL', LONG_SCRIPT, '1', '{t}declared', ...lines];
 const COUNTING = longScript(times(CALLS, 'INCR {t}n'));
 
-const SHARDING = { unsharded: 'auto', sharded: 'yes', 'cut into shards': 'consensus' } as const;
+const SHARDING = { unsharded: 'auto', sharded: 'dynamo', 'cut into shards': 'consensus' } as const;
 
 /** Three nodes in the order in which they lead the slot of `{t}`. */
 class Stage extends ThreeNodes {

@@ -11,7 +11,7 @@ const inMulti = (command: string[]) => [['MULTI'], command, ['EXEC']];
 describe.each([
   ['auto', 1],
   ['auto', 2],
-  ['yes', 2],
+  ['dynamo', 2],
 ] as const)('with sharding %s, a client of replica %i', (sharding, index) => {
   function formed() {
     const world = cluster(1, 3, { sharding });

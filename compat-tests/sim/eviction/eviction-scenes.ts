@@ -42,7 +42,7 @@ function names(prefix: string, count: number): string[] {
 /**
  * Only the last replica has `maxmemory` set. All three must evict the same keys, and none without an expiry.
  */
-export function boundOnOneReplica(seed: number, sharding: 'auto' | 'yes' = 'auto'): readonly string[] {
+export function boundOnOneReplica(seed: number, sharding: 'auto' | 'dynamo' = 'auto'): readonly string[] {
   const cache = new Cache(seed, { sharding });
   const lasting = names('lasting', 20);
   cache.fill(lasting);
@@ -93,7 +93,7 @@ export function writtenAfterChosen(seed: number): readonly string[] {
  * value must survive the heal.
  */
 export function writtenAcrossSplit(seed: number): readonly string[] {
-  const cache = new Cache(seed, { sharding: 'yes', sloppy: true });
+  const cache = new Cache(seed, { sharding: 'dynamo', sloppy: true });
   const { world, first, third } = cache;
   cache.fill(['key'], ' EX 9999');
   cache.isolate(third);
@@ -147,7 +147,7 @@ export function everythingEvicted(seed: number): readonly string[] {
 
 /** `maxmemory` is lowered on all three nodes at once. Together they must not evict much more than needed. */
 export function loweredOnAll(seed: number): readonly string[] {
-  const cache = new Cache(seed, { sharding: 'yes' });
+  const cache = new Cache(seed, { sharding: 'dynamo' });
   const { world } = cache;
   cache.bound(world.nodes, NEVER_REACHED, 'allkeys-random');
   cache.fill(names('key', 300));

@@ -12,7 +12,7 @@ describe('eviction', () => {
   });
 
   it('keeps the bound of one node in a sharded cluster', () => {
-    expect(boundOnOneReplica(1, 'yes')).toEqual([]);
+    expect(boundOnOneReplica(1, 'dynamo')).toEqual([]);
   });
 
   it('counts the reads of other nodes under LFU', () => {

@@ -12,7 +12,7 @@ export const DOTS_MS = 125_000;
 export const LAYOUTS = {
   unsharded: [3, { sharding: 'no' }],
   shards: [4, { sharding: 'consensus' }],
-  Dynamo: [5, { sharding: 'yes', sloppy: true }],
+  Dynamo: [5, { sharding: 'dynamo', sloppy: true }],
 } as const;
 export type Layout = keyof typeof LAYOUTS;
 

@@ -26,7 +26,7 @@ export function withReplicaChanges(plan: Plan, random: SimRandom): Plan {
   if (steps === undefined) return resizing;
   return {
     ...resizing,
-    settings: { ...plan.settings, sharding: random.pick(['auto', 'yes']) },
+    settings: { ...plan.settings, sharding: random.pick(['auto', 'dynamo']) },
     steps: { ...steps, usages: ['default', 'serial', 'tagged'] },
     ringChanges: { ...ringChanges!, replicaCounts, mostMembers: Math.max(...replicaCounts) },
   };

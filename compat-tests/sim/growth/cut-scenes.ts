@@ -42,7 +42,7 @@ export function brokenLink(seed: number, sharding: Sharding, isBySlot = false): 
     'GETDEL K': '50 nil',
     'DELIFEQ K 1': '0 50',
     'KV.AT SERIAL INCR K': '51 51',
-    ...(sharding !== 'yes' && { 'INCR K': '51 51' }),
+    ...(sharding !== 'dynamo' && { 'INCR K': '51 51' }),
   };
   let keys = 0;
   for (const write of ['SET K 50', 'MSET K 50 other 1'])

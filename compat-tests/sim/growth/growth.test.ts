@@ -86,7 +86,7 @@ it.each(andIfLong([3], [4, 5, 6]))('seed %i: each slot stays linearizable while 
   expect(world.rings.latest!.serialWrites).toBe(true);
 });
 
-it.each(['auto', 'yes'] as const)(
+it.each(['auto', 'dynamo'] as const)(
   'with sharding %s, a command sees a SET that went around a broken link',
   (sharding) => expect(brokenLink(1, sharding)).toEqual([]),
 );
@@ -191,8 +191,8 @@ describe('a cluster that has sharded itself', () => {
   });
 });
 
-it('a cluster that an operator has sharded writes without a register', () => {
+it('a cluster that an operator has put into Dynamo mode writes without a register', () => {
   const byOperator = new ThreeNodes(1);
-  byOperator.ask(byOperator.first, 'KV.SHARD');
+  byOperator.ask(byOperator.first, 'KV.SHARD DYNAMO');
   expect(roundsOf(grown(byOperator), 'INCR a')).toBe(0);
 });

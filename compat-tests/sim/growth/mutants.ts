@@ -144,7 +144,7 @@ export const growthMutants: readonly Mutant[] = [
   inScene(
     'growth: plain write missed',
     "a slot's leader trusts its records although others may coordinate plain writes",
-    (seed) => brokenLink(seed, 'yes'),
+    (seed) => brokenLink(seed, 'dynamo'),
     () => replace(SlotLeader.prototype, 'freshTasks', () => (tasks: unknown) => tasks),
   ),
   inScene(

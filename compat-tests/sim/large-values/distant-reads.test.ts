@@ -18,7 +18,7 @@ import {
   wholeStringsInSteps,
 } from './distant-reads.js';
 
-it.each(['auto', 'yes'] as const)(
+it.each(['auto', 'dynamo'] as const)(
   'a node with a new disk answers reads of large values: sharding %s',
   (sharding) => {
     expect(readsWhileRefilling(1, sharding)).toEqual([]);
@@ -41,9 +41,12 @@ it('a node with a new disk leaves the read of a part to a replica that has the v
   expect(partReadWhileRefilling(1)).toEqual([]);
 });
 
-it.each(['auto', 'yes'] as const)('a joining node answers reads of large values: sharding %s', (sharding) => {
-  expect(readsWhileJoining(1, sharding)).toEqual([]);
-});
+it.each(['auto', 'dynamo'] as const)(
+  'a joining node answers reads of large values: sharding %s',
+  (sharding) => {
+    expect(readsWhileJoining(1, sharding)).toEqual([]);
+  },
+);
 
 it('a node that is no replica answers reads of large values, and keeps nothing of them', () => {
   expect(readsOfOutsider(1)).toEqual([]);

@@ -108,7 +108,7 @@ function play(seed: number, settings: Partial<SimSettings>, run: (scene: Scene) 
 }
 
 /** Reads go to the keys' coordinator after it restarts with an empty disk, while its repair is very slow. */
-export function readsWhileRefilling(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
+export function readsWhileRefilling(seed: number, sharding: 'auto' | 'dynamo'): readonly string[] {
   return play(seed, { sharding, repairIntervalSeconds: 600, repairThrottle: TRICKLE }, (scene) => {
     const read = scene.prepare('k');
     const [coordinator] = scene.world.replicasOf('k');
@@ -137,7 +137,7 @@ export function readBesideThrottledCopy(seed: number): readonly string[] {
  * refilling an empty disk.
  */
 export function partReadWhileRefilling(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     scene.ask(scene.first, `SET k ${TEXT}`);
     scene.world.runFor(1000);
     const [coordinator] = scene.world.replicasOf('k');
@@ -153,7 +153,7 @@ export function partReadWhileRefilling(seed: number): readonly string[] {
  * it has just written.
  */
 export function ownWriteWhileRefilling(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const [coordinator] = scene.world.replicasOf('k');
     scene.replaceDisk(coordinator);
     const lines = ['a', 'b', 'c'].flatMap((value) => [`SET k ${value}`, 'GET k']);
@@ -162,7 +162,7 @@ export function ownWriteWhileRefilling(seed: number): readonly string[] {
   });
 }
 
-export function readsWhileJoining(seed: number, sharding: 'auto' | 'yes'): readonly string[] {
+export function readsWhileJoining(seed: number, sharding: 'auto' | 'dynamo'): readonly string[] {
   return play(seed, { sharding, streamThrottle: TRICKLE }, (scene) => scene.prepare('k')(scene.join()));
 }
 
@@ -171,7 +171,7 @@ export function readsWhileJoining(seed: number, sharding: 'auto' | 'yes'): reado
  * afterwards.
  */
 export function readsOfOutsider(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const [outsider, tag] = scene.withOutsider();
     scene.prepare(tag)(outsider);
     scene.world.runFor(RECLAIMED_MS);
@@ -183,7 +183,7 @@ export function readsOfOutsider(seed: number): readonly string[] {
  * A value is replaced while a non-replica is copying it for a read. A later read must not reuse that copy.
  */
 export function readBehindOldCopy(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const { world } = scene;
     const [outsider, key] = scene.withOutsider();
     const newer = TEXT.toUpperCase();
@@ -199,7 +199,7 @@ export function readBehindOldCopy(seed: number): readonly string[] {
 
 /** A forwarded read must succeed even if its reply exceeds the replica's `max-command-memory`. */
 export function replyTooLongToForward(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const [outsider, key] = scene.withOutsider();
     const items = Array(40).fill('x'.repeat(30_000)).join(' ');
     scene.ask(scene.first, `RPUSH ${key} ${items}`);
@@ -214,7 +214,7 @@ export function replyTooLongToForward(seed: number): readonly string[] {
  * full.
  */
 export function borrowingUnderFaults(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const { world } = scene;
     const [outsider, key] = scene.withOutsider();
     scene.ask(scene.first, `SET ${key} ${TEXT}`);
@@ -232,7 +232,7 @@ export function borrowingUnderFaults(seed: number): readonly string[] {
 
 /** A node that is no replica is asked for short and long parts of values. Only long ones need a copy. */
 export function longPartsOfOutsider(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     FORWARDED_REPLY.share = 0;
     const items = Array(40).fill('x'.repeat(30_000)).join(' ');
     const [outsider, tag] = scene.withOutsider();
@@ -257,7 +257,7 @@ export function longPartsOfOutsider(seed: number): readonly string[] {
 
 /** Unread replies fill a node's memory for longer than the request timeout. */
 export function repliesWithoutRoom(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes' }, (scene) => {
+  return play(seed, { sharding: 'dynamo' }, (scene) => {
     const [node] = scene.world.replicasOf('k');
     const { coordinator } = node.instance!.node;
     scene.ask(node, `SET k ${TEXT}`, 'SET small 1');
@@ -319,7 +319,7 @@ export function longRepliesOfLeader(seed: number): readonly string[] {
 
 /** In a sharded cluster, the leaders of different slots on one node build long replies in turn. */
 export function longRepliesOfSlots(seed: number): readonly string[] {
-  const scene = new Scene(seed, { sharding: 'yes' });
+  const scene = new Scene(seed, { sharding: 'dynamo' });
   const { first, world } = scene;
   const { coordinator, topology } = first.instance!.node;
   const keys = ITEMS.filter((key) => topology.firstLive[slotOf(key)] === topology.self).slice(0, 3);

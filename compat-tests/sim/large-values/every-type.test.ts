@@ -57,7 +57,7 @@ it('a type is refused, with its whole transaction or script, until all nodes kno
   }
 });
 
-describe.each(['auto', 'yes'] as const)('with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'] as const)('with sharding %s', (sharding) => {
   it('a minority cannot write a type that needs a majority, and a newer plain write wins whole', () => {
     const scene = new ThreeNodes(1, { sharding });
     const { world, first, third } = scene;

@@ -54,7 +54,7 @@ function bytesSentFor(scene: ThreeNodes, line: string): number {
   return bytes;
 }
 
-describe.each(['auto', 'yes'] as const)('with sharding %s', (sharding) => {
+describe.each(['auto', 'dynamo'] as const)('with sharding %s', (sharding) => {
   it.each([
     ['a small filter that grew differently', 'BF.RESERVE {k}f 0.01 10', [], 'BF.ADD {k}f last'],
     ['a large filter', LARGE, [], 'BF.ADD {k}f last'],
@@ -157,7 +157,7 @@ it('a long document sends only its changed chunks, and may alternate with a stri
 it('no acknowledged item is forgotten while nodes die and are cut off at random', () => {
   restore = useTinyPages();
   for (let seed = 1; seed <= 4; seed++) {
-    const scene = new ThreeNodes(seed, { sharding: seed % 2 === 0 ? 'yes' : 'auto' });
+    const scene = new ThreeNodes(seed, { sharding: seed % 2 === 0 ? 'dynamo' : 'auto' });
     const { world } = scene;
     const { random, nodes } = world;
     const added: string[] = [];

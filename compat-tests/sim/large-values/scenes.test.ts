@@ -13,7 +13,7 @@ const SEEDS = Array.from({ length: IS_LONG ? 40 : 3 }, (_, i) => i + 1);
 it.each([
   ['one node', { nodes: 1 }],
   ['three nodes', { nodes: 3 }],
-  ['three sharded nodes', { nodes: 3, sharding: 'yes' }],
+  ['three sharded nodes', { nodes: 3, sharding: 'dynamo' }],
 ] as const)(
   'long strings and renamed lists change whole or not at all under faults: %s',
   (_, plan) => {

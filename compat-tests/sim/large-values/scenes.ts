@@ -22,7 +22,7 @@ type Values = ReadonlyMap<string, string>;
 
 export interface LargeValuePlan {
   readonly nodes: number;
-  readonly sharding?: 'auto' | 'yes';
+  readonly sharding?: 'auto' | 'dynamo';
   /**
    * If true, the run ends by deleting all keys and checking that no page remains. That takes most of its
    * time.
@@ -105,7 +105,7 @@ export function largeValuesAcrossPartition(seed: number): readonly string[] {
  */
 export function longSetBesideDeath(seed: number): readonly string[] {
   return withTinyValues(() => {
-    const scene = new ThreeNodes(seed, { sharding: 'yes' });
+    const scene = new ThreeNodes(seed, { sharding: 'dynamo' });
     const { world } = scene;
     const { topology } = world.nodes[0].instance!.node;
     const { busAddress } = topology.members[topology.firstLive[slotOf('text')]];

@@ -245,7 +245,7 @@ it('a death and a restart disconnect nobody, and repeat no old messages', () => 
 });
 
 it('the messages of a node arrive from before it joins until after it has left', () => {
-  const scene = new Scene(1, { sharding: 'yes' });
+  const scene = new Scene(1, { sharding: 'dynamo' });
   const { world } = scene;
   const subscriber = scene.subscriber(scene.first);
   const node = world.addNode();

@@ -105,7 +105,7 @@ function checkAgainstDisk(scene: ThreeNodes, { instance, disk, address }: SimNod
 
 /** Keys are written while their raw rows wait for the slow disk of a node that is refilled. */
 export function writesOverUnloggedRows(seed: number): readonly string[] {
-  const scene = new ThreeNodes(seed, { sharding: 'yes', cacheBytes: 0, repairThrottle: 20_000 });
+  const scene = new ThreeNodes(seed, { sharding: 'dynamo', cacheBytes: 0, repairThrottle: 20_000 });
   const { world, first, third } = scene;
   scene.ask(first, ...KEYS.map((key) => `SET ${key} old`));
   startEmpty(world, third);

@@ -133,7 +133,7 @@ it('Dynamo mode ends the stream, and refuses PSYNC by name', async () => {
   const scene = new Scene(1);
   await scene.run(500);
   expect(scene.replica.copies).toBe(1);
-  scene.ask(scene.second, 'KV.SHARD');
+  scene.ask(scene.second, 'KV.SHARD DYNAMO');
   await scene.run(NOTICED_MS);
   expect(scene.first.instance!.store.tap).toBeNull();
   expect(scene.ask(scene.second, ...PSYNC)).toContain('Dynamo mode refuses PSYNC');

@@ -12,7 +12,7 @@ const LAYOUTS = {
   'one node': { nodes: 1, sharding: 'auto' },
   'three nodes': { nodes: 3, sharding: 'auto' },
   shards: { nodes: 4, sharding: 'consensus' },
-  'Dynamo mode': { nodes: 4, sharding: 'yes' },
+  'Dynamo mode': { nodes: 4, sharding: 'dynamo' },
 } as const;
 export type Layout = keyof typeof LAYOUTS;
 export const CLUSTERS: readonly Layout[] = ['three nodes', 'shards', 'Dynamo mode'];

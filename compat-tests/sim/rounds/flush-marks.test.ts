@@ -19,7 +19,7 @@ const markOf = ({ instance }: SimNode): number => instance!.store.flushedUpTo(CO
 describe('a swap has one winner', () => {
   /** The second node has won the swap. The first does not hear the second, and still has the old value. */
   function afterMissedSwap(): ThreeNodes {
-    const scene = new ThreeNodes(1, { sharding: 'yes', sloppy: 'default', maxHintsBytes: 0 });
+    const scene = new ThreeNodes(1, { sharding: 'dynamo', sloppy: 'default', maxHintsBytes: 0 });
     const { world, first, second } = scene;
     scene.ask(first, `KV.AT SERIAL SET ${KEY} free`);
     world.network.cutBoth(first.address, second.address);
@@ -61,7 +61,7 @@ describe('a swap has one winner', () => {
   });
 });
 
-describe.each(['auto', 'consensus', 'yes'] as const)(
+describe.each(['auto', 'consensus', 'dynamo'] as const)(
   'with sharding %s and a clock nearly max-clock-drift behind',
   (sharding) => {
     function afterFlushes(): ThreeNodes {
@@ -98,7 +98,7 @@ it('a node whose own clock is behind flushes beside a busy peer', () => {
   expect(scene.ask(scene.third, 'FLUSHDB')).toBe('OK');
 });
 
-it.each(['consensus', 'yes'] as const)(
+it.each(['consensus', 'dynamo'] as const)(
   'with sharding %s, a node that refuses its own mark lets its peers write again at once',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
@@ -113,7 +113,7 @@ it.each(['consensus', 'yes'] as const)(
   },
 );
 
-it.each(['consensus', 'yes'] as const)(
+it.each(['consensus', 'dynamo'] as const)(
   'with sharding %s, nothing is flushed if a peer would refuse the mark',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });

@@ -24,7 +24,7 @@ export const flushMutants: readonly Mutant[] = [
   inScene(
     'slot without fence',
     "a flush leaves a slot's missed leader alone",
-    scenes.unknowingLeader('yes'),
+    scenes.unknowingLeader('dynamo'),
     withoutFences,
   ),
   inScene(
@@ -36,7 +36,7 @@ export const flushMutants: readonly Mutant[] = [
   inScene(
     'flush trusts its pause',
     'a write above the mark goes unnoticed',
-    scenes.markBehindPause('yes'),
+    scenes.markBehindPause('dynamo'),
     () => replace(KeptMarks.prototype, 'areUnbroken', () => () => true),
   ),
   inScene('read passes a flush', 'a pending flush makes no reader wait', scenes.readAtFollower, () =>

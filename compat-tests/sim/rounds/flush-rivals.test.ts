@@ -37,7 +37,7 @@ function refuseWrites({ instance }: SimNode): () => void {
 
 /** The first and the second node do not hear each other, so both lead. */
 function withTwoLeaders(value?: string): ThreeNodes {
-  const scene = new ThreeNodes(1, { sharding: 'yes', sloppy: 'default', requestTimeoutMs: 10_000 });
+  const scene = new ThreeNodes(1, { sharding: 'dynamo', sloppy: 'default', requestTimeoutMs: 10_000 });
   scene.world.network.cutBoth(scene.first.address, scene.second.address);
   scene.world.runFor(NOTICED_MS);
   if (value !== undefined) scene.ask(scene.first, serial(`SET ${KEY} ${value}`));
@@ -143,7 +143,7 @@ it('a node confirms a flush mark only once it is stored, however often the mark 
   expect(tell()).toBe('1');
 });
 
-it.each(['auto', 'consensus', 'yes'] as const)(
+it.each(['auto', 'consensus', 'dynamo'] as const)(
   'with sharding %s, a disk that has refused a flush mark stores no later vote without it',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });

@@ -121,7 +121,7 @@ export const fastClock: Scene = (seed) => {
 
 /** A leader has missed a rival's swap. Its clock then makes it refuse the mark that erases that swap. */
 export const refusedMark: Scene = (seed) => {
-  const scene = new ThreeNodes(seed, { sharding: 'yes', sloppy: 'default', maxHintsBytes: 0 });
+  const scene = new ThreeNodes(seed, { sharding: 'dynamo', sloppy: 'default', maxHintsBytes: 0 });
   const { world, first, second, third } = scene;
   const swap = `SET ${KEY} taken IFEQ free`;
   scene.ask(first, `KV.AT SERIAL SET ${KEY} free`);

@@ -13,7 +13,7 @@ import {
 
 const SEED = 1;
 
-describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s nothing comes back', (sharding) => {
+describe.each(['auto', 'consensus', 'dynamo'] as const)('with sharding %s nothing comes back', (sharding) => {
   it.each(Object.entries({ unknowingLeader, writeBeforeFence, markBehindPause }))('in %s', (_, scene) => {
     expect(scene(sharding)(SEED)).toEqual([]);
   });

@@ -15,7 +15,7 @@ it('a key that many rounds rewrite is committed once for 32 of them', () => {
 });
 
 it('a disk that stalls during a vote holds no plain write up', () => {
-  const scene = new ThreeNodes(1, { sharding: 'yes' });
+  const scene = new ThreeNodes(1, { sharding: 'dynamo' });
   const { world, first, second } = scene;
   const [own, other] = [first, second].map((node) =>
     [...'abcdefghijklmnop'].find((key) => world.replicasOf(key)[0] === node),

@@ -20,7 +20,7 @@ const serial = (line: string): string => `KV.AT SERIAL ${line}`;
 const LOCK = serial(`SET ${KEY} taken NX`);
 
 function sharded(seed: number): ThreeNodes {
-  return new ThreeNodes(seed, { sharding: 'yes', syncMode: 'no', requestTimeoutMs: 10_000 });
+  return new ThreeNodes(seed, { sharding: 'dynamo', syncMode: 'no', requestTimeoutMs: 10_000 });
 }
 
 /** The third node is down, and the other two have the old value. */

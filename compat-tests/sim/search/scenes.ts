@@ -88,7 +88,7 @@ export function shardingRace(seed: number): readonly string[] {
     });
     changeMode.apply(control, all);
   };
-  if (seed % 2 === 0) scene.send(first, 'KV.SHARD');
+  if (seed % 2 === 0) scene.send(first, 'KV.SHARD DYNAMO');
   else world.addNode({ seeds: [first.address] }).start();
   world.runFor(NOTICED_MS);
   const { unsharded } = first.instance!.node.topology;

@@ -12,7 +12,7 @@ export const LAYOUTS = [
   { name: 'one node', nodes: 1, sharding: 'auto', hasSlots: false },
   { name: 'three nodes', nodes: 3, sharding: 'auto', hasSlots: false },
   { name: 'shards', nodes: 4, sharding: 'consensus', hasSlots: true },
-  { name: 'four nodes in Dynamo mode', nodes: 4, sharding: 'yes', hasSlots: true },
+  { name: 'four nodes in Dynamo mode', nodes: 4, sharding: 'dynamo', hasSlots: true },
 ] as const;
 
 /** A command, or its words with a space between two. */

@@ -39,7 +39,7 @@ export async function seriesThroughGrowth(seed: number): Promise<Growth> {
       },
     });
     for (const file of new Set([random.pick(workload.files), workload.files.at(-1)!])) {
-      const world = cluster(seed, random.pick([1, 3, 4]), { sharding: random.pick(['auto', 'yes']) });
+      const world = cluster(seed, random.pick([1, 3, 4]), { sharding: random.pick(['auto', 'dynamo']) });
       for (const fault of await faultsAfterRestore(world, file, workload.writer))
         growth.world.checker.violation(`after the restore of a backup at answer ${file.begunAt}: ${fault}`);
     }

@@ -33,7 +33,7 @@ export function servicePlan(options: SwarmOptions): Plan {
     settings: {
       replicas,
       sloppy,
-      sharding: unsharded ? 'auto' : 'yes',
+      sharding: unsharded ? 'auto' : 'dynamo',
       commitLog: logged ? LOG : null,
       cacheBytes: random.pick([10_000, 1 << 20]),
       hasHeavyValues: true,

@@ -50,7 +50,7 @@ class Client extends ClientLink {
 }
 
 class Scene extends ThreeNodes {
-  constructor(sharding: 'auto' | 'consensus' | 'yes' = 'consensus') {
+  constructor(sharding: 'auto' | 'consensus' | 'dynamo' = 'consensus') {
     super(1, { sharding, sloppy: 'default', clusterClientPort: PORT });
     current = this;
     this.fill();
@@ -87,7 +87,7 @@ const movedTo = ({ address }: SimNode, key: string): string =>
 const askAlone = (node: SimNode, ...argv: string[]): Reply => new Client(node).connected().ask(...argv);
 const distinct = (keys: string[]): string[] => [...new Set(keys)].sort();
 
-describe.each(['auto', 'consensus', 'yes'] as const)('with sharding %s', (sharding) => {
+describe.each(['auto', 'consensus', 'dynamo'] as const)('with sharding %s', (sharding) => {
   it('each master lists, counts and flushes its own keys, also while a node is dead', () => {
     const scene = new Scene(sharding);
     const check = (): void => {
@@ -267,7 +267,7 @@ describe('when a node joins', () => {
   });
 });
 
-describe.each(['auto', 'consensus', 'yes'] as const)('a former master with sharding %s', (sharding) => {
+describe.each(['auto', 'consensus', 'dynamo'] as const)('a former master with sharding %s', (sharding) => {
   interface Change {
     readonly scene: Scene;
     readonly former: SimNode;

@@ -42,7 +42,7 @@ describe('a script that declares no key', () => {
   });
 
   it.each(Object.entries(DRAWN_KEYS))('is served in Dynamo mode if its first key comes from %s', (_, key) => {
-    expect(drawnFirstKeys(1, key, new ThreeNodes(1, { sharding: 'yes' }))).toEqual([]);
+    expect(drawnFirstKeys(1, key, new ThreeNodes(1, { sharding: 'dynamo' }))).toEqual([]);
   });
 
   it("is refused by a register that is not its key's", () => {

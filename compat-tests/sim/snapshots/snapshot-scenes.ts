@@ -52,7 +52,7 @@ function refused(taking: Taking, reason: RegExp): string[] {
  * A snapshot is requested at a node that has missed a write and a delete, and gets no hints. It must reflect
  * both.
  */
-export function askedAtStaleNode(seed: number, sharding: 'auto' | 'yes' = 'auto'): readonly string[] {
+export function askedAtStaleNode(seed: number, sharding: 'auto' | 'dynamo' = 'auto'): readonly string[] {
   const scene = new ThreeNodes(seed, { sharding, maxHintsBytes: 0 });
   const { world, first, third } = scene;
   scene.ask(first, 'SET changed old', 'SET deleted old');
@@ -116,7 +116,7 @@ export function chosenAndUntold(seed: number): readonly string[] {
  * end too soon. The snapshot must still show both keys at one moment.
  */
 export function pauseTooShort(seed: number): readonly string[] {
-  const { world, first, second, third } = new ThreeNodes(seed, { sharding: 'yes' });
+  const { world, first, second, third } = new ThreeNodes(seed, { sharding: 'dynamo' });
   const [early, late] = [first, second].map((node) => ({
     link: new ClientLink(node),
     key: names('key', 50).find((key) => world.replicasOf(key)[0] === node)!,

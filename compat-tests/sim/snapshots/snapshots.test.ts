@@ -22,7 +22,7 @@ describe('a snapshot', () => {
   });
 
   it('has what the asking node has missed in a sharded cluster', () => {
-    expect(askedAtStaleNode(1, 'yes')).toEqual([]);
+    expect(askedAtStaleNode(1, 'dynamo')).toEqual([]);
   });
 
   it('has live keys only, and stays as it was whatever happens after its moment', () => {

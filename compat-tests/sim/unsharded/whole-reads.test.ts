@@ -76,10 +76,10 @@ describe('no half of a write is seen', () => {
   });
 });
 
-it.each(['auto', 'yes'] as const)(
+it.each(['auto', 'dynamo'] as const)(
   'with sharding %s, a queued script that declares no key runs on a replica of the key that it reaches',
   (sharding) => {
-    const world = cluster(1, sharding === 'yes' ? 5 : 1, { sharding, streamThrottle: 1 });
+    const world = cluster(1, sharding === 'dynamo' ? 5 : 1, { sharding, streamThrottle: 1 });
     send(world, world.nodes[0], ['SET', 'n', '0']);
     if (sharding === 'auto') world.addNode().start();
     world.runUntil(() => world.whole);

@@ -109,7 +109,7 @@ export const USUAL: SimSettings = {
   syncMode: 'everysec',
   vnodes: 8,
   sloppy: false,
-  sharding: 'yes',
+  sharding: 'dynamo',
   requestTimeoutMs: 2000,
   maxClockDriftMs: 500,
   phiThreshold: 8,
@@ -289,7 +289,7 @@ export class SimInstance {
 
   /**
    * Shards the cluster for a waiting node if automatic sharding objects. The operator runs
-   * `ringkv shard --consensus` if clients have only sent writes that it splits, and else `ringkv shard`.
+   * `ringkv shard` if clients have only sent writes that it splits, and else `ringkv shard --dynamo`.
    */
   shardForNewcomer(): void {
     const { autoSharding, control, crossSlotUses, node } = this.assembly;

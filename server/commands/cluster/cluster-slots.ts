@@ -12,7 +12,7 @@ export const clusterSlots = topologyRow(
     name: 'cluster|slots',
     since: '3.0.0',
     summary: 'Lists ranges of slots with their nodes',
-    note: "A cluster with shards (`sharding consensus`) has at most one range for each shard, with its leader as the master. In Dynamo mode the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range. With `cluster-client-port` it shows its leader as the master and the followers as replicas, and a sharded cluster lists no replicas",
+    note: "A cluster with shards has at most one range for each shard, with its leader as the master. In Dynamo mode the reply has about 3 MB, and takes about 40 ms to build after a change; on overloaded machines, raise GLIDE's `requestTimeout` (250 ms). An unsharded cluster shows each node as the master of one range. With `cluster-client-port` it shows its leader as the master and the followers as replicas, and a sharded cluster lists no replicas",
     complexity: 'O(N) for N nodes',
   },
   ({ reply }, cluster) => {

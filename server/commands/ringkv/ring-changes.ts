@@ -102,19 +102,22 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Give the cluster shards (CONSENSUS), or else put it into Dynamo mode, so that it can have more members than replicas. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
-  syntax: 'KV.SHARD [CONSENSUS | CHECK [ALL]]',
+    'Give an unsharded cluster shards, so that it can have more members than replicas. CONSENSUS also converts a cluster in Dynamo mode, and DYNAMO puts an unsharded one into that mode. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
+  syntax: 'KV.SHARD [CONSENSUS | DYNAMO | CHECK [ALL]]',
   run(call) {
     const { argv, reply, server } = call;
     const withSplit = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
     if ((argv.length === 2 || withSplit) && argv[1].toUpperCase() === 'CHECK') return check(call, withSplit);
-    const hasShards = argv.length === 2 && argv[1].toUpperCase() === 'CONSENSUS';
-    if (argv.length > 1 && !hasShards) return reply.error('ERR syntax error');
+    const kind = argv.length === 2 ? argv[1].toUpperCase() : undefined;
+    if (argv.length > 1 && kind !== 'CONSENSUS' && kind !== 'DYNAMO') return reply.error('ERR syntax error');
     const warning = warningOf(server.crossSlot.uses.all);
     change(call, (control, _, done) => {
       const begun: typeof done = (failure, note) => done(failure, note ?? warning);
-      if (!hasShards) return control.changeMode(false, begun);
-      const { current, table } = control.ring()!;
+      const { current, table, unsharded, shardsToBe } = control.ring()!;
+      if (kind === 'DYNAMO' && (table !== undefined || shardsToBe !== undefined))
+        return done('only an unsharded cluster can enter Dynamo mode: run KV.UNSHARD first', null);
+      // Converting a sharded cluster moves most of its data, so that needs to be asked for by name.
+      if (kind === 'DYNAMO' || (kind === undefined && !unsharded)) return control.changeMode(false, begun);
       control.cutIntoShards(table?.length ?? shardsFor(current), begun);
     });
   },

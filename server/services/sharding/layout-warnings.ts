@@ -13,7 +13,7 @@ const DYNAMO_WARNING =
  */
 export function dynamoWarning(topology: Topology, { values: { sharding } }: Settings): string | null {
   const isDynamo = !topology.unsharded && !topology.hasSerialWrites && !topology.alone;
-  return isDynamo && sharding !== 'dynamo' && sharding !== 'yes' ? DYNAMO_WARNING : null;
+  return isDynamo && sharding !== 'dynamo' ? DYNAMO_WARNING : null;
 }
 
 /** Returns a warning if the loss of one rack would leave some keys without a majority, and otherwise null. */

@@ -10,11 +10,12 @@ import {
   type OperatorOptions,
   remove,
   rollBack,
-  setMode,
   setReplicas,
   setWeight,
+  shard,
   showRing,
   showStatus,
+  unshard,
 } from './operator.js';
 import { addLoginOptions, addressOf, type LoginGiven } from './port-options.js';
 import { addRetentionOptions, type RetentionGiven } from './retention-options.js';
@@ -92,16 +93,13 @@ export function addOperatorCommands(
 function addShardingCommands(change: (usage: string, description: string) => Command): void {
   change(
     'shard',
-    'let the cluster have more members than replicas; the keys of a script or transaction must then share a slot',
+    'give an unsharded cluster shards, so that it can have more members than replicas; the keys of a script or transaction must then share a slot',
   )
-    .option(
-      '--consensus',
-      'recommended: give the cluster a few shards for each node, in which writes are synced and linearizable; from Dynamo mode, most data moves',
-    )
+    .option('--consensus', 'also give shards to a cluster in Dynamo mode, in which most data then moves')
     .addOption(
       new Option(
         '--dynamo',
-        'put an unsharded cluster into Dynamo mode, which has weaker guarantees; a plain `ringkv shard` does so too',
+        'put an unsharded cluster into Dynamo mode instead, which can lose acknowledged writes',
       ).conflicts('consensus'),
     )
     .option(
@@ -111,12 +109,12 @@ function addShardingCommands(change: (usage: string, description: string) => Com
     .action((options) => {
       if (options.check) return checkSharding(optionsOf(options));
       if (options.dynamo) return enterDynamoMode(optionsOf(options));
-      return options.consensus ? cutIntoShards(optionsOf(options)) : setMode(optionsOf(options), 'sharded');
+      return (options.consensus ? cutIntoShards : shard)(optionsOf(options));
     });
   change(
     'unshard',
     'make the cluster unsharded: every node holds all keys, and any command, script or transaction may use any keys (needs no more members than replicas)',
-  ).action((options) => setMode(optionsOf(options), 'unsharded'));
+  ).action((options) => unshard(optionsOf(options)));
 }
 
 interface Given extends LoginGiven {

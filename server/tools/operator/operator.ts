@@ -6,7 +6,7 @@ import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
 import { hasShards, isDynamo, type RingView, ringView } from './ring-view.js';
-import { SHARDING_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
+import { DYNAMO_WEAKENS, shardCheck, shardCheckText } from './shard-check.js';
 import { ringText, statusText, toleranceText } from './tables.js';
 
 /**
@@ -109,27 +109,41 @@ export function rollBack(options: OperatorOptions): Promise<void> {
   }));
 }
 
-/** Runs `ringkv shard` or `ringkv unshard`. */
-export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded'): Promise<void> {
-  return change(options, (before) => modeChange(before, mode));
+const NO_SHARDS = 'has no shards: see ringkv shard --consensus';
+
+/** Runs `ringkv unshard`. */
+export function unshard(options: OperatorOptions): Promise<void> {
+  return change(options, () => modeChange('unsharded', 'KV.UNSHARD'));
 }
 
-/** Runs `ringkv shard --dynamo`. It sends the plain `KV.SHARD`, which older nodes know too. */
-export function enterDynamoMode(options: OperatorOptions): Promise<void> {
+/** Runs `ringkv shard`. A cluster that is sharded already keeps its kind. */
+export function shard(options: OperatorOptions): Promise<void> {
   return change(options, (before) => {
-    // `KV.SHARD` would answer OK and change nothing.
-    if (before.serialWrites || (before.shardsToBe ?? 0) > 1)
-      throw new Error('only an unsharded cluster can enter Dynamo mode: run `ringkv unshard` first');
-    return { ...modeChange(before, 'sharded'), title: 'the cluster is in Dynamo mode', holds: isDynamo };
+    if (before.mode === 'unsharded' || hasShards(before)) return shardsChange(before);
+    return {
+      ...modeChange('sharded', 'KV.SHARD'),
+      title: `the cluster is sharded already, but ${NO_SHARDS}`,
+    };
   });
 }
 
-function modeChange(before: RingView, mode: 'sharded' | 'unsharded'): Wanted {
+/** Runs `ringkv shard --dynamo`. */
+export function enterDynamoMode(options: OperatorOptions): Promise<void> {
+  return change(options, (before) => {
+    if (before.serialWrites || (before.shardsToBe ?? 0) > 1)
+      throw new Error('only an unsharded cluster can enter Dynamo mode: run `ringkv unshard` first');
+    return {
+      ...modeChange('sharded', 'KV.SHARD', 'DYNAMO'),
+      ...(before.mode === 'unsharded' && before.members.length > 1 && { effect: () => DYNAMO_WEAKENS }),
+      title: 'the cluster is in Dynamo mode',
+      holds: isDynamo,
+    };
+  });
+}
+
+function modeChange(mode: 'sharded' | 'unsharded', ...command: string[]): Wanted {
   return {
-    ...(mode === 'sharded' &&
-      before.mode !== mode &&
-      before.members.length > 1 && { effect: () => SHARDING_WEAKENS }),
-    command: [mode === 'sharded' ? 'KV.SHARD' : 'KV.UNSHARD'],
+    command,
     title: `the cluster is ${mode}`,
     holds: (view) => view.mode === mode,
     // The ring may not become stable in between: a node that was waiting for this change starts joining at
@@ -141,6 +155,12 @@ function modeChange(before: RingView, mode: 'sharded' | 'unsharded'): Wanted {
 
 /** Runs `ringkv shard --consensus`. */
 export function cutIntoShards(options: OperatorOptions): Promise<void> {
+  return change(options, shardsChange);
+}
+
+function shardsChange({ shards, shardsToBe, members }: RingView): Wanted {
+  if (shards === undefined)
+    throw new Error('this node runs a version before 0.26.0, which knows no shards: upgrade all nodes first');
   const cut: Wanted = {
     command: ['KV.SHARD', 'CONSENSUS'],
     title: 'the cluster is sharded, with one leader for each shard',
@@ -154,18 +174,12 @@ export function cutIntoShards(options: OperatorOptions): Promise<void> {
     undone:
       'the slots have moved, but the switch to shards was rolled back; the cluster tries it again by itself while all nodes are up',
   };
-  return change(options, ({ shards, shardsToBe, members }) => {
-    if (shards === undefined)
-      throw new Error(
-        'this node runs a version before 0.26.0, which knows no shards: upgrade all nodes first',
-      );
-    return {
-      ...cut,
-      ...(shardsToBe === 0 && members.length > 1 && { warning: MOST_DATA_MOVES }),
-      // The cluster also begins the second change by itself, but only a request learns what prevents it.
-      next: (view) => (view.shards === 0 && view.shardsToBe !== 0 ? afterMove : undefined),
-    };
-  });
+  return {
+    ...cut,
+    ...(shardsToBe === 0 && members.length > 1 && { warning: MOST_DATA_MOVES }),
+    // The cluster also begins the second change by itself, but only a request learns what prevents it.
+    next: (view) => (view.shards === 0 && view.shardsToBe !== 0 ? afterMove : undefined),
+  };
 }
 
 /** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse or split. */
@@ -176,8 +190,7 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
     const isInDynamoMode = check.mode === 'sharded' && !options.json && (await seesDynamoMode(link));
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
-    if (!options.json && check.mode !== 'sharded') say(SHARDING_WEAKENS);
-    if (isInDynamoMode) say('it is in Dynamo mode and has no shards: see ringkv shard --consensus');
+    if (isInDynamoMode) say(`it is in Dynamo mode and ${NO_SHARDS}`);
     if (check.refused.length + check.split.length > 0 || check.objection !== undefined)
       process.exit(EXIT_WOULD_REFUSE);
   });

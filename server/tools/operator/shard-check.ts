@@ -3,10 +3,10 @@ import { fieldsOf } from './ring-view.js';
 import { columns, promisesText } from './tables.js';
 
 /** What Dynamo mode changes besides the commands that it makes the cluster refuse. */
-export const SHARDING_WEAKENS = [
-  `In Dynamo mode (\`ringkv shard --dynamo\`, or a plain \`ringkv shard\`), writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
+export const DYNAMO_WEAKENS = [
+  `In Dynamo mode, writes at QUORUM are ${promisesText({ mode: 'sharded' })}.`,
   'While a coordinator changes, two INCRs may get one number, and two LPOPs one element. Level SERIAL prevents this.',
-  `Recommended: \`ringkv shard --consensus\`, after which they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
+  `After \`ringkv shard --consensus\` they are ${promisesText({ mode: 'sharded', serialWrites: true })}.`,
 ].join('\n');
 
 /** `prefix` is a `slot-prefixes` pattern that would put the command's keys into one slot, or empty. */
@@ -68,7 +68,7 @@ export function shardCheckText(check: ShardCheck): string {
     'A program that spans slots may also have rare commands that would be refused, such as a WATCH in a retry.',
     '',
     `For more safety, run \`ringkv replicas ${saferReplicas}\`. That many nodes then hold all keys, and commands take any keys.`,
-    'For more room, run `ringkv shard --consensus`. First give keys that belong together a common {hash tag}, which puts them into one slot.',
+    'For more room, run `ringkv shard`. First give keys that belong together a common {hash tag}, which puts them into one slot.',
   ];
   if (slotPrefixes !== '')
     lines.push(

@@ -10,7 +10,7 @@ const READS = ['GET KEY', 'MGET KEY {t}0', 'SCAN 0'];
 const WRITES = ['APPEND KEY !', 'MSET KEY v {t}0 v', 'SET KEY v NX', 'DEL KEYnone'];
 const ALL = [...READS, ...WRITES];
 
-function filled(nodes: number, sharding: 'yes' | 'auto', cacheBytes = 0): SimWorld {
+function filled(nodes: number, sharding: 'dynamo' | 'auto', cacheBytes = 0): SimWorld {
   const world = cluster(1, nodes, { sharding, cacheBytes });
   send(world, world.nodes[0], ...Array.from({ length: KEYS }, (_, i) => ['SET', `{t}${i}`, 'v']));
   world.runFor(5000);
@@ -52,7 +52,7 @@ function stall(world: SimWorld, nodes: readonly SimNode[], ms: number): void {
 describe.each([
   ['a single node', 1, 'auto'],
   ['an unsharded cluster', 3, 'auto'],
-  ['a sharded cluster', 3, 'yes'],
+  ['a sharded cluster', 3, 'dynamo'],
 ] as const)('while all disks of %s stall', (_, nodes, sharding) => {
   it.each([
     ['readers', 8000, READS, 0],
@@ -113,7 +113,7 @@ it('a write that changes nothing succeeds although the leader cannot store the w
 it.each([
   ['the leader', 0, 'auto'],
   ['a follower', 1, 'auto'],
-  ['a sharded replica', 1, 'yes'],
+  ['a sharded replica', 1, 'dynamo'],
 ] as const)('the disk of %s refuses writes again and again, and no client notices', (_, index, sharding) => {
   const world = filled(3, sharding, 1 << 20);
   for (let i = 0; i < 4; i++) {
@@ -141,7 +141,7 @@ describe.each(['default', false] as const)(
     ] as const;
 
     it.each([1, 2, 3, 4, 5, 6])('runs the plain writes that follow a round (seed %i)', (seed) => {
-      const world = cluster(seed, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy });
+      const world = cluster(seed, 3, { sharding: 'dynamo', cacheBytes: 1 << 20, sloppy });
       world.runFor(3000);
       world.network.delay = () => world.random.between(0.1, 2);
       for (const { disk } of world.nodes) disk.delay = () => world.random.between(0.1, 3);
@@ -166,7 +166,7 @@ describe.each(['default', false] as const)(
 );
 
 it('a write that changes nothing has the others log what it saw, if the disk refuses that', () => {
-  const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: 'default' });
+  const world = cluster(1, 3, { sharding: 'dynamo', cacheBytes: 1 << 20, sloppy: 'default' });
   const [coordinator, other] = world.replicasOf('{t}');
   for (let i = 0; i < 6; i++) {
     const key = `{t}${i}`;
@@ -183,7 +183,7 @@ it('a write that changes nothing has the others log what it saw, if the disk ref
 it.each([6, 7, 8, 9])(
   'with sloppy no, no crash undoes what a write that changed nothing saw on full disks (seed %i)',
   (seed) => {
-    const world = cluster(seed, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: false });
+    const world = cluster(seed, 3, { sharding: 'dynamo', cacheBytes: 1 << 20, sloppy: false });
     world.runFor(3000);
     const [coordinator, ...others] = world.replicasOf('{t}');
     send(world, coordinator, ['SADD', '{t}k', 'first']);
@@ -207,7 +207,7 @@ it.each([6, 7, 8, 9])(
 );
 
 it('a write whose record a failed commit drops while it waits in its pipeline runs after the reload', () => {
-  const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 1 << 20, sloppy: 'default' });
+  const world = cluster(1, 3, { sharding: 'dynamo', cacheBytes: 1 << 20, sloppy: 'default' });
   const [coordinator] = world.replicasOf('{t}');
   coordinator.disk.delay = () => world.random.between(0.1, 6);
   for (let i = 0; i < 12; i++) {
@@ -222,7 +222,7 @@ it('a write whose record a failed commit drops while it waits in its pipeline ru
 });
 
 it("a write that a slot's only replica has refused does not return in part (seed 38 of five nodes)", () => {
-  const world = cluster(1, 2, { sharding: 'yes', replicas: 1 });
+  const world = cluster(1, 2, { sharding: 'dynamo', replicas: 1 });
   const [node] = world.replicasOf('{t}');
   for (let i = 0; i < 8; i++) {
     send(world, node, ['MSET', '{t}a', 'old', '{t}b', 'old']);

@@ -11,7 +11,7 @@ it.each([
   ['a single node', 1, { cacheBytes: 1 << 20 }],
   ['a single node without a cache', 1, { cacheBytes: 0 }],
   ['a single node whose commits take several turns', 1, { cacheBytes: 1 << 20, turnWriteBytes: 1 }],
-  ["a slot's only replica", 2, { sharding: 'yes', replicas: 1 }],
+  ["a slot's only replica", 2, { sharding: 'dynamo', replicas: 1 }],
   ['three nodes', 3, {}],
 ] as const)('a disk that fails now and then leaves no half of a transfer on %s', (_, nodes, settings) => {
   const world = cluster(1, nodes, settings);

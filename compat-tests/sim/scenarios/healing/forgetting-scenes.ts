@@ -101,7 +101,7 @@ export class Forgetting {
 }
 
 /** The copy is of the running process, so only its generation tells that it is old. */
-export function oldCopyReturns(seed: number, sharding: 'yes' | 'no' = 'yes'): readonly string[] {
+export function oldCopyReturns(seed: number, sharding: 'dynamo' | 'no' = 'dynamo'): readonly string[] {
   const scene = new Forgetting(seed, 3, { sharding });
   const [first, , third] = scene.world.nodes;
   scene.fill(first);

@@ -213,7 +213,7 @@ export function stuckSweeper(seed: number): readonly string[] {
  * the snapshot could read instead.
  */
 export function rewrittenUnderSnapshot(seed: number): readonly string[] {
-  return play(seed, { sharding: 'yes', replicas: 1 }, (scene) => {
+  return play(seed, { sharding: 'dynamo', replicas: 1 }, (scene) => {
     const { world, leader } = scene;
     const taking = new Taking(world, leader).opened();
     scene.fill(FIELDS, 'new');

@@ -3,7 +3,7 @@ import { hunt } from '../../mutants/hunt.js';
 import { pageTroubleMutants } from '../../mutants/page-mutants.js';
 import { damagedProposal, massExpiry, stuckSweeper } from './page-trouble-scenes.js';
 
-const SHARDED = { sharding: 'yes' } as const;
+const SHARDED = { sharding: 'dynamo' } as const;
 
 // Each hunt also runs its scene without the mistake, in an unsharded cluster.
 it.each(pageTroubleMutants.map(({ name }) => name))('the mutant "%s" is found', (name) => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { leaderOf, spareVoters } from '../../../../cluster/ring/index.js';
 import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
 
-it.each(['auto', 'yes'] as const)(
+it.each(['auto', 'dynamo'] as const)(
   'two new disks never tell a quorum read that a key is missing, sharding %s',
   (sharding) => {
     const scene = new ThreeNodes(1, { sharding });

@@ -19,7 +19,7 @@ it.each(['first', 'second'] as const)(
   },
 );
 
-it.each(['auto', 'yes'] as const)('KV.WHERE names a live coordinator first, sharding %s', (sharding) => {
+it.each(['auto', 'dynamo'] as const)('KV.WHERE names a live coordinator first, sharding %s', (sharding) => {
   const scene = new ThreeNodes(1, { sharding });
   const [dead, live] = scene.world.replicasOf('key');
   const replicas = () =>

@@ -25,7 +25,7 @@ it('a popped element of 10 MB reaches its client though the leader dies', () => 
   expect(scene.failOver([['LPOP', KEY]], [element])).toEqual([]);
 });
 
-it.each(['auto', 'yes'] as const)(
+it.each(['auto', 'dynamo'] as const)(
   'the next leader reads a long answer from its disk, with sharding %s',
   (sharding) => {
     expect(longPopAnswerLost(1, { sharding, cacheBytes: 1 })).toEqual([]);

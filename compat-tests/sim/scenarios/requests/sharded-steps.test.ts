@@ -10,7 +10,7 @@ const INCR = ['EVAL', "return redis.call('incr', KEYS[1])", '1', A];
 
 /** A sharded cluster, and the replicas of the slot. */
 function sharded(nodes = 3): [SimWorld, ...SimNode[]] {
-  const world = cluster(1, nodes, { sharding: 'yes', cacheBytes: 64 << 20 });
+  const world = cluster(1, nodes, { sharding: 'dynamo', cacheBytes: 64 << 20 });
   world.runFor(2000);
   return [world, ...world.replicasOf(A)];
 }
@@ -95,7 +95,7 @@ it('a first try that reaches the register behind the second is not applied', () 
   expect(send(world, leader, ['GET', A])).toEqual(['2']);
 });
 
-it.each(['yes', 'no'] as const)(
+it.each(['dynamo', 'no'] as const)(
   'sharding %s: a node that is cut off from a busy leader alone gets its turns',
   (sharding) => {
     const world = cluster(1, 3, { sharding, cacheBytes: 64 << 20 });
@@ -131,7 +131,7 @@ describe('a plain write of several keys of one slot', () => {
   ];
 
   it.each(SET_BOTH)('%s is whole for the clients of another coordinator', (_, write) => {
-    const world = cluster(1, 3, { sharding: 'yes', cacheBytes: 300 });
+    const world = cluster(1, 3, { sharding: 'dynamo', cacheBytes: 300 });
     const [leader, second] = world.replicasOf(A);
     world.network.cutBoth(leader.address, second.address);
     world.runFor(8000);

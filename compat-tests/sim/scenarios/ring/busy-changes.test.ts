@@ -55,7 +55,7 @@ describe.each(Object.keys(WHO))('no command fails while long work occupies %s', 
 
   describe.each([
     ['an unsharded', { replicas: 4 }],
-    ['a sharded', { sharding: 'yes' }],
+    ['a sharded', { sharding: 'dynamo' }],
   ] as const)('as a node joins %s cluster', (_, settings) => {
     it.each(IS_LONG ? ['joint', 'sealed', 'clearing'] : ['sealed'])('in phase %s', (phase) => {
       const scene = new ThreeNodes(1, settings);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isSplit } from '../../../../cluster/rebalance/index.js';
+import { ClusterLevel } from '../../../../cluster/ring/index.js';
 import { type Command, errorIn } from '../../commands/client-link.js';
 import { ThreeNodes } from '../../unsharded/three-nodes.js';
 import type { SimNode } from '../../world/sim-node.js';
@@ -121,7 +122,7 @@ describe('a further node', () => {
     world.form();
     const fourth = join(world);
     expect(whyWaits(world, fourth)).toMatch(
-      /\(MULTI \(not atomic\) on job:\* queue\*\).*ringkv replicas 5;.*ringkv shard --consensus/,
+      /\(MULTI \(not atomic\) on job:\* queue\*\).*ringkv replicas 5;.*run ringkv shard,/,
     );
     const [first] = world.nodes;
     if (mode === 'unsharded') first.instance!.changeRing({ what: 'replicas', count: 5 });
@@ -200,8 +201,52 @@ it('a single node takes the mode of its setting at each start, and a cluster kee
   }
 });
 
-it('more founders than replicas form a sharded cluster, or say why they cannot', () => {
-  expect(modes(cluster(7, 4, AUTO))).toBe('sharded');
+function kindOf({ rings }: SimWorld): string {
+  if (rings.latest!.unsharded) return 'unsharded';
+  return rings.latest!.shards === undefined ? 'Dynamo mode' : 'shards';
+}
+
+it.each([
+  [3, 'auto', 'unsharded'],
+  [4, 'auto', 'shards'],
+  [1, 'yes', 'shards'],
+  [3, 'yes', 'shards'],
+  [4, 'dynamo', 'Dynamo mode'],
+] as const)('%i founders with sharding %s get: %s', (nodes, sharding, kind) => {
+  expect(kindOf(cluster(7, nodes, { sharding }))).toBe(kind);
+});
+
+it('four founders form the same first ring as one of them that runs an older release', () => {
+  const world = new SimWorld(7, 4, AUTO);
+  world.nodes[2].setup = { ...world.nodes[2].setup, supportedLevel: ClusterLevel.FoundsShards - 1 };
+  world.form();
+  expect([kindOf(world), ...world.checker.violations]).toEqual(['Dynamo mode']);
+});
+
+it.each([1, 3])('%i nodes in Dynamo mode stay in it with sharding yes, also when one joins', (nodes) => {
+  const world = cluster(6, nodes, { sharding: 'dynamo' });
+  for (const node of world.nodes) node.crash();
+  Object.assign(world.settings, { sharding: 'yes' });
+  world.form();
+  join(world);
+  expect([settles(world), world.rings.latest!.current.length]).toEqual(['sharded', nodes + 1]);
+  expect(kindOf(world)).toBe('Dynamo mode');
+});
+
+it.each([
+  ['auto', '', 'OK', 'shards'],
+  ['auto', 'DYNAMO', 'OK', 'Dynamo mode'],
+  ['dynamo', '', 'OK', 'Dynamo mode'],
+  ['consensus', '', 'OK', 'shards'],
+  ['consensus', 'DYNAMO', 'run KV.UNSHARD first', 'shards'],
+] as const)('with sharding %s, KV.SHARD %s answers %s, and leaves %s', (sharding, word, reply, kind) => {
+  const world = cluster(6, 3, { sharding });
+  const replies = send(world, world.nodes[0], `KV.SHARD ${word}`.trim().split(' '));
+  expect(JSON.stringify(replies)).toContain(reply);
+  expect([settles(world), kindOf(world)]).toEqual(['sharded', kind]);
+});
+
+it('more founders than replicas say why they form no cluster with sharding no', () => {
   const world = new SimWorld(7, 4, { sharding: 'no', servesCommands: true });
   world.startAll();
   expect(whyWaits(world, world.nodes[0])).toMatch(/at most 3 members.* the seeds are 4$/);

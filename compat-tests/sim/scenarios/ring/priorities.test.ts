@@ -74,7 +74,7 @@ describe('replica-priority', () => {
   });
 
   it('0 takes all slots of a sharded cluster from a node, even a preferred one', () => {
-    const scene = ranked([100, 100, 100], { sharding: 'yes', handoverMinWrites: 5 });
+    const scene = ranked([100, 100, 100], { sharding: 'dynamo', handoverMinWrites: 5 });
     const { world, third } = scene;
     third.instance!.assembly.followTraffic.handover.begin(true, () => {});
     scene.write(third, 500);

@@ -60,7 +60,10 @@
 {{- /* A new cluster with shards gets the port for cluster clients. Images before 0.30.0 refuse that setting. */}}
 {{- $knowsPort := semverCompare ">=0.30" $version }}
 {{- $installedPort := toJson $set | regexFind `"RINGKV_CLUSTER_CLIENT_PORT","value":"[0-9]+` | regexFind "[0-9]+" }}
-{{- $hasPort := and $knowsPort (get $settings "SHARDING" | lower | eq "consensus") }}
+{{- $sharding := get $settings "SHARDING" | default "auto" | lower }}
+{{- /* Before 0.37.0 these two settings give Dynamo mode. */}}
+{{- $isSharded := or (eq $sharding "yes") (and (eq $sharding "auto") (get $settings "CLUSTER_REDIRECTS" | lower | eq "yes")) }}
+{{- $hasPort := and $knowsPort (or (eq $sharding "consensus") (and $isSharded (semverCompare ">=0.37" $version))) }}
 {{- /* A tag that names no version is no reason to take the port from clients that use it. */}}
 {{- if or $installed .Release.IsUpgrade }}{{ $hasPort = and $installedPort (or $knowsPort (eq $version "0.0")) }}{{ end }}
 {{- with include "ringkv.switch" .Values.clusterClients }}{{ $hasPort = eq . "yes" }}{{ end }}

@@ -40,7 +40,7 @@ export const CLUSTER = {
   sharding: row(
     oneOf('auto', 'no', 'yes', 'consensus', 'dynamo'),
     'auto',
-    'The [kind](cluster.md#sharding) of a new cluster, or of a single node that others join (read at each start). consensus = shards. dynamo or yes = Dynamo mode. auto = unsharded, and shards once it outgrows `replicas` members, if that breaks no client; but Dynamo mode with more founders than `replicas`, or with `cluster-redirects yes`. no = unsharded until an operator shards it; the founders form no cluster if they outnumber `replicas`, or if one asks for another kind.',
+    'The [kind](cluster.md#sharding) of a new cluster, or of a single node that others join (read at each start). auto = unsharded with up to `replicas` founders, and shards with more, or with `cluster-redirects yes`; an unsharded cluster gets shards once it outgrows `replicas` members, if that breaks no client. consensus or yes = shards, but with yes a single node in Dynamo mode stays in it. dynamo = Dynamo mode. no = unsharded until an operator shards it; the founders form no cluster if they outnumber `replicas`, or if one asks for another kind.',
   ),
   vnodes: row(
     integer(1, 4096),
