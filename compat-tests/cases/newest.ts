@@ -119,6 +119,17 @@ export const newestCases: Cases = {
     HTTL {k}s FOO 0 a
     HPERSIST k FIELDS 4 a a c b
     HTTL k FIELDS 1 a`,
+  'HSETEX with a past time changes a watched key': `
+    WATCH k
+    HSETEX k PXAT 1 FIELDS 1 a 1
+    MULTI
+    EXEC
+    HSET k b 1
+    WATCH k
+    HSETEX k PXAT 1 FIELDS 1 a 1
+    MULTI
+    EXEC
+    HGETALL k`,
   'HGETEX, HSETEX and HGETDEL: options in any order': `
     SET {k}s v
     HSET k a 1 b 2 c 3

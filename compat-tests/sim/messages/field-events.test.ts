@@ -9,6 +9,7 @@ it.each([
   ['HGETEX h PXAT 1 FIELDS 1 a', 'hdel'],
   ['HSETEX h PXAT 1 FIELDS 1 a 1', 'hset hdel'],
   ['HSETEX h PXAT 1 FIELDS 2 a 1 b 1', 'hset hdel del'],
+  ['HSETEX h PXAT 1 FIELDS 1 missing 1', 'hset hdel'],
 ])('%s publishes %s', (line, events) => {
   const scene = new SeriesScene(LAYOUTS[0]);
   const listener = scene.connect(scene.world.nodes[0]);
@@ -18,4 +19,16 @@ it.each([
   scene.ask(line);
   scene.world.runFor(1000);
   expect(listener.messages).toEqual(events.split(' ').map((name) => `[message __keyspace@1__:h ${name}]`));
+});
+
+it('HSETEX with a past time creates a missing key, and deletes it again', () => {
+  const scene = new SeriesScene(LAYOUTS[0]);
+  const listener = scene.connect(scene.world.nodes[0]);
+  scene.ask('CONFIG SET notify-keyspace-events KAn');
+  listener.ask('SUBSCRIBE __keyspace@1__:h');
+  scene.ask('HSETEX h PXAT 1 FIELDS 1 a 1');
+  scene.world.runFor(1000);
+  expect(listener.messages).toEqual(
+    ['new', 'hset', 'hdel', 'del'].map((name) => `[message __keyspace@1__:h ${name}]`),
+  );
 });

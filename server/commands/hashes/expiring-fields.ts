@@ -172,19 +172,15 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
       const names = [...values.keys()];
       if (condition !== undefined && names.some((name) => hash.has(name) === (condition === 'fnx')))
         return reply.integer(0);
-      if (options.expireAt === undefined || expireAt > call.expiredUpTo) {
-        call.edit(
-          argv[1],
-          HASH,
-          Array.from(values, ([name, to]) => ({ name, to, expireAt: keyword ? KEEP_EXPIRY : expireAt })),
-        );
-      } else
-        removeNamed(
-          call,
-          argv[1],
-          HASH,
-          names.filter((name) => hash.has(name)),
-        );
+      const isPast = options.expireAt !== undefined && expireAt <= call.expiredUpTo;
+      const until = keyword ? KEEP_EXPIRY : expireAt;
+      // As in Redis, fields with a past time are set and then deleted, which watchers and subscribers notice.
+      call.edit(
+        argv[1],
+        HASH,
+        Array.from(values, ([name, to]) => (isPast ? { name, to: '' } : { name, to, expireAt: until })),
+      );
+      if (isPast) removeNamed(call, argv[1], HASH, names);
       reply.integer(1);
     },
   },

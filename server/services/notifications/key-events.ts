@@ -47,8 +47,8 @@ interface Touched {
   readonly didExpire: boolean;
   /** The key was still stored but had expired, so an `expired` event is due. */
   readonly expired: boolean;
-  /** The write removes elements. */
-  readonly removes: boolean;
+  /** One of the writes removes elements. */
+  removes: boolean;
   /** The events of a stream edit. Undefined for any other write. */
   readonly streamEvents: readonly string[] | undefined;
 }
@@ -189,10 +189,20 @@ function watched(call: ServerCall, touched: Map<string, Touched>, own: KeyEvent[
         if (isNew) {
           const didExpire = was && hasExpiry(target, key, db);
           const events = name === 'edit' ? streamEventsOf(target, key, rest) : undefined;
-          const removes =
-            name === 'edit' && (rest[1] as Edit[]).some((one) => 'to' in one && one.to === null);
-          touched.set(`${db}:${key}`, { db, key, was, didExpire, expired, removes, streamEvents: events });
+          touched.set(`${db}:${key}`, {
+            db,
+            key,
+            was,
+            didExpire,
+            expired,
+            removes: false,
+            streamEvents: events,
+          });
         }
+        if (name === 'edit' && !isNothing)
+          touched.get(`${db}:${key}`)!.removes ||= (rest[1] as Edit[]).some(
+            (one) => 'to' in one && one.to === null,
+          );
         return value.call(target, key, ...rest);
       };
     },
@@ -284,7 +294,8 @@ function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyE
     const names = one.streamEvents ?? eventsOf(row, argv, { ...one, place, is, expires });
     const own = names.map((name): KeyEvent => ({ type: classOf(row, name), name, db, key }));
     const isAnew = !one.was || (place > 0 && MAKES_ANEW.has(row.spec.name));
-    if (is && isAnew) own.unshift({ type: 'n', name: 'new', db, key });
+    // HSETEX with a past time creates the key, and deletes it again.
+    if ((is || one.removes) && isAnew) own.unshift({ type: 'n', name: 'new', db, key });
     if (one.expired) own.unshift({ type: 'x', name: 'expired', db, key });
     return own;
   });
