@@ -197,6 +197,10 @@ export class Registers implements SerialOperations {
     this.running!.written.flush(marks);
   }
 
+  tenureOf(slot: number): number {
+    return this.leaders.get(this.options.topology().shardOf(slot))?.tenure ?? 0;
+  }
+
   reach(_: Operation, db: number, slot: number, key: string): boolean {
     return this.running?.reach(db, slot, key) ?? false;
   }

@@ -358,6 +358,7 @@ export class Coordinator extends Versioning {
     const { entry, cached } = operation.places[index];
     if (operation.overlay !== null) return operation.overlay.write(cached!, next);
     operation.wrote = true;
+    this.absences.written(operation.places[index]);
     if (entry === undefined) return this.registers!.write(index, next);
     // Call `put` before `carry`: the entry's previous record may still have to be sent with an earlier
     // shipment.

@@ -4,6 +4,8 @@ import type { Operation } from './operation.js';
 /** The interface through which the coordinator passes linearizable operations to `consensus/`. */
 export interface SerialOperations {
   begin(operation: Operation): void;
+  /** A number that stays the same while this node leads the slot's register without a break, or else 0. */
+  tenureOf(slot: number): number;
   /** Returns the writer id for the versions of this key that linearizable operations create. */
   writerOf(db: number, key: string): number;
   /**

@@ -27,6 +27,7 @@ import {
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import type { Operation } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';
+import { WatchedAbsences } from './watched-absences.js';
 
 /**
  * Creates the versions that running operations write. It assigns their dots, and decides which versions they
@@ -37,6 +38,10 @@ export abstract class Versioning {
   registers: SerialOperations | null = null;
   /** It is set while the node is assembled, too. */
   marks: MarkKeeper | null = null;
+  readonly absences = new WatchedAbsences(
+    (slot) => this.registers!.tenureOf(slot),
+    () => this.uniqueName(),
+  );
   readonly store: RecordStore;
   protected readonly topology: () => Topology;
   protected readonly clock: Clock;

@@ -344,13 +344,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     redis: /_\r\n$/,
     ringkv: /\$-1\r\n$/,
   },
-  {
-    what: 'an absent key that was set and flushed again does not break a WATCH',
-    reason: 'a flush leaves no trace per key, and the key is as it was',
-    script: 'WATCH k\nSET k 1\nFLUSHDB\nMULTI\nPING\nEXEC',
-    redis: /^\*-1/,
-    ringkv: /^\*1/,
-  },
   // --- clusters: every node serves every key, so a plain Redis is what clients are to see ---
   {
     what: 'RENAME, COPY, BITOP, MSETNX, MSETEX across slots',

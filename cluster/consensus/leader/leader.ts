@@ -57,7 +57,7 @@ export abstract class Leader {
    * The number that identifies the current tenure (a ballot that a majority has promised), or 0 if this node
    * holds none. It is replaced whenever all keys must be read from a majority again.
    */
-  protected tenure = 0;
+  tenure = 0;
   /** The ballot for the next prepare request or proposal. */
   protected ballot: Ballot = NO_BALLOT;
   /**

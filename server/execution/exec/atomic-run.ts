@@ -18,7 +18,7 @@ import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
 import type { ReadAhead } from './scripts/read-ahead.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
-import { fingerprint, isChanged } from './transactions/watch-read.js';
+import { hasChanged } from './transactions/watch-read.js';
 import type { Whole } from './whole.js';
 import { WorkingSet } from './working-set.js';
 
@@ -98,9 +98,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   get hasWatchedChange(): boolean {
-    const { writers } = this.executor.coordinator;
     return this.input.watches.some((watched) =>
-      isChanged(watched.state, fingerprint(this.operation!.record(this.indexOf(watched)), this.now, writers)),
+      hasChanged(this.executor, this.operation!, this.indexOf(watched), watched.state),
     );
   }
 

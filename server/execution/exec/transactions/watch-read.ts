@@ -22,15 +22,45 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
 const ALIVE = '+';
 const GONE = '-';
 
-/**
- * Whether a watched key has changed between two fingerprints. Setting and deleting it again is a change.
- * Flushing a key that was already deleted is not.
- */
-export function isChanged(then: string, now: string): boolean {
-  return then !== now && !(now === '' && then.startsWith(GONE));
+/** Separates a fingerprint from the absence of a missing key: its database, flush mark and id. */
+const ABSENT = '|';
+
+/** Returns what EXEC needs to tell whether the operation's `index`th key has changed. */
+function stateOf({ coordinator }: ExecHost, operation: Operation, index: number): string {
+  const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
+  if (print.startsWith(ALIVE)) return print;
+  const place = operation.places[index];
+  return [print, place.db, coordinator.store.flushedUpTo(place.db), coordinator.absences.note(place)].join(
+    ABSENT,
+  );
 }
 
-/** Receives a failure, or one `fingerprint` per key for EXEC to compare with. */
+/**
+ * Whether the operation's `index`th key has changed since a WATCH found this state. Setting and deleting or
+ * flushing it again is a change. Flushing a key that was missing is not.
+ */
+export function hasChanged(
+  { coordinator }: ExecHost,
+  operation: Operation,
+  index: number,
+  state: string,
+): boolean {
+  const [then, db, mark, absence] = state.split(ABSENT);
+  const now = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
+  if (then !== now && !(now === '' && then.startsWith(GONE))) return true;
+  if (absence === undefined) return false;
+  const place = operation.places[index];
+  // A flush or a SWAPDB hides the tombstone that would show a write.
+  const showsWrites =
+    place.db === Number(db) &&
+    coordinator.store.flushedUpTo(place.db) === Number(mark) &&
+    !operation.earlierWrites?.hasFlushed(place.db);
+  return (
+    !showsWrites && !coordinator.absences.lasts({ db: Number(db), slot: place.slot, key: place.key }, absence)
+  );
+}
+
+/** Receives a failure, or one state per key for EXEC to compare with. */
 export type WatchDone = (outcome: Failure | readonly string[]) => void;
 
 /**
@@ -57,8 +87,7 @@ export class WatchRead extends Routable {
   }
 
   run(operation: Operation): void {
-    const { writers } = this.executor.coordinator;
-    this.states = operation.places.map((_, i) => fingerprint(operation.record(i), this.now, writers));
+    this.states = operation.places.map((_, i) => stateOf(this.executor, operation, i));
   }
 
   encode(): string | undefined {
