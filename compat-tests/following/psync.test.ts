@@ -246,6 +246,15 @@ it.each([
   expect(await replica.command('HGET', 'h', 'f')).toContain('v');
 });
 
+it('a snapshot is kept from a Redis whose module may be too old for a series', async () => {
+  const node = await lone();
+  await node.command('CONFIG', 'SET', 'replica-features', 'timeseries');
+  await node.command('TS.ADD', 's', '1', 'nan');
+  const older = await RedisServer.start('--replicaof', '127.0.0.1', String(node.port));
+  onTestFinished(() => older.stop());
+  await older.process.says(/needs Redis 8.6 \("s"\): if it can, add timeseries-nan to/);
+});
+
 it('a snapshot with field expiries is kept from Redis 7, and given to Redis 8', async () => {
   const node = await lone();
   await node.command('HSETEX', 'h', 'EX', '1000', 'FIELDS', '1', 'f', 'v');

@@ -163,17 +163,21 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     await move.ends(0, 'switch');
   });
 
-  it.each(['one node', 'three nodes'] as const)('reach a Redis replica bit for bit: %s', async (layout) => {
+  it.each(['one node', 'three nodes'] as const)('reach a Redis replica and its AOF: %s', async (layout) => {
     const ring = await startAs(layout, { 'replica-features': 'vectorset' });
     onTestFinished(() => ring.stop());
     const [source] = ring.nodes;
     await restoreAll(redis, source);
-    const replica = await newRedis('--replicaof', '127.0.0.1', String(source.port));
+    const own = temporaryFolder();
+    onTestFinished(own.remove);
+    const logging = ['--dir', own.path, '--appendonly', 'yes'];
+    const replica = await newRedis(...logging, '--replicaof', '127.0.0.1', String(source.port));
     const caughtUp = async (mark: string, commands: readonly string[][]): Promise<void> => {
       await send(source, [...commands, ['SET', mark, '1']]);
       await becomes(replica, ['EXISTS', mark], /^:1/);
     };
     await caughtUp('copied', []);
+    await becomes(replica, ['INFO'], /aof_enabled:1\s+aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/);
     const swap = ['MULTI', 'VADD single VALUES 1 -3 other', 'VREM single zero', 'EXEC'].map((line) =>
       line.split(' '),
     );
@@ -190,11 +194,16 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     const fresh = { ...FORMS[4], key: 'fresh' };
     await caughtUp('whole', [
       ['RENAME', 'long', 'moved'],
+      ['VADD', 'single', 'VALUES', '1', '4', 'other'],
       addition(random, fresh, 'a'),
       addition(random, fresh, 'b'),
     ]);
     await mustBeEqual(replica, source, ['long', 'moved', 'fresh']);
     expect(replica.process.output).not.toMatch(/CRITICAL/);
     expect(replica.process.output.match(/Finished with success/g)).toHaveLength(1);
+    await replica.process.stop('SIGTERM');
+    const restarted = await newRedis(...logging);
+    await becomes(restarted, ['EXISTS', 'whole'], /^:1/);
+    await mustBeEqual(restarted, source, [...KEYS, 'moved', 'fresh']);
   });
 });

@@ -4,7 +4,12 @@ import { type DataType, ModuleData, type Part, type Payload } from '../services/
 
 const CONTEXT = { key: 'key', isWholeFile: false, meter: undefined, mostBytes: 2 ** 29 };
 
-export function partsOf({ codec }: DataType, payload: Payload, isWholeFile = false): Part[] {
+export function partsOf(
+  { codec }: DataType,
+  payload: Payload,
+  isWholeFile = false,
+  encoding = codec.written,
+): Part[] {
   const parts: Part[] = [];
   const steps = codec.write(
     {
@@ -14,6 +19,7 @@ export function partsOf({ codec }: DataType, payload: Payload, isWholeFile = fal
     },
     payload,
     { ...CONTEXT, isWholeFile },
+    encoding,
   );
   Array.from(steps ?? []);
   return parts;

@@ -42,6 +42,8 @@ export interface GivenMoment extends Definitions {
   readonly snapshot: Snapshot;
   /** Sees each key before it is written, and may throw. */
   readonly inspect?: (found: SnapshotKey) => void;
+  /** Hears that a key's encoding needs a word of `replica-features`, and may throw. */
+  readonly needs?: (feature: string, key: string) => void;
 }
 
 /** Encodes one snapshot of the cluster as an RDB file. It reads the snapshot only as pieces are requested. */
@@ -49,6 +51,8 @@ export class Backup {
   /** True once `nextPiece` has reached the end of the file. */
   isWhole = false;
   private readonly file: RdbWriter;
+  /** Counts the values that only later releases of their module load, by what they are. */
+  private readonly later = new Map<string, number>();
   private readonly chunks = this.write();
   private snapshot: Snapshot | undefined;
   private given: GivenMoment | undefined;
@@ -66,7 +70,10 @@ export class Backup {
     readonly contents: Contents = 'all',
     private readonly acceptsMinority = false,
   ) {
-    this.file = new RdbWriter(format);
+    this.file = new RdbWriter(format, ({ feature, noun }, key) => {
+      this.given?.needs?.(feature, key);
+      this.later.set(noun, (this.later.get(noun) ?? 0) + 1);
+    });
   }
 
   static at(given: GivenMoment, host: BackupHost, format: RdbFormat, contents?: Contents): Backup {
@@ -108,6 +115,10 @@ export class Backup {
         readableEntries,
         'streams with a text whose length crashes Redis before 8.8, so do not load it into such a Redis (see DUMP in docs/commands.md). Keys affected',
       ],
+      ...Array.from(
+        this.later,
+        ([noun, count]) => [count, `${noun}, so an older Redis refuses the file. Keys affected`] as const,
+      ),
     ];
     return notes.filter(([count]) => count > 0).map(([count, what]) => `${what}: ${count}`);
   }

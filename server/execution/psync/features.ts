@@ -9,7 +9,7 @@ import {
   type WriterTable,
 } from '../../../storage/values/index.js';
 import type { ClientState } from '../../services/client/index.js';
-import { allFeatures, dataTypes, typeOfKind } from '../../services/data-types/index.js';
+import { allFeatures, dataTypes, laterEncodings, typeOfKind } from '../../services/data-types/index.js';
 import { Producers, Stream } from '../../services/streams/index.js';
 import { CollectionView } from '../../services/table/index.js';
 import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
@@ -32,6 +32,12 @@ export function featuresOf(
   // Only Redis 8 has this capability.
   if (capabilities.has('rdb-channel-repl')) words.push('field-expiries');
   return Object.keys(allFeatures()).filter((one) => capabilities.has('ringkv') || words.includes(one));
+}
+
+/** A reader that takes `patches` is no Redis, so the releases of Redis's modules do not concern it. */
+export function canHold(features: readonly Feature[], feature: Feature): boolean {
+  if (features.includes(feature)) return true;
+  return features.includes('patches') && laterEncodings().some((later) => later.feature === feature);
 }
 
 export function* neededBy({ db, shown }: SnapshotKey, writers: WriterTable): Iterable<Feature> {

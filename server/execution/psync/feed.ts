@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { ChangeStream } from './change-stream.js';
-import { MissingFeature } from './features.js';
+import { canHold, MissingFeature } from './features.js';
 import type { PsyncHost } from './host.js';
 import { marksByNumber } from './mirror/frames.js';
 import type { SnapshotFile, Stream } from './stream.js';
@@ -70,7 +70,7 @@ export class Feed {
   isResumedBy({ id, offset, features }: FeedRequest): boolean {
     const { failure, stream, acked, sent } = this;
     if (failure instanceof MissingFeature)
-      return this.stoppedAt?.id === id && features.includes(failure.feature);
+      return this.stoppedAt?.id === id && canHold(features, failure.feature);
     return stream?.id === id && acked! <= offset && offset <= sent!;
   }
 
@@ -142,7 +142,7 @@ export class Feed {
 
   private missingFrom(from: number): MissingFeature | undefined {
     for (const [feature, { offset, name }] of this.stream!.needs)
-      if (offset > from && !this.request.features.includes(feature)) return new MissingFeature(feature, name);
+      if (offset > from && !canHold(this.request.features, feature)) return new MissingFeature(feature, name);
     return undefined;
   }
 

@@ -1,6 +1,6 @@
 import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { Backup, type GivenMoment } from '../backup/index.js';
-import { MissingFeature, neededBy } from './features.js';
+import { canHold, MissingFeature, neededBy } from './features.js';
 import type { PsyncHost } from './host.js';
 import type { Recorder } from './recorder.js';
 import type { Copied } from './stream.js';
@@ -40,9 +40,11 @@ export function copyOwnRows(
 function backupOf(host: PsyncHost, moment: GivenMoment, { features, part }: FeedRequest): Backup {
   const { writers } = host.server();
   const isNewer = features.includes('field-expiries') || features.includes('new-streams');
-  const inspect = (found: SnapshotKey): void => {
-    for (const feature of neededBy(found, writers))
-      if (!features.includes(feature)) throw new MissingFeature(feature, found.key);
+  const needs = (feature: string, key: string): void => {
+    if (!canHold(features, feature)) throw new MissingFeature(feature, key);
   };
-  return Backup.at({ ...moment, inspect }, host, isNewer ? 'redis-8' : 'redis-7', part);
+  const inspect = (found: SnapshotKey): void => {
+    for (const feature of neededBy(found, writers)) needs(feature, found.key);
+  };
+  return Backup.at({ ...moment, inspect, needs }, host, isNewer ? 'redis-8' : 'redis-7', part);
 }

@@ -13,6 +13,7 @@ import {
   type Steps,
   tryEdit,
   typeOfKind,
+  type WriteContext,
 } from '../data-types/index.js';
 import { stringDumpParts } from '../rdb/index.js';
 import { bytePatches, creatingPatches } from './patches.js';
@@ -28,8 +29,14 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
   out.sink.hasSameBytes = isPatched(out, type, payload);
   if (out.sink.hasSameBytes) return yield* send(out, creatingPatches(out.key, type.kind, payload));
   if (type.changes?.write !== undefined) return yield* type.changes.write(out, payload);
+  if (type.changes?.writeEmpty !== undefined && (yield* type.changes.writeEmpty(out, payload))) return;
   let dump = '';
-  const context = { key: out.key, isWholeFile: true, canReach: out.sink.canReach };
+  const context: WriteContext = {
+    key: out.key,
+    isWholeFile: true,
+    canReach: out.sink.canReach,
+    needs: ({ feature }) => out.sink.needs(feature),
+  };
   for (const part of stringDumpParts(payload, kind, context)) {
     if (typeof part === 'number') continue;
     dump += part;

@@ -65,8 +65,12 @@ export interface DataType {
 export interface Codec {
   /** The versions of the module's encoding that `read` takes. */
   readonly encodings: readonly number[];
-  /** The version that `write` gives. */
+  /** The newest version that `write` gives. */
   readonly written: number;
+  /** Returns the oldest version that holds the value, so that the most servers load it. */
+  oldestEncoding?(payload: Payload): Steps<number>;
+  /** The versions that only later releases of the module read. */
+  readonly laterEncodings?: Readonly<Record<number, LaterEncoding>>;
   /**
    * Returns the payload to store. It must check all that the commands rely on. It throws `Damage`, or a
    * `Refusal` if the value is beyond a limit.
@@ -78,7 +82,14 @@ export interface Codec {
   writtenBytes?(payload: Payload): number;
   /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most codecs return nothing
-  write(out: ModuleOutput, payload: Payload, context: WriteContext): Steps | void;
+  write(out: ModuleOutput, payload: Payload, context: WriteContext, encoding: number): Steps | void;
+}
+
+export interface LaterEncoding {
+  /** The word of `replica-features` for a Redis replica that reads it. */
+  readonly feature: string;
+  /** A value that needs it, and the first Redis that has it, for messages. */
+  readonly noun: string;
 }
 
 /**
@@ -93,6 +104,8 @@ export interface WriteContext {
   readonly isWholeFile: boolean;
   /** Set if links to some keys are dead. Those are left out, or the same cluster would refuse the value. */
   readonly canReach?: ((other: string) => boolean) | undefined;
+  /** Called before a value is written in one of `Codec.laterEncodings`. It may throw. */
+  readonly needs?: (encoding: LaterEncoding) => void;
 }
 
 export interface ReadContext extends WriteContext {
@@ -118,6 +131,8 @@ interface Links {
 interface Changes {
   /** Creates the value under a missing key. The default is RESTORE. */
   write?(out: KeyCommands, payload: Payload): Steps;
+  /** Creates a value that holds nothing yet, whose RESTORE would be long. Returns false for any other. */
+  writeEmpty?(out: KeyCommands, payload: Payload): Steps<boolean>;
   /** Edits in place. Before it has sent anything, false or a `CommandError` has the value written anew. */
   edit(out: KeyCommands, before: Payload, after: Payload): Steps<boolean>;
 }

@@ -2,7 +2,16 @@
 // The types themselves are in `server/types`.
 
 export { chunkLoader, rangesToCompare, sendWrites, writesBetween } from './byte-changes.js';
-export type { Ask, Codec, DataType, Payload, Pieces, ReadContext, WriteContext } from './data-type.js';
+export type {
+  Ask,
+  Codec,
+  DataType,
+  LaterEncoding,
+  Payload,
+  Pieces,
+  ReadContext,
+  WriteContext,
+} from './data-type.js';
 export {
   type CommandSink,
   int64Text,
@@ -21,6 +30,7 @@ export {
   dataTypes,
   defineDataTypes,
   isPatchable,
+  laterEncodings,
   typeNamedAs,
   typeOfCommand,
   typeOfGroup,

@@ -5,7 +5,7 @@ import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { defineKind, type Kind } from '../../../storage/values/index.js';
 import { REPLICA_FEATURES, SettingError, type Settings } from '../../settings/config/index.js';
 import type { RowSpec } from '../table/index.js';
-import type { DataType } from './data-type.js';
+import type { DataType, LaterEncoding } from './data-type.js';
 
 const types: DataType[] = [];
 const byKind: DataType[] = [];
@@ -61,10 +61,14 @@ export function commandsOf({ commands, group, category, needsMajority }: DataTyp
   return commands.map(completed);
 }
 
+export function laterEncodings(): LaterEncoding[] {
+  return dataTypes().flatMap(({ codec }) => Object.values(codec.laterEncodings ?? {}));
+}
+
 /** Returns what each word of `replica-features` stands for. */
 export function allFeatures(): Readonly<Record<string, string>> {
   return {
-    ...Object.fromEntries(dataTypes().map(({ feature, noun }) => [feature, noun])),
+    ...Object.fromEntries([...dataTypes(), ...laterEncodings()].map(({ feature, noun }) => [feature, noun])),
     ...REPLICA_FEATURES,
   };
 }

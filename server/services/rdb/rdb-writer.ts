@@ -1,5 +1,5 @@
 import { type CollectionType, HASH, type Kind, STREAM } from '../../../storage/values/index.js';
-import type { Payload, WriteContext } from '../data-types/index.js';
+import type { LaterEncoding, Payload, WriteContext } from '../data-types/index.js';
 import { idText, Producers, Stream } from '../streams/index.js';
 import { type Elements, slicesOf, type Text } from '../table/index.js';
 import { crc64 } from './crc64.js';
@@ -46,7 +46,11 @@ export class RdbWriter {
   private checksum: Buffer | undefined;
   private db = -1;
 
-  constructor(private readonly format: RdbFormat) {
+  /** `onLater` hears of each value that only later releases of its module load. It may throw. */
+  constructor(
+    private readonly format: RdbFormat,
+    private readonly onLater?: (encoding: LaterEncoding, key: string) => void,
+  ) {
     this.out.raw(`REDIS${String(VERSIONS[format]).padStart(4, '0')}`);
   }
 
@@ -91,7 +95,8 @@ export class RdbWriter {
     const { out } = this;
     this.beforeKey(db, expireAt);
     out.head(RDB_MODULE, key);
-    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true, canReach })) {
+    const needs = (encoding: LaterEncoding): void => this.onLater?.(encoding, key);
+    for (const text of moduleTexts(kind, payload, { key, isWholeFile: true, canReach, needs })) {
       if (text === '') yield;
       for (const [slice] of slicesOf(text, 0, text.length)) {
         out.raw(slice);

@@ -1,42 +1,59 @@
-// CF.LOADCHUNK changes slots, but not the counts of items and deletes. A filter does not keep its items
-// either. So the replica removes and adds made-up items with the fingerprints and buckets of the changed
-// slots. A model of the replica shows where they land, and CF.LOADCHUNK corrects the rest.
+// A filter does not keep its items. So the replica adds and removes made-up items with the fingerprints and
+// buckets of the changed slots, if a model shows that they give our bytes. CF.LOADCHUNK must carry no slots,
+// because RedisBloom leaves those out of the replica's AOF.
 
-import {
-  chunkLoader,
-  type KeyCommands,
-  rangesToCompare,
-  type Steps,
-  sendWrites,
-  writesBetween,
-} from '../../services/data-types/index.js';
+import { type KeyCommands, rangesToCompare, type Steps } from '../../services/data-types/index.js';
 import { type Text, UNMETERED } from '../../services/table/index.js';
 import { CuckooFilter } from './filter.js';
-import { itemWith, type Trace } from './hashes.js';
-import { encodeHeader, HEADER_BYTES, type Header, headerIn, subFiltersOf } from './layout.js';
+import { itemWith, otherBucket, type Trace } from './hashes.js';
+import { encodeHeader, HEADER_BYTES, type Header, headerIn, type SubFilter } from './layout.js';
 import { USUAL_MAX_EXPANSIONS } from './ranges.js';
 
 /** The bytes of the command for one item. A filter is written anew if that is shorter. */
 const BYTES_PER_ITEM = 40;
-/** It is also written anew after more adds and deletes, which bounds the memory of the model. */
+/** It is also written anew after more changes, which bounds the memory of the model. */
 const MOST_ITEMS = 50_000;
-/** The work for one item in the model, in bytes copied. */
-const ITEM_WORK = 4096;
-/** The replica adds and removes this item for each one that came and went without a trace. */
-const PASSING: Trace = { fingerprint: 1, bucket: 0 };
+const MOST_SLOTS = 4 * MOST_ITEMS;
+/** The work for one trial of an item in the model, in bytes copied. */
+const TRIAL_WORK = 8192;
+/** An item is tried with at most this many buckets. */
+const MOST_TRIALS = 128;
+/** An item may fit only after another one, so those that are left are tried again, this often in all. */
+const PASSES = 3;
 
-type Move = readonly [name: 'CF.ADD' | 'CF.DEL', Trace];
+type Name = 'CF.ADD' | 'CF.DEL';
+type Move = readonly [Name, Trace];
 
-export function* createFilter(out: KeyCommands, payload: Text): Steps {
+interface ChangedSlot {
+  readonly at: number;
+  readonly was: number;
+  readonly is: number;
+}
+
+/** A fingerprint that a sub-filter has gained or lost, with one of its two buckets there. */
+interface Item extends Trace {
+  readonly name: Name;
+  readonly filter: SubFilter;
+}
+
+/** Creates a filter without fingerprints from its header. Returns false for any other. */
+export function* createEmptyFilter(out: KeyCommands, payload: Text): Steps<boolean> {
   const header = headerIn(payload);
+  if (header.items > 0) return false;
+  // CF.LOADCHUNK may have brought fingerprints that the header does not count.
+  for (const [start, end] of rangesToCompare('', payload)) {
+    if (/[^\0]/.test(payload.slice(Math.max(start, HEADER_BYTES), end))) return false;
+    if (out.shouldPause(end - start)) yield;
+  }
   out.send('CF.LOADCHUNK', '1', encodeHeader(header));
-  yield* sendWrites(out, '', payload, chunkLoader(out, 'CF.LOADCHUNK', subFiltersOf(header)));
+  return true;
 }
 
 /** Returns false if the filter should be written anew, as after a growth or a compaction. */
 export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<boolean> {
-  const replica = new CuckooFilter(before, UNMETERED);
-  const [old, young] = [replica.header, headerIn(after)];
+  const replica = new Replica(out, before, after);
+  const { model } = replica;
+  const [old, young] = [model.header, headerIn(after)];
   const deletes = young.deletes - old.deletes;
   const adds = young.items - old.items + deletes;
   const isLike = (header: Header): boolean => encodeHeader(header) === encodeHeader(young);
@@ -45,61 +62,127 @@ export function* editFilter(out: KeyCommands, before: Text, after: Text): Steps<
   if (adds + deletes > Math.min(MOST_ITEMS, 1 + after.length / BYTES_PER_ITEM)) return false;
   // The replica may not have our `cf-max-expansions`.
   if (adds > 0 && old.filters >= USUAL_MAX_EXPANSIONS) return false;
-  const moves = yield* movesFor(out, replica, after, adds, deletes);
-  if (!(yield* rehearse(out, replica, moves)) || !isLike(replica.header)) return false;
-  for (const [name, trace] of moves) {
+  const slots = yield* changedSlots(out, model, after);
+  if (slots === undefined) return false;
+  const items = itemsBehind(model, slots);
+  if (items.length > adds + deletes || !(yield* replica.takeAll(items))) return false;
+  while (model.header.deletes < young.deletes) if (!(yield* replica.takePassingItem())) return false;
+  if (!isLike(model.header) || slots.some(({ at, is }) => model.bytes.byte(at) !== is)) return false;
+  for (const [name, trace] of replica.moves) {
     out.send(name, itemWith(trace));
-    if (out.shouldPause(ITEM_WORK)) yield;
+    if (out.shouldPause(TRIAL_WORK)) yield;
   }
-  const { bytes, filters, length } = replica;
-  const load = chunkLoader(out, 'CF.LOADCHUNK', filters);
-  for (const [start, chunk] of replica.patches()) {
-    const wanted = after.slice(start, start + chunk.length);
-    for (const write of writesBetween(chunk, wanted, start)) load(write);
-    bytes.write(start, wanted);
-    if (out.shouldPause(chunk.length)) yield;
-  }
-  yield* sendWrites(out, before, after, load, { length, slice: (from, to) => bytes.slice(from, to) });
   return true;
 }
 
-/** Returns up to so many adds and deletes that best explain the changed slots. */
-function* movesFor(
+/** Returns undefined if there are too many. */
+function* changedSlots(
   out: KeyCommands,
-  { payload: before, filters, shape }: CuckooFilter,
+  { payload: before, filters }: CuckooFilter,
   after: Text,
-  adds: number,
-  deletes: number,
-): Steps<Move[]> {
-  const [emptied, filled, replaced, replacing]: Trace[][] = [[], [], [], []];
-  let index = 0;
-  for (const [start, end] of adds + deletes === 0 ? [] : rangesToCompare(before, after)) {
+): Steps<ChangedSlot[] | undefined> {
+  const slots: ChangedSlot[] = [];
+  for (const [start, end] of rangesToCompare(before, after)) {
     const [old, young] = [before.slice(start, end), after.slice(start, end)];
-    for (let at = Math.max(start, HEADER_BYTES); at < Math.min(end, filters.at(-1)!.end); at++) {
+    const last = old === young ? start : Math.min(end, filters.at(-1)!.end);
+    for (let at = Math.max(start, HEADER_BYTES); at < last; at++) {
       const [was, is] = [old.charCodeAt(at - start), young.charCodeAt(at - start)];
-      if (was === is) continue;
-      while (filters[index].end <= at) index++;
-      const bucket = Math.floor((at - filters[index].start) / shape.bucketSize);
-      const [gone, come] = was === 0 || is === 0 ? [emptied, filled] : [replaced, replacing];
-      if (was !== 0 && gone.length < deletes) gone.push({ fingerprint: was, bucket });
-      if (is !== 0 && come.length < adds) come.push({ fingerprint: is, bucket });
+      if (was !== is) slots.push({ at, was, is });
     }
+    if (slots.length > MOST_SLOTS) return undefined;
     if (out.shouldPause(end - start)) yield;
   }
-  const gone = emptied.concat(replaced).slice(0, deletes);
-  const come = filled.concat(replacing).slice(0, adds);
-  const moves = [...gone.map((one): Move => ['CF.DEL', one]), ...come.map((one): Move => ['CF.ADD', one])];
-  for (let i = gone.length; i < deletes; i++) moves.push(['CF.ADD', PASSING], ['CF.DEL', PASSING]);
-  return moves;
+  return slots;
 }
 
-/** Applies the moves to the model. Returns false if one fails, or makes the filter grow or compact. */
-function* rehearse(out: KeyCommands, replica: CuckooFilter, moves: readonly Move[]): Steps<boolean> {
-  const count = replica.filters.length;
-  for (const [name, trace] of moves) {
-    const isDone = name === 'CF.ADD' ? replica.add(trace) : !replica.compactsNext && replica.remove(trace);
-    if (!isDone || replica.filters.length !== count) return false;
-    if (out.shouldPause(ITEM_WORK)) yield;
+/** Returns the added items, and then the deleted ones. A fingerprint that has only moved is neither. */
+function itemsBehind({ filters, shape }: CuckooFilter, slots: readonly ChangedSlot[]): Item[] {
+  const unmatched = new Map<string, Item[]>();
+  const note = (name: Name, at: number, fingerprint: number): void => {
+    if (fingerprint === 0) return;
+    const filter = filters.find(({ end }) => at < end)!;
+    const bucket = Math.floor((at - filter.start) / shape.bucketSize);
+    const lower = Math.min(bucket, otherBucket(fingerprint, bucket) & (filter.buckets - 1));
+    const id = `${filter.start} ${lower} ${fingerprint}`;
+    const same = unmatched.get(id) ?? [];
+    unmatched.set(id, same);
+    if (same.length > 0 && same[0].name !== name) same.pop();
+    else same.push({ name, fingerprint, bucket, filter });
+  };
+  for (const { at, was, is } of slots) {
+    note('CF.DEL', at, was);
+    note('CF.ADD', at, is);
   }
-  return true;
+  const items = [...unmatched.values()].flat();
+  return ['CF.ADD', 'CF.DEL'].flatMap((name) => items.filter((item) => item.name === name));
+}
+
+/** A model of the replica's filter, which takes only the moves that bring it closer to the wanted bytes. */
+class Replica {
+  readonly model: CuckooFilter;
+  readonly moves: Move[] = [];
+
+  constructor(
+    private readonly out: KeyCommands,
+    held: Text,
+    private readonly wanted: Text,
+  ) {
+    this.model = new CuckooFilter(held, UNMETERED);
+  }
+
+  *takeAll(items: readonly Item[]): Steps<boolean> {
+    let left = items;
+    for (let pass = 0; pass < PASSES; pass++) {
+      const unfit: Item[] = [];
+      for (const item of left) if (!(yield* this.takeItem(item))) unfit.push(item);
+      left = unfit;
+    }
+    return left.length === 0;
+  }
+
+  /** Adds and removes an item, for one that came and went without a trace. */
+  *takePassingItem(): Steps<boolean> {
+    const { buckets } = this.model.filters.at(-1)!;
+    for (let bucket = 0; bucket < Math.min(buckets, MOST_TRIALS); bucket++) {
+      const trace = { fingerprint: 1, bucket };
+      if (yield* this.take(['CF.ADD', trace], ['CF.DEL', trace])) return true;
+    }
+    return false;
+  }
+
+  /**
+   * The slot does not tell which of the item's buckets was its first. In an older sub-filter it does not tell
+   * the high bits either, which decide whether a newer one has room.
+   */
+  private *takeItem({ name, fingerprint, bucket, filter }: Item): Steps<boolean> {
+    const buckets = Math.min(this.model.filters.at(-1)!.buckets, (filter.buckets * MOST_TRIALS) / 2);
+    for (let high = 0; high < buckets; high += filter.buckets)
+      for (const low of [bucket, otherBucket(fingerprint, bucket) & (filter.buckets - 1)])
+        if (yield* this.take([name, { fingerprint, bucket: high + low }])) return true;
+    return false;
+  }
+
+  /** Tries the moves on a copy first. They must not fail, or make the filter grow or compact. */
+  private *take(...moves: Move[]): Steps<boolean> {
+    if (this.out.shouldPause(TRIAL_WORK)) yield;
+    const { bytes, length, header } = this.model;
+    const copy = new CuckooFilter({ length, slice: (from, to) => bytes.slice(from, to) }, UNMETERED, header);
+    if (!moves.every((move) => run(copy, move)) || copy.filters.length !== header.filters) return false;
+    const isDelete = moves[0][0] === 'CF.DEL';
+    for (const [start, chunk] of copy.patches()) {
+      const [held, wanted] = [bytes, this.wanted].map((text) => text.slice(start, start + chunk.length));
+      for (let i = Math.max(0, HEADER_BYTES - start); i < chunk.length; i++) {
+        // A delete may free a slot for a later add.
+        const isRight = chunk[i] === held[i] || (isDelete ? held[i] !== wanted[i] : chunk[i] === wanted[i]);
+        if (!isRight) return false;
+      }
+    }
+    for (const move of moves) run(this.model, move);
+    this.moves.push(...moves);
+    return true;
+  }
+}
+
+function run(filter: CuckooFilter, [name, trace]: Move): boolean {
+  return name === 'CF.ADD' ? filter.add(trace) : !filter.compactsNext && filter.remove(trace);
 }

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { Refusal } from '../../protocol/resp/index.js';
+import { writeKind } from '../../services/change-commands/kinds.js';
 import { Damage, KeyCommands } from '../../services/data-types/index.js';
 import { BytesBench } from '../bytes-bench.test-support.js';
 import { partsOf, payloadOfParts } from '../codec.test-support.js';
 import '../index.js';
-import { createFilter } from './changes.js';
 import { COMPACTION } from './filter.js';
 import { itemWith, traceOf } from './hashes.js';
 import { cuckoo } from './index.js';
@@ -59,19 +59,10 @@ it('a replica ends with the same filter, however many commands one change stands
         if (source.editFrom('f', before) !== undefined) edits++;
         else {
           rewrites++;
-          replica.keys.clear();
-          const out = new KeyCommands(
-            {
-              command: (argv) => commands.push(argv),
-              needs: () => {},
-              isDeclared: () => true,
-              hasSameBytes: false,
-            },
-            'f',
-          );
-          Array.from(createFilter(out, source.keys.get('f')!));
+          replica.keys.set('f', source.text('f'));
         }
-        for (const argv of commands) expect(replica.run(argv)).toMatch(/^(\+OK|:1)$/);
+        // Redis logs only these two, which answer 1.
+        for (const argv of commands) expect(replica.run(argv)).toBe(':1');
         expect(partsOf(cuckoo, replica.text('f'))).toEqual(partsOf(cuckoo, source.text('f')));
       }
     }),
@@ -87,6 +78,35 @@ it('an add or a delete writes two chunks of a huge filter, and is one command fo
     expect([bench.run(line), bench.written]).toEqual([':1', 512]);
     expect(bench.editFrom('f', before)!.map(([name]) => name)).toEqual([line.slice(0, 6)]);
   }
+});
+
+it.each([1, 2])('an add that moves fingerprints is one command too, with expansion %d', (expansion) => {
+  const bench = benchWith(`CF.RESERVE f 2048 EXPANSION ${expansion}`);
+  let whole = 0;
+  for (const item of items(5000)) {
+    const before = bench.keys.get('f')!;
+    bench.run(`CF.ADD f ${item}`);
+    if (bench.editFrom('f', before)?.length !== 1) whole++;
+  }
+  expect(whole).toBe(filtersOf(bench) - 1);
+});
+
+it.each([
+  ['an empty filter', 'Redis', 'CF.COMPACT f', 'CF.LOADCHUNK'],
+  ['a filter with an item', 'Redis', 'CF.ADD f a', 'RESTORE'],
+  ['a filter with slots that it does not count', 'Redis', 'CF.LOADCHUNK f 4 ab', 'RESTORE'],
+  ['a filter with an item', 'RingKV', 'CF.ADD f a', 'KV.PATCH'],
+])('%s reaches %s in one command that it logs', (_, reader, line, command) => {
+  const sent: string[] = [];
+  const sink = {
+    command: ([name]: readonly string[]) => void sent.push(name),
+    needs: () => {},
+    isDeclared: () => reader === 'Redis',
+    hasSameBytes: false,
+  };
+  const payload = benchWith('CF.RESERVE f 100000', line).keys.get('f')!;
+  Array.from(writeKind(new KeyCommands(sink, 'f'), cuckoo.kind.number, payload));
+  expect(sent).toEqual([command]);
 });
 
 it('a command that changes nothing writes nothing', () => {

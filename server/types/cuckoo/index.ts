@@ -2,7 +2,7 @@
 
 import { SMALL_CHUNKS } from '../../../storage/values/index.js';
 import type { DataType } from '../../services/data-types/index.js';
-import { createFilter, editFilter } from './changes.js';
+import { createEmptyFilter, editFilter } from './changes.js';
 import { ENCODING, readFilter, writeFilter } from './codec.js';
 import { itemCommands } from './item-commands.js';
 import { CUCKOO_FILTER } from './layout.js';
@@ -26,5 +26,5 @@ export const cuckoo: DataType = {
   feature: 'cuckoo',
   needsMajority: true,
   codec: { encodings: [ENCODING], written: ENCODING, read: readFilter, write: writeFilter },
-  changes: { write: createFilter, edit: editFilter },
+  changes: { writeEmpty: createEmptyFilter, edit: editFilter },
 };

@@ -80,8 +80,14 @@ export function* moduleTexts(kind: Kind, payload: Payload, context: WriteContext
     codec,
     kind: { name },
   } = typeOfKind(kind);
-  const out = new ModuleWriter(moduleId({ name, version: codec.written }));
-  for (const _ of codec.write(out, payload, context) ?? []) yield* out.take();
+  const search = codec.oldestEncoding?.(payload);
+  let step = search?.next();
+  for (; step?.done === false; step = search!.next()) yield '';
+  const version = step?.value ?? codec.written;
+  const later = codec.laterEncodings?.[version];
+  if (later !== undefined) context.needs?.(later);
+  const out = new ModuleWriter(moduleId({ name, version }));
+  for (const _ of codec.write(out, payload, context, version) ?? []) yield* out.take();
   out.end();
   yield* out.take();
 }

@@ -15,6 +15,7 @@ const KEYS = ['s', 'd', 'e'];
 class Pair {
   readonly source = new SeriesBench();
   readonly replica = new SeriesBench();
+  readonly needed = new Set<string>();
   private readonly story: string[] = [];
 
   constructor(...lines: string[]) {
@@ -35,6 +36,7 @@ class Pair {
     const sent: string[] = [];
     const sink: Partial<CommandSink> = {
       neighbour: (key) => (changed.includes(key) ? payloads(key) : undefined),
+      needs: (feature) => void this.needed.add(feature),
       command: (argv) => {
         sent.push(argv.join(' '));
         expect(replica.run(argv), sent.join('\n')).not.toMatch(/^-/m);
@@ -173,4 +175,27 @@ it('a late sample in a bucket that began before its rule has the replica read th
     'TS.MADD s 2 1 s 3 1',
     'TS.ADD s 3 1 ON_DUPLICATE FIRST',
   ]);
+});
+
+it("a late bucket behind the destination's newest is deleted before ours is added", () => {
+  const start = [
+    'TS.CREATE s',
+    'TS.CREATE d',
+    'TS.CREATERULE s d AGGREGATION sum 100',
+    'TS.MADD s 10 1 s 250 1',
+  ];
+  const [late, bucket] = ['TS.ADD s 150 5 ON_DUPLICATE LAST', 'TS.ADD d 100 5 ON_DUPLICATE LAST'];
+  expect(new Pair(...start).turn(['TS.ADD s 150 5'])).toEqual([late, 'TS.DEL d 100 100', bucket]);
+  expect(new Pair(...start).turn(['TS.ADD s 150 5'], ['d', 's'])).toEqual([bucket, late, bucket]);
+});
+
+it.each([
+  ['TS.ADD s 2 1', []],
+  ['TS.ALTER s IGNORE 5 0', ['timeseries-ignore']],
+  ['TS.ADD s 2 nan', ['timeseries-nan']],
+  ['TS.CREATERULE s d AGGREGATION countall 10', ['timeseries-nan']],
+])('%s needs of a replica: %j', (text, features) => {
+  const pair = new Pair('TS.ADD s 1 1', 'TS.CREATE d');
+  pair.turn([text]);
+  expect([...pair.needed]).toEqual(features);
 });

@@ -5,10 +5,12 @@ import type { KeyCommands, Payload, Steps } from '../../../services/data-types/i
 import type { Samples } from '../samples.js';
 import { Series } from '../series.js';
 import { earlier, plus } from '../time.js';
+import { countsNans, hasIgnore } from './oldest-version.js';
 import { alterWords, isKeyword, numberText } from './option-words.js';
 import { rehearse } from './rehearsal.js';
 import { ruleChanges } from './rule-changes.js';
 import { LOOKUP_WORK, sampleChanges, valueAt } from './sample-changes.js';
+import { LATER, SINCE } from './versions.js';
 
 /**
  * A series is sent whole if more than this share of its samples have changed, since a sample is several times
@@ -45,10 +47,14 @@ export function* editSeries(out: KeyCommands, oldPayload: Payload, newPayload: P
   const meetsIgnore = overwrites > 0 || (come.times.length > 0 && after.options.duplicatePolicy === 'last');
   const options = meetsIgnore ? { ...after.options, ignoreTime: 0, ignoreValue: 0 } : after.options;
   const [first, last] = [alterWords(before.options, options, versions), alterWords(options, after.options)];
-  const corrections = isSource ? yield* rehearse(out, versions, rules, changes) : [];
-  if (first === undefined || last === undefined) return false;
-  if (!corrections?.every(([key, { value }]) => !isKeyword(key) && isSendable(value))) return false;
+  const corrections = isSource ? yield* rehearse(out, versions, rules, changes) : { deletes: [], adds: [] };
+  if (first === undefined || last === undefined || corrections === undefined) return false;
+  const { deletes, adds } = corrections;
+  if (adds.some(([key, { value }]) => isKeyword(key) || !isSendable(value))) return false;
 
+  if (hasIgnore(after.options)) out.sink.needs(LATER[SINCE.ignore].feature);
+  if (come.values.some(Number.isNaN) || rules.created.some(countsNans))
+    out.sink.needs(LATER[SINCE.nans].feature);
   if (first.length > 0) out.command(['TS.ALTER', out.key, ...first]);
   for (const { destination } of rules.deleted) out.send('TS.DELETERULE', destination);
   for (const { destination, aggregator, duration, alignment } of rules.created)
@@ -58,7 +64,8 @@ export function* editSeries(out: KeyCommands, oldPayload: Payload, newPayload: P
     if (out.shouldPause()) yield;
   }
   yield* sendSamples(out, come, overwrites);
-  for (const [key, { time, value }, policy] of corrections)
+  for (const [key, time] of deletes) out.command(['TS.DEL', key, `${time}`, `${time}`]);
+  for (const [key, { time, value }, policy] of adds)
     out.command(['TS.ADD', key, `${time}`, numberText(value), 'ON_DUPLICATE', policy]);
   if (last.length > 0) out.send('TS.ALTER', ...last);
   return true;

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NamedElements } from '../../../../storage/values/index.js';
-import { Damage, ModuleData, type Part } from '../../../services/data-types/index.js';
+import { Damage, ModuleData, type Part, toEnd } from '../../../services/data-types/index.js';
+import { RdbWriter } from '../../../services/rdb/index.js';
 import { moduleId, readModuleData } from '../../../services/rdb/modules/module-data.js';
 import { Reader, readAll } from '../../../services/rdb/reader.js';
 import { partsOf, payloadOfParts } from '../../codec.test-support.js';
@@ -203,6 +204,36 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7, 8])('version %d gives the same series as the ne
   expect(timeSeries.codec.read(new ModuleData(inVersion(version)), version, context)).toBe(newest);
   // RESTORE drops the rules of the versions that wrote them into a DUMP.
   expect(new Series(read(inVersion(version), version)).links.rules.length).toBe(version < 5 ? 0 : 4);
+});
+
+it('version 7 has the fields that Redis 7 reads', () => {
+  const payload = payloadOfParts(timeSeries, inVersion(9));
+  // The key and the policy differ, and the only chunk has more room.
+  const fields = (parts: Part[]): Part[] => parts.slice(1, -2).toSpliced(6, 1);
+  expect(fields(partsOf(timeSeries, payload, true, 7))).toEqual(fields(inVersion(7)));
+});
+
+const MANY = Array.from({ length: 100 }, (_, i) => `s ${10 + i} 1`).join(' ');
+
+it.each([
+  ['plain samples', `TS.MADD ${MANY}`, 7, []],
+  ['IGNORE', 'TS.ALTER s IGNORE 0 0.5', 8, ['timeseries-ignore']],
+  ['a new NaN', 'TS.ADD s 2 nan', 9, ['timeseries-nan']],
+  ['an old NaN', `TS.MADD s 2 nan ${MANY}`, 9, ['timeseries-nan']],
+  ['a rule that counts NaNs', 'TS.CREATERULE s e AGGREGATION countnan 5', 9, ['timeseries-nan']],
+])('a file has a series with %s in the oldest version that holds it', (_, line, version, features) => {
+  const bench = new SeriesBench();
+  const start = ['TS.CREATE s', 'TS.CREATE d', 'TS.CREATE e', 'TS.CREATERULE s d AGGREGATION first 1000'];
+  for (const one of [...start, 'TS.ADD s 1 1', line]) bench.run(one.split(' '));
+  const payload = bench.keys.get('s')!.toPayload();
+  const needed: string[] = [];
+  const file = new RdbWriter('redis-7', ({ feature }) => needed.push(feature));
+  toEnd(file.moduleValue(0, 's', 0, timeSeries.kind.number, payload));
+  const id = Buffer.alloc(8);
+  id.writeBigUInt64BE(moduleId({ name: 'TSDB-TYPE', version }));
+  expect([Buffer.concat([...file.end()]).includes(id), needed]).toEqual([true, features]);
+  const copy = read(partsOf(timeSeries, payload, true, version), version);
+  expect(written(copy)).toEqual(written(bench.keys.get('s')!));
 });
 
 it('a dump with any one field changed is damaged, or gives a series that works', () => {

@@ -23,8 +23,9 @@ import { Series } from '../series.js';
 import { MAX_TIME } from '../time.js';
 import { damaged, timeIn } from './checks.js';
 import { readCompressedChunk, readPlainChunk, SAMPLE_BYTES, type TakeSample, writeChunks } from './chunks.js';
+import { oldestVersion } from './oldest-version.js';
 import { readRule, writeRule } from './rules.js';
-import { NEWEST, SINCE } from './versions.js';
+import { LATER, NEWEST, SINCE } from './versions.js';
 
 /** The bits of the options. */
 const UNCOMPRESSED = 1;
@@ -43,6 +44,8 @@ const COPIES = 2;
 export const codec: Codec = {
   encodings: Array.from({ length: NEWEST + 1 }, (_, version) => version),
   written: NEWEST,
+  oldestEncoding: oldestVersion,
+  laterEncodings: LATER,
   read: (data, version, context) => toEnd(readSeries(data, version, context, Infinity)),
   readInPieces: readSeries,
   write: writeSeries,
@@ -143,7 +146,7 @@ function expectRoom({ elements: { editedMemory } }: SeriesDraft, { meter, mostBy
     throw new Refusal(`ERR this time series would have more than ${mostBytes} bytes, which is the limit`);
 }
 
-function* writeSeries(out: ModuleOutput, payload: Payload, context: WriteContext): Steps {
+function* writeSeries(out: ModuleOutput, payload: Payload, context: WriteContext, version: number): Steps {
   const { key, isWholeFile, canReach = () => true } = context;
   const series = new Series(NamedElements.in(payload));
   const { options, last, labels } = series;
@@ -156,12 +159,14 @@ function* writeSeries(out: ModuleOutput, payload: Payload, context: WriteContext
   const hasSource = source !== undefined && canReach(source);
   out.unsigned(Number(hasSource));
   if (hasSource) out.string(source);
-  out.unsigned(options.ignoreTime);
-  out.double(options.ignoreValue);
+  if (version >= SINCE.ignore) {
+    out.unsigned(options.ignoreTime);
+    out.double(options.ignoreValue);
+  }
   out.unsigned(labels.length);
   for (const text of labels.flat()) out.string(text);
   const written = [...rules.entries()].filter(([, rule]) => canReach(rule.destination));
   out.unsigned(written.length);
-  for (const [i, rule] of written.reverse()) writeRule(out, [rule, series.openBuckets[i]]);
+  for (const [i, rule] of written.reverse()) writeRule(out, [rule, series.openBuckets[i]], version);
   yield* writeChunks(out, series);
 }

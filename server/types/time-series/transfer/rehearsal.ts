@@ -8,7 +8,7 @@ import type { Rule } from '../layout.js';
 import { resultOf } from '../open-bucket.js';
 import type { Sample } from '../samples.js';
 import { Series } from '../series.js';
-import type { Time } from '../time.js';
+import { earlier, type Time } from '../time.js';
 import { addSample, deleteSamples } from '../writes.js';
 import { neighbour, type RuleChanges } from './rule-changes.js';
 import { LOOKUP_WORK, type SampleChanges, sampleChanges, sampleFrom, valueAt } from './sample-changes.js';
@@ -19,8 +19,11 @@ const ROUNDING = 1e-9;
 const APPEND_WORK = 256;
 const BUCKET_WORK = 64 * 1024;
 
-/** A sample that TS.ADD must give a key behind the source's own changes, under this duplicate policy. */
-export type Correction = readonly [key: string, Sample, policy: 'FIRST' | 'LAST'];
+/** What the replica must do behind the source's own changes: first the deletes, and then the adds. */
+export interface Corrections {
+  readonly deletes: (readonly [key: string, Time])[];
+  readonly adds: (readonly [key: string, Sample, policy: 'FIRST' | 'LAST'])[];
+}
 
 /** Returns the corrections, or undefined if the source must be sent whole, which runs no rule. */
 export function* rehearse(
@@ -28,7 +31,7 @@ export function* rehearse(
   [before, after]: readonly [Series, Series],
   { kept, created }: RuleChanges,
   { gone, come }: SampleChanges,
-): Steps<Correction[] | undefined> {
+): Steps<Corrections | undefined> {
   const source = new SeriesDraft(before.elements.snapshot());
   const destinations = new Understudies(out);
   source.setOptions({ ...after.options, ignoreTime: 0, ignoreValue: 0 });
@@ -48,11 +51,11 @@ export function* rehearse(
     if (out.shouldPause(length * (isLate ? BUCKET_WORK : APPEND_WORK))) yield;
   }
   const { last } = source;
-  const corrections: Correction[] = [];
+  const corrections: Corrections = { deletes: [], adds: [] };
   // Adding the newest sample again has each rule read its open bucket anew.
   if (last !== undefined && !haveSameBuckets(source, after)) {
     addSample(source, last.time, last.value, 'first', destinations);
-    corrections.push([out.key, last, 'FIRST']);
+    corrections.adds.push([out.key, last, 'FIRST']);
   }
   return haveSameBuckets(source, after) && (yield* destinations.correct(corrections))
     ? corrections
@@ -75,6 +78,11 @@ function areClose(a: number | undefined, b: number | undefined): boolean {
 /** A copy of a destination, which notes the times that a rule writes. */
 class Understudy extends SeriesDraft {
   readonly written = new Set<Time>();
+  /**
+   * The buckets that a late change has put behind the newest sample. Redis does not count such a bucket as
+   * its newest, and would append the next sample of that time beside it.
+   */
+  readonly unnoticed = new Set<Time>();
 
   /** The replica has `held` before the source's commands, and must have `wanted` in the end. */
   constructor(
@@ -90,7 +98,9 @@ class Understudy extends SeriesDraft {
   }
 
   override upsert(...args: Parameters<SeriesDraft['upsert']>): boolean {
-    this.written.add(args[0]);
+    const [time] = args;
+    this.written.add(time);
+    if (time > earlier(this.held.last?.time ?? -1, this.last?.time ?? -1)) this.unnoticed.add(time);
     return super.upsert(...args);
   }
 }
@@ -121,7 +131,7 @@ class Understudies implements Destinations {
    * Has each sample that a rule has written replaced by ours, since a replica may round differently. The
    * destination's own change does that, unless it came first. Returns false if adding samples is not enough.
    */
-  *correct(corrections: Correction[]): Steps<boolean> {
+  *correct(corrections: Corrections): Steps<boolean> {
     const { out } = this;
     for (const [key, draft] of this.opened) {
       if (draft?.wanted === undefined) continue;
@@ -131,6 +141,10 @@ class Understudies implements Destinations {
         if ((sampleFrom(wanted, from)?.time ?? Infinity) <= to) return false;
         if (out.shouldPause(LOOKUP_WORK)) yield;
       }
+      for (const time of draft.unnoticed) {
+        draft.remove(time, time);
+        corrections.deletes.push([key, time]);
+      }
       for (const time of [...draft.written].filter((one) => one >= wanted.oldestKept)) {
         if (out.shouldPause(LOOKUP_WORK)) yield;
         const value = valueAt(wanted, time);
@@ -138,7 +152,7 @@ class Understudies implements Destinations {
         if (!Object.is(value, valueAt(held, time))) continue;
         addSample(draft, time, value, 'last', NO_DESTINATIONS);
         if (!Object.is(value, valueAt(draft, time))) return false;
-        corrections.push([key, { time, value }, 'LAST']);
+        corrections.adds.push([key, { time, value }, 'LAST']);
       }
     }
     return true;

@@ -96,13 +96,14 @@ function readWeighted(data: ModuleData, totals: Totals): Sample | undefined {
   return hasEarlier && totals.count === 0 ? previous : undefined;
 }
 
-export function writeRule(out: ModuleOutput, [rule, bucket]: OpenRule): void {
+export function writeRule(out: ModuleOutput, [rule, bucket]: OpenRule, version: number): void {
   const { aggregator } = rule;
   const totals = bucket?.totals ?? new Totals();
   const isFilled = hasInput(aggregator, totals);
   out.string(rule.destination);
   out.unsigned(rule.duration, rule.alignment, AGGREGATORS.indexOf(aggregator) + 1);
-  out.unsigned(bucket?.start ?? NO_BUCKET, Number(isFilled));
+  out.unsigned(bucket?.start ?? NO_BUCKET);
+  if (version >= SINCE.nans) out.unsigned(Number(isFilled));
   if (aggregator === 'twa') writeWeighted(out, rule, bucket);
   else writeState(out, aggregator, totals, isFilled);
 }

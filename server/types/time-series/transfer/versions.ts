@@ -16,3 +16,12 @@ export const SINCE = {
 } as const;
 
 export const NEWEST = SINCE.nans;
+
+/** The versions that the module of Redis 7.2 cannot read. */
+export const LATER = {
+  [SINCE.ignore]: { feature: 'timeseries-ignore', noun: 'a time series with IGNORE, which needs Redis 7.4' },
+  [SINCE.nans]: {
+    feature: 'timeseries-nan',
+    noun: 'a time series with NaN, countnan or countall, which needs Redis 8.6',
+  },
+} as const;

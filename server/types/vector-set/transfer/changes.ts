@@ -48,8 +48,14 @@ export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payl
     else if (change.after === undefined) removals.push(['VREM', member]);
     else {
       const add = addition(out, header, member, change.after, inputs);
-      if (add === undefined) return false;
-      adds.push(add);
+      // Redis does not log a VADD that replaces a vector, so the member must be new.
+      const isReplaced = change.before !== undefined && add?.[0] === 'VADD';
+      // Removing the only member would remove the key, and its expiry.
+      if (add === undefined || (isReplaced && before.size === 1)) return false;
+      const kept = isReplaced ? after.attributesOf(member) : undefined;
+      if (isReplaced) adds.push(['VREM', member]);
+      adds.push(kept === undefined ? add : [...add, 'SETATTR', kept]);
+      bytes += kept?.length ?? 0;
       bytes += 4 * Math.max(header.dimensions, header.inputDimensions);
       if (out.shouldPause(COMPONENT_WORK * header.dimensions)) yield;
     }
