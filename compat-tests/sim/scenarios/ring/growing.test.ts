@@ -242,7 +242,7 @@ it.each([
 ] as const)('with sharding %s, KV.SHARD %s answers %s, and leaves %s', (sharding, word, reply, kind) => {
   const world = cluster(6, 3, { sharding });
   const replies = send(world, world.nodes[0], `KV.SHARD ${word}`.trim().split(' '));
-  expect(JSON.stringify(replies)).toContain(reply);
+  expect(String(replies)).toContain(reply);
   expect([settles(world), kindOf(world)]).toEqual(['sharded', kind]);
 });
 
