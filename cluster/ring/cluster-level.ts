@@ -21,6 +21,10 @@ export const ClusterLevel = {
   ApproximateVectors: 26,
   /** If all founders support this level, and outnumber the replicas, they get shards without asking. */
   FoundsShards: 27,
+  /** From this level, a forwarded request may say how long it has waited on the node of its client. */
+  WaitedTime: 27,
+  /** From this level, walks of the keyspace go to the leaders (`keyspace/leader-walks.ts`). */
+  LeaderWalks: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */
