@@ -184,11 +184,10 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     what: 'WAITAOF, CLUSTER MYSHARDID and CLUSTER SLOT-STATS',
-    reason:
-      'as in Redis 7.2 and 8.2; without a timeout, WAITAOF does not wait for more replicas than there are',
+    reason: 'as in Redis 7.2 and 8.2; a wait that could never end is refused',
     script: 'SET k 1\nWAITAOF 1 5 0',
     redis: UNKNOWN,
-    ringkv: /^\*2\r\n:1/,
+    ringkv: /^-NOREPLICAS/,
   },
   // --- what RingKV has no use for ---
   {

@@ -8,7 +8,8 @@ import { COMMANDS_DB } from './sim-server.js';
 
 const KEY = 'order';
 const NOTICED_MS = 8000;
-const WAIT = ['WAITAOF', '1', '9', '0'];
+const WAIT = ['WAITAOF', '1', '1', '1000'];
+const NO_REPLICAS = expect.objectContaining({ message: expect.stringMatching(/^NOREPLICAS/) });
 const SET = ['SET', KEY, 'paid'];
 
 /** With the worst of luck: the disk keeps nothing that was not synced. */
@@ -80,30 +81,32 @@ describe('WAITAOF', () => {
     },
   );
 
-  it.each<[string, Command[], Reply]>([
-    ['KV.AT', [['KV.AT', 'ONE', ...SET], SET], [1, 0]],
-    [
-      'a transaction',
-      [['KV.CONSISTENCY', 'WRITE', 'ONE'], ['MULTI'], SET, ['EXEC'], ['KV.CONSISTENCY', 'WRITE', 'ALL'], SET],
-      [1, 0],
-    ],
-    ['all at ALL', [['KV.CONSISTENCY', 'WRITE', 'ALL'], SET], [1, 2]],
-    ['those reported before', [['KV.AT', 'ONE', ...SET], WAIT, SET], [1, 1]],
-  ])('goes by the lowest level of the writes: %s', (_, writes, reply) => {
-    expect(new Scene(3).ask(...writes, WAIT)).toEqual(reply);
+  it.each<[string, Command[]]>([
+    ['KV.AT', [SET, ['KV.AT', 'ONE', ...SET]]],
+    ['a transaction', [['KV.CONSISTENCY', 'WRITE', 'ONE'], ['MULTI'], SET, ['EXEC']]],
+  ])('goes by the lowest level of the writes: %s', (_, writes) => {
+    const scene = new Scene(3);
+    const [first, second, own] = scene.replicas;
+    for (const other of [first, second]) scene.world.network.cutBoth(other.address, own.address);
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(...writes, ['KV.CONSISTENCY', 'WRITE', 'ALL'], WAIT)).toEqual([1, 0]);
   });
 
-  it('does not count a member that has lost power since the write, however often it is asked', () => {
+  it('counts a member that has lost power since the write only once it has the write again', () => {
     const scene = new Scene(3);
-    scene.ask(SET);
-    scene.replicas[1].crash(true);
+    scene.ask(['KV.AT', 'ALL', ...SET]);
+    losePower(scene.replicas[1]);
     scene.replicas[1].start();
-    scene.world.runFor(NOTICED_MS);
-    expect([scene.ask(WAIT), scene.ask(WAIT)]).toEqual([
-      [1, 0],
-      [1, 0],
+    const [, others] = scene.ask(['WAITAOF', '1', '2', '1000']) as number[];
+    expect(scene.copiesAfterBlackout()).toBeGreaterThan(others);
+  });
+
+  it('is refused without a timeout if a key has too few replicas, because any number would mean success', () => {
+    const scene = new Scene(3);
+    expect([scene.ask(SET, ['WAITAOF', '1', '3', '0']), scene.ask(['WAIT', '3', '0'])]).toEqual([
+      NO_REPLICAS,
+      NO_REPLICAS,
     ]);
-    expect(scene.ask(SET, WAIT)).toEqual([1, 1]);
   });
 
   it('does not count a member that does not answer, and keeps to its timeout', () => {
@@ -122,7 +125,7 @@ describe('WAITAOF', () => {
     scene.replicas[1].crash();
     scene.world.runFor(NOTICED_MS);
     expect(scene.ask(WAIT)).toEqual([1, 1]);
-    expect(scene.ask(SET, WAIT)).toEqual([1, 0]);
+    expect(scene.ask(SET, ['WAITAOF', '1', '2', '1000'])).toEqual([1, 1]);
   });
 
   it('counts the majority of an unsharded cluster while a node is down', () => {
@@ -224,7 +227,7 @@ describe('a client of a node that is no replica', () => {
   it('counts no replica for a write that all have lost', () => {
     const scene = afterLossOfPower(['KV.AT', 'ONE', ...SET]);
     expect(scene.ask(['GET', KEY])).toBeNull();
-    expect([scene.ask(['WAIT', '2', '3000']), scene.ask(['WAIT', '2', '0'])]).toEqual([0, 0]);
+    expect([scene.ask(['WAIT', '2', '3000']), scene.ask(['WAIT', '2', '0'])]).toEqual([0, NO_REPLICAS]);
     expect(scene.ask(SET, ['WAIT', '2', '3000'])).toBe(2);
   });
 
@@ -259,7 +262,11 @@ it('WAIT blocks on one node until its timeout or CLIENT UNBLOCK', () => {
   expect(reply()).toBeUndefined();
   new ClientLink(scene.replicas[0]).send([['CLIENT', 'UNBLOCK', id]], () => {});
   scene.world.runFor(100);
-  expect([reply(), scene.ask(['WAIT', '1', '50']), scene.ask(['WAIT', '1', '0'])]).toEqual([0, 0, 0]);
+  expect([reply(), scene.ask(['WAIT', '1', '50']), scene.ask(['WAIT', '1', '0'])]).toEqual([
+    0,
+    0,
+    NO_REPLICAS,
+  ]);
 });
 
 it.each(['ONE', 'QUORUM', 'ALL'].map((level, others) => ({ level, others })))(
@@ -267,7 +274,7 @@ it.each(['ONE', 'QUORUM', 'ALL'].map((level, others) => ({ level, others })))(
   ({ level, others }) => {
     const scene = new Scene(3);
     const script = "redis.call('set', KEYS[1], 1) return redis.call('wait', 9, 0)";
-    expect(scene.ask(['KV.CONSISTENCY', 'WRITE', level], SET, ['WAIT', '9', '0'])).toBe(others);
+    expect(scene.ask(['KV.CONSISTENCY', 'WRITE', level], SET, ['WAIT', '0', '0'])).toBe(others);
     expect(scene.ask(['EVAL', script, '1', KEY])).toBe(others);
     expect(scene.ask(['MULTI'], SET, ['WAIT', '9', '0'], ['EXEC'])).toEqual(['OK', others]);
   },

@@ -7,6 +7,18 @@ import type { SyncedCopies } from './synced-copies.js';
 /** The longest delay that a Node.js timer accepts, nearly 25 days. A longer timeout ends then. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
+// Without a timeout Redis answers only when the wait is met, so programs take any number for success.
+const tooFewReplicas = (others: number): Ending => ({
+  error: `NOREPLICAS this wait would never end, because a key has only ${others} other replicas: ask for fewer, or give a timeout`,
+});
+const DOUBTED: Ending = {
+  error:
+    'NOREPLICAS a write of this connection may be lost, because the nodes that held it unsynced have restarted or are down',
+};
+const STOPPING: Ending = {
+  error: 'NOREPLICAS the node is stopping, and the replicas have not confirmed the writes yet',
+};
+
 interface Wish {
   /** The number of copies to wait for, including the one that stands for Redis's primary. */
   readonly copies: number;
@@ -25,8 +37,6 @@ export class CopiesWait {
   private isOver = false;
   private readonly copies: SyncedCopies;
   private readonly late: LateReply;
-  /** True if the wait ends with the guaranteed copies, because it could never be met. */
-  private readonly isBrief: boolean;
   private readonly spans: readonly WriteSpan[];
   /** The spans whose copies were counted under the present ring. */
   private readonly counted = new Map<WriteSpan, number>();
@@ -44,13 +54,13 @@ export class CopiesWait {
   ) {
     this.copies = call.server.syncedCopies;
     this.late = call.later();
-    this.isBrief = wish.timeoutMs === 0 && wish.copies > this.copies.replicas;
-    this.spans = call.client.writes.spans.filter(({ isOld }) => !(isOld && this.isBrief));
+    this.spans = [...call.client.writes.spans];
   }
 
   start(): void {
     const { wish, call } = this;
-    const { clock } = this.copies;
+    const { clock, replicas } = this.copies;
+    if (wish.timeoutMs === 0 && wish.copies > replicas) return this.end(tooFewReplicas(replicas - 1));
     call.client.writes.close(clock.elapsed());
     call.client.writes.isReported ||= wish.isSynced;
     if (wish.timeoutMs > 0)
@@ -73,23 +83,19 @@ export class CopiesWait {
     for (const span of this.spans)
       if (!span.isVoted && this.countOf(span) < this.wish.copies)
         span.isGivenUp = this.doubted.has(span) || !copies.deliveries.isProvable(span);
-    if (typeof how === 'string') this.wish.write(late.reply, this.count);
-    else late.reply.error(how.error);
+    const ending = how === 'stopping' && this.wish.timeoutMs === 0 ? STOPPING : how;
+    if (typeof ending === 'string') this.wish.write(late.reply, this.count);
+    else late.reply.error(ending.error);
     late.done();
   }
 
   private get count(): number {
-    const { copies, spans, isBrief } = this;
+    const { copies, spans } = this;
     const { topology } = copies.node;
-    if (isBrief && (spans.length === 0 || !this.wish.isSynced))
-      return copies.copiesAt(this.call.whole.writeLevel);
     if (spans.length === 0) return copies.leastOf(null, (slot) => topology.liveReplicas(slot));
     const reachable = (slot: number): number => topology.setOf(slot).reachable;
     const counts = spans.map((span) => this.countOf(span));
-    return Math.min(
-      ...counts,
-      ...(isBrief ? [] : spans.map(({ slots }) => copies.leastOf(slots, reachable))),
-    );
+    return Math.min(...counts, ...spans.map(({ slots }) => copies.leastOf(slots, reachable)));
   }
 
   private countOf(span: WriteSpan): number {
@@ -125,8 +131,8 @@ export class CopiesWait {
 
   private block(): void {
     const { client, server } = this.call;
-    if (this.isBrief || client.hasLeft || server.blocking.isStopping) this.end('timeout');
     this.endIfMet();
+    if (client.hasLeft || server.blocking.isStopping) this.end('stopping');
     this.endIfHopeless();
     if (this.isOver) return;
     this.isBlocked = true;
@@ -140,7 +146,7 @@ export class CopiesWait {
 
   /** Ends a wait without a timeout that can never be met. */
   private endIfHopeless(): void {
-    if (this.doubted.size > 0 && this.wish.timeoutMs === 0) this.end('timeout');
+    if (this.doubted.size > 0 && this.wish.timeoutMs === 0) this.end(DOUBTED);
   }
 
   private look(): void {
