@@ -25,6 +25,10 @@ export const ClusterLevel = {
   WaitedTime: 27,
   /** From this level, walks of the keyspace go to the leaders (`keyspace/leader-walks.ts`). */
   LeaderWalks: 27,
+  /** From this level, the state of a watched key that is missing names its absence (`watched-absences.ts`). */
+  WatchedAbsences: 27,
+  /** From this level, a step with a read that `savesResult` may write. */
+  SavedResults: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

@@ -1,5 +1,5 @@
 import type { Operation } from '../../../../cluster/replication/index.js';
-import { slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { type KeyRecord, presence, type WriterTable, written } from '../../../../storage/values/index.js';
 import { hasPeers } from '../../../services/call/index.js';
@@ -26,9 +26,9 @@ const GONE = '-';
 const ABSENT = '|';
 
 /** Returns what EXEC needs to tell whether the operation's `index`th key has changed. */
-function stateOf({ coordinator }: ExecHost, operation: Operation, index: number): string {
+function stateOf({ coordinator, node }: ExecHost, operation: Operation, index: number): string {
   const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
-  if (print.startsWith(ALIVE)) return print;
+  if (print.startsWith(ALIVE) || node.topology.clusterLevel < ClusterLevel.WatchedAbsences) return print;
   const place = operation.places[index];
   return [print, place.db, coordinator.store.flushedUpTo(place.db), coordinator.absences.note(place)].join(
     ABSENT,
