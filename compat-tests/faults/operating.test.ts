@@ -43,7 +43,6 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'The cluster level',
     'Versions before 0.32.10',
     'If a node has skipped a version',
-    'What to check',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   "the chart's tests carry it out": ['Larger disks'],
