@@ -2,6 +2,7 @@ import type { EngineIterator } from '../../storage/engine/index.js';
 import {
   type DataKey,
   dataKeyFrom,
+  isPartlyFlushed,
   loadAll,
   parseDataKey,
   type RecordEntry,
@@ -43,7 +44,10 @@ export type NextSlot = (slot: number) => number | undefined;
 /** Whether the key exists for an ordinary client. */
 export type IsThere = (key: string, record: KeyRecord | null) => boolean;
 
-/** Gets each row of the database that a scan passes, in order. `record` is undefined if it is damaged. */
+/**
+ * Gets each row of the database that a scan passes, in order. `record` is undefined if it is damaged, or if a
+ * flush may have taken all its elements.
+ */
 type SeeRow = (row: DataKey, record: KeyRecord | null | undefined) => void;
 
 /** Returns how many rows or names a scan for `count` keys may examine. */
@@ -83,8 +87,8 @@ export function scanLocal(
 
 class LocalScan {
   private readonly keys: string[] = [];
-  /** The pinned entries of scanned keys whose records are damaged. */
-  private readonly damaged: RecordEntry[] = [];
+  /** The pinned entries of scanned keys whose rows do not show whether they exist. */
+  private readonly unsure: RecordEntry[] = [];
   private rowsLeft: number;
   private bytes = 0;
   private last: DataKey | null = null;
@@ -115,8 +119,10 @@ class LocalScan {
         this.rowsLeft--;
         if (row.db !== this.db) continue;
         const record = this.store.readRow(row, value);
-        this.see?.(row, record === UNKNOWN ? undefined : record);
-        if (record === UNKNOWN) this.damaged.push(this.store.pin(row.db, row.slot, row.key));
+        const isUnsure =
+          record === UNKNOWN || (record !== null && isPartlyFlushed(record, this.store.flushedUpTo(row.db)));
+        this.see?.(row, isUnsure ? undefined : record);
+        if (isUnsure) this.unsure.push(this.store.pin(row.db, row.slot, row.key));
         else if (this.isThere(row.key, record)) this.keys.push(row.key);
         else continue;
         this.bytes += row.key.length;
@@ -148,16 +154,16 @@ class LocalScan {
 
   private get enough(): boolean {
     return (
-      this.keys.length + this.damaged.length >= this.count || this.rowsLeft <= 0 || this.bytes >= ENOUGH_BYTES
+      this.keys.length + this.unsure.length >= this.count || this.rowsLeft <= 0 || this.bytes >= ENOUGH_BYTES
     );
   }
 
   private end(error: Error | null, next: ScanPlace | null): void {
-    this.iterator.close(() => loadAll(this.store, this.damaged, () => this.tell(error, next), true));
+    this.iterator.close(() => loadAll(this.store, this.unsure, () => this.tell(error, next), true));
   }
 
   private tell(error: Error | null, next: ScanPlace | null): void {
-    for (const entry of this.damaged) {
+    for (const entry of this.unsure) {
       // If a record stays damaged, it is unknown whether the key exists. List it, since the key counts
       // include it too.
       if (entry.record === undefined || this.isThere(entry.key, entry.record)) this.keys.push(entry.key);

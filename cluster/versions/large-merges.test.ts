@@ -12,6 +12,7 @@ import { encodedBytes, type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../
 import { type CollectionType, HASH, isCollection, SORTED_SET } from '../../storage/values/version-type.js';
 import { presence, standing, visible, visibleCollection } from '../../storage/values/visible.js';
 import { writerId } from '../../storage/values/writers.js';
+import { type IsThere, scanLocal } from '../healing/local-scan.js';
 import { splitSiblings } from '../replication/large/split-siblings.js';
 import { type Edit, edited, inherited, removed } from './collection-edit.js';
 import { FlushMarks } from './flush-marks.js';
@@ -309,24 +310,51 @@ describe('in a hash of many pages', () => {
     expect(collectionOf(entry.record!.siblings[0], bench.writers).elements.size).toBe(500);
   });
 
-  it('a count that meets a partly flushed head is made again after the sweep', () => {
-    let marks = new FlushMarks(1);
-    const bench = new Bench((db, record) => marks.admit(db, record));
-    const old = bench.edit(null, 0, fields(0, 1000));
-    const mark = hlcFromMs(bench.now);
-    bench.write(KEY, bench.edit(old, 0, fields(1000, 2)));
-    bench.evict();
-    marks = new FlushMarks(1, [mark]);
-    bench.flushedUpTo = () => mark;
-    const recounter = new Recounter(bench.store, bench.summaries, () => {});
-    recounter.start(undefined);
-    bench.settle();
-    const left = bench.stored(KEY)!;
-    bench.write(KEY, left);
-    expect(bench.counts.bytes).toBeGreaterThan(liveBytes(KEY.length, left));
-    recounter.tick(1, true);
-    bench.settle();
-    expect([bench.counts.bytes, bench.counts.isMeasured]).toEqual([liveBytes(KEY.length, left), true]);
+  describe.each([
+    ['some of its elements', fields(1000, 2), [KEY]],
+    ['none of its elements', [{ name: 'field 0', to: null }], []],
+  ])('an uncached collection that was written after a flush, which has left %s', (_, edits, keys) => {
+    function flushed(): Bench {
+      let marks = new FlushMarks(1);
+      const bench = new Bench((db, record) => marks.admit(db, record));
+      const old = bench.edit(null, 0, fields(0, 1000));
+      const mark = hlcFromMs(bench.now);
+      bench.write(KEY, bench.edit(old, 0, edits));
+      bench.evict();
+      marks = new FlushMarks(1, [mark]);
+      bench.flushedUpTo = () => mark;
+      return bench;
+    }
+
+    it.each(['all records', 'the flushed database'])('is counted right by a count of %s', (what) => {
+      const bench = flushed();
+      const recounter = new Recounter(bench.store, bench.summaries, () => {});
+      const { counts, trees, summaries, store } = bench;
+      if (what === 'all records') recounter.start(undefined);
+      else {
+        const saved = { counts: counts.save(), trees: trees.save(), keys: Buffer.alloc(0) };
+        summaries.cleared(0);
+        recounter.start(saved);
+        store.readmit(0, store.flushedUpTo(0));
+        expect(recounter.known).toBe(false);
+        recounter.tick(1, true);
+      }
+      bench.settle();
+      const counted = [recounter.isRight, counts.isMeasured, counts.total(0), counts.bytes];
+      const bytes = keys.length * liveBytes(KEY.length, bench.stored(KEY)!);
+      expect(counted).toEqual([true, true, keys.length, bytes]);
+    });
+
+    it('is listed only if it exists', () => {
+      const bench = flushed();
+      const isThere: IsThere = (_, record) => presence(record!, bench.now, bench.writers) !== undefined;
+      let listed: string[] | undefined;
+      scanLocal(bench.store, 0, { slot: 0, hash: 0 }, 1, 10, isThere, (_, found) => {
+        listed = found;
+      });
+      bench.settle();
+      expect(listed).toEqual(keys);
+    });
   });
 
   it('few pages are read to hide an expired field, and none for the next command', () => {

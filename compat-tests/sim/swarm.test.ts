@@ -30,8 +30,3 @@ describe.each([
       expect(runSeed({ ...usual, ...options }).violations).toEqual([]);
     });
 });
-
-it('a recount that meets a partly flushed collection is corrected by the next', { tags: ['long'] }, () => {
-  const options = { seed: 60, nodes: 5, minutes: 0.3, lines: 0, twice: false, flushes: true } as const;
-  expect(runSeed({ ...options, unsharded: false }).violations).toEqual([]);
-});

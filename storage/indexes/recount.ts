@@ -65,8 +65,6 @@ export class Recounter {
   private counted = false;
   private readonly bases: Basis[] = Array(DATABASES).fill('nothing');
   private readonly cleared: Cleared[] = [];
-  /** The `Tally.overcounted` slots since the last full recount. */
-  private readonly overcounted = new Set<number>();
   private busy = false;
   /** True if the latest recount was started only to measure bytes, or to build the key filter. */
   private isMeasuring = false;
@@ -242,20 +240,20 @@ export class Recounter {
       return true;
     };
     const end = (error: Error | null): void => {
-      bodies?.close();
       this.busy = false;
       this.counters.recounts++;
       if (error !== null) this.retry(error, now);
       else {
         uncached.end();
         this.lacksFilter = false;
-        this.take(ALL_DATABASES, before, tally, rectified);
+        this.take(ALL_DATABASES, before, tally.found, rectified);
         counts.isMeasured = tally.found.counts.isMeasured;
       }
       this.ended();
     };
     const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) };
-    walkRows(this.store, range, visit, end, bodies && ((goOn) => bodies.catchUp(goOn)));
+    const walked = (error: Error | null): void => tally.finish(error, end);
+    walkRows(this.store, range, visit, walked, bodies && ((goOn) => bodies.catchUp(goOn)));
   }
 
   /** Counts what flushes have left of their databases, and reads no other database. */
@@ -270,17 +268,18 @@ export class Recounter {
       this.busy = false;
       this.counters.recounts++;
       if (error !== null) return this.retry(error, now);
-      this.take(dbs, before, tally, rectified);
+      this.take(dbs, before, tally.found, rectified);
       summaries.counts.isMeasured &&= tally.found.counts.isMeasured;
     };
-    walkSlots(store, { slots }, (row, { value }) => void tally.add(row, value), end);
+    const walked = (error: Error | null): void => tally.finish(error, end);
+    walkSlots(store, { slots }, (row, { value }) => void tally.add(row, value), walked);
   }
 
   /** Applies the result of a recount, except for databases that were flushed or corrected while it ran. */
   private take(
     dbs: readonly number[],
     before: Summaries,
-    { found, overcounted }: Tally,
+    found: Summaries,
     rectified: readonly number[],
   ): void {
     const { summaries, bases, isRight } = this;
@@ -293,9 +292,7 @@ export class Recounter {
         found.cleared(db);
       }
     }
-    if (isRight && !areSame(before, found, this.overcounted)) this.counters.mismatches++;
-    if (dbs === ALL_DATABASES) this.overcounted.clear();
-    for (const slot of overcounted) this.overcounted.add(slot);
+    if (isRight && !areSame(before, found)) this.counters.mismatches++;
     summaries.listener?.corrected();
     summaries.addAll(before, -1, dbs);
     summaries.addAll(found, 1, dbs);
@@ -322,11 +319,9 @@ function isKnown(basis: Basis): boolean {
   return basis === 'flush' || basis === 'rows';
 }
 
-function areSame(old: Summaries, found: Summaries, overcounted: ReadonlySet<number>): boolean {
-  for (let slot = 0; slot < SLOTS; slot++) {
-    const excess = old.counts.inSlot(slot) - found.counts.inSlot(slot);
-    if (old.trees.slotA(slot) !== found.trees.slotA(slot) || excess < 0) return false;
-    if (excess > 0 && !overcounted.has(slot)) return false;
-  }
+function areSame(a: Summaries, b: Summaries): boolean {
+  for (let slot = 0; slot < SLOTS; slot++)
+    if (a.trees.slotA(slot) !== b.trees.slotA(slot) || a.counts.inSlot(slot) !== b.counts.inSlot(slot))
+      return false;
   return true;
 }

@@ -1,5 +1,7 @@
+import type { Done } from '../engine/index.js';
 import { type DataKey, isPartlyFlushed, type RecordStore, type UnloggedRecord } from '../records/index.js';
 import { bytesByHead, headOf, type KeyRecord } from '../values/index.js';
+import { FlushSurvivors } from './flush-survivors.js';
 import { BodyWalk } from './live-bytes.js';
 import type { Summaries } from './summaries.js';
 
@@ -7,11 +9,7 @@ import type { Summaries } from './summaries.js';
 export class Tally {
   /** Measures the large values whose head records lack a size. The walk over the rows must wait for it. */
   readonly bodies: BodyWalk | undefined;
-  /**
-   * The slots with a large collection of which a flush has taken a part. Its head does not show whether any
-   * element is left, so it counts as a key until the recount that measures it.
-   */
-  readonly overcounted = new Set<number>();
+  private readonly survivors: FlushSurvivors;
   private readonly newer = new Set<string>();
 
   constructor(
@@ -24,6 +22,7 @@ export class Tally {
       this.newer.add(`${db} ${key}`);
       found.changed(db, slot, hash, null, record ?? null, key);
     }
+    this.survivors = new FlushSurvivors(store, (row, record) => this.count(row, record));
     this.bodies = withBodies ? new BodyWalk(store, (db, n) => found.counts.addBytes(db, n)) : undefined;
   }
 
@@ -31,20 +30,29 @@ export class Tally {
   add(row: DataKey, value: Buffer): KeyRecord | null {
     // A damaged record still counts as a key until it is replaced.
     const record = this.store.readRow(row, value);
-    if (record !== null && !this.newer.has(`${row.db} ${row.key}`)) this.count(row, record);
+    if (record === null || this.newer.has(`${row.db} ${row.key}`)) return record;
+    if (isPartlyFlushed(record, this.store.flushedUpTo(row.db))) this.survivors.add(row, record);
+    else this.count(row, record);
     return record;
   }
 
-  private count(row: DataKey, record: KeyRecord): void {
+  /** Completes the sums after the walk over the rows has ended, perhaps with an `error`. */
+  finish(error: Error | null, done: Done): void {
+    const end: Done = (failure) => {
+      this.survivors.close();
+      this.bodies?.close();
+      done(failure);
+    };
+    if (error !== null) end(error);
+    else this.survivors.catchUp(end);
+  }
+
+  private count(row: DataKey, record: KeyRecord | null): void {
+    if (record === null) return;
     const { found, bodies } = this;
     found.changed(row.db, row.slot, row.hash, null, record, row.key);
     const head = headOf(record);
     if (head === undefined) return;
-    // The size in the head record includes flushed elements, until the sweeper has rewritten the collection.
-    if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db))) {
-      found.counts.isMeasured = false;
-      this.overcounted.add(row.slot);
-    }
     if (bytesByHead(head) !== undefined) return;
     if (bodies === undefined) found.counts.isMeasured = false;
     else bodies.add(row, head);

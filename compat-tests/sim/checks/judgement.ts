@@ -1,3 +1,4 @@
+import type { LocalStore } from '../../../cluster/node/local-store.js';
 import { ALL, DEFAULT, type Level } from '../../../cluster/ring/levels.js';
 import { SEARCHED_PREFIX } from '../search/search-workload.js';
 import type { Outcome } from '../world/sim-call.js';
@@ -60,6 +61,7 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
     const holding = left.get(key);
     checker.final(key, holding === undefined ? NOTHING : together(holding, join));
   }
+  recountAll(world);
   compareTrees(world);
   readAgain(world);
   settles(world, () => world.gauges.leftovers().length === 0);
@@ -124,20 +126,23 @@ function repairAll(world: SimWorld): void {
   }
 }
 
-/**
- * Checks that every two nodes have equal Merkle roots for the data that they share, after all nodes have
- * finished counting their records.
- */
-function compareTrees(world: SimWorld): void {
-  const counted = (): boolean =>
-    world.nodes.every(({ instance }) => instance!.assembly.records.recounter.known);
-  if (!settles(world, counted))
+/** Has each node count its records anew. No count of the run may contradict what the node took for right. */
+function recountAll(world: SimWorld): void {
+  const stores = (): LocalStore[] => world.nodes.map(({ instance }) => instance!.assembly.records);
+  const isCounted = (): boolean =>
+    stores().every(({ recounter, summaries }) => recounter.known && summaries.counts.isMeasured);
+  if (settles(world, isCounted)) for (const { summaries } of stores()) summaries.counts.isMeasured = false;
+  if (!settles(world, isCounted))
     world.checker.violation('a node does not come to an end with counting its records');
   for (const { address, instance } of world.nodes) {
     const { recounter, isUnharmed } = instance!.assembly.records;
     if (isUnharmed && recounter.counters.mismatches > 0)
-      world.checker.violation(`the summaries that ${address} had saved differ from its records`);
+      world.checker.violation(`the summaries that ${address} had kept differ from its records`);
   }
+}
+
+/** Checks that every two nodes have equal Merkle roots for the data that they share. */
+function compareTrees(world: SimWorld): void {
   settles(world, () => treesDiffer(world).length === 0, SAME_WITHIN_MS);
   for (const [one, other] of treesDiffer(world))
     world.checker.violation(`the trees of ${one.address} and ${other.address} differ`);
