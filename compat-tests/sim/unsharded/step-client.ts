@@ -226,15 +226,10 @@ export class StepClient extends BusyClient {
     const { keys } = choice;
     const each = (word: string): Command[] =>
       selecting(keys.map(({ db, name }) => ({ db, command: [word, name] })));
-    // A flush hides from `EXEC` that an absent key was written after `WATCH` (`known-differences.ts`). So
-    // beside flushes the client also reads before it watches, and gives up if the balances have changed.
-    const earlier = this.bench.flushes === undefined ? [] : each('GET');
-    const commands = [...earlier, ...each('WATCH'), ...each('GET')];
-    const readIn = (replies: readonly Reply[]): Reply[] => replies.filter((_, i) => commands[i][0] === 'GET');
-    const isSteady = (read: readonly Reply[]): boolean => `${read.slice(0, 2)}` === `${read.slice(-2)}`;
+    const commands = [...each('WATCH'), ...each('GET')];
     const isFresh = this.isSerial ? () => true : this.freshnessCheck();
     const write = (replies: readonly Reply[], isGuarded: boolean): void => {
-      const read = readIn(replies).map(Number);
+      const read = replies.filter((_, i) => commands[i][0] === 'GET').map(Number);
       const values = [read[0] - amount, read[1] + amount];
       const calls = keys.map(({ db, name }, i) => ({ db, command: ['SET', name, String(values[i])] }));
       const sending = sendingOf('transaction', calls, keys, this.world.random);
@@ -252,8 +247,7 @@ export class StepClient extends BusyClient {
           (reply, i) => commands[i][0] === 'WATCH' && reply instanceof Error,
         );
         if (hasWatchFailed && this.link!.isOpen) write(replies, false);
-        else if (errorIn(replies) === undefined && isFresh() && isSteady(readIn(replies)))
-          write(replies, true);
+        else if (errorIn(replies) === undefined && isFresh()) write(replies, true);
         else this.link!.send([['UNWATCH']], () => {});
         goOn();
       }),
