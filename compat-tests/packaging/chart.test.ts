@@ -20,6 +20,19 @@ describe.skipIf(spawnSync(HELM, ['version']).status !== 0)('the Helm chart', () 
     );
   });
 
+  it("names each variable once, with the user's value", () => {
+    const namesIn = (text: string): string[] => text.match(/(?<=name: RINGKV_)\w+/g)!.sort();
+    const values = { zones: true, tls: { secret: 'certs' } };
+    const names = namesIn(render(JSON.stringify(values)));
+    const settings = Object.fromEntries(
+      names.map((name) => [name.toLowerCase().replaceAll('_', '-'), '4321']),
+    );
+    const text = render(JSON.stringify({ ...values, settings }));
+    expect(namesIn(text)).toEqual(names);
+    expect(text.match(/name: RINGKV_\w+, value: ["']4321["']/g)).toHaveLength(names.length);
+    expect(text).toContain('{ name: sentinel, port: 4321 }');
+  });
+
   it('gives each release its own Services and label', () => {
     const texts = ['ringkv', 'jobs', 'cache'].map((release) => helm(['template', release, CHART]));
     expect(new Set(texts.flatMap(servicesIn)).size).toBe(6);

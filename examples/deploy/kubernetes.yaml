@@ -72,8 +72,8 @@ spec:
             - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
             # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
             - { name: RINGKV_SEEDS, value: 'rk-0.rk:16379,rk-1.rk:16379,rk-2.rk:16379' }
-            - { name: RINGKV_SENTINEL_PORT, value: '26379' }
             - { name: RINGKV_SENTINEL_NAME, value: "mymaster" }
+            - { name: RINGKV_SENTINEL_PORT, value: "26379" }
             - { name: RINGKV_SINGLE_MASTER, value: "yes" }
           envFrom: [{ secretRef: { name: ringkv } }]
           ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: 8080 }]

@@ -66,5 +66,5 @@ tls:
   # Whether clients must show a certificate.
   authClients: false
 
-# More settings, by their names in docs/settings.md.
+# More settings, by their names in docs/settings.md. They override what the chart sets itself.
 settings: {}

@@ -94,7 +94,19 @@
 {{- range until (int (min 3 $nodes)) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:16379" $name . $domain) }}
 {{- end }}
-{{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" $hasSentinel }}
+{{- /* Kubernetes refuses a variable that is named twice. A user's setting takes the place of the chart's. */}}
+{{- $defaults := dict }}
+{{- if $hasSentinel }}{{ $_ := merge $defaults (dict "SENTINEL_PORT" "26379" "SENTINEL_NAME" .Values.sentinel.name) }}{{ end }}
+{{- if .Values.tls.secret }}
+{{- $authClients := include "ringkv.switch" .Values.tls.authClients | default "no" }}
+{{- $_ := merge $defaults (dict "TLS" "yes" "TLS_CLUSTER" "yes" "TLS_AUTH_CLIENTS" $authClients) }}
+{{- $_ = merge $defaults (dict "TLS_CERT_FILE" "/tls/tls.crt" "TLS_KEY_FILE" "/tls/tls.key" "TLS_CA_CERT_FILE" "/tls/ca.crt") }}
+{{- end }}
+{{- range $setting, $value := $defaults }}
+{{- if not (hasKey $settings $setting) }}{{ $_ := set $settings $setting $value }}{{ end }}
+{{- end }}
+{{- $sentinelPort := get $settings "SENTINEL_PORT" | int }}
+{{- $sentinel := ternary (printf ", { name: sentinel, port: %d }" $sentinelPort) "" (and $hasSentinel (gt $sentinelPort 0)) }}
 # The address for apps, redis://:password@{{ $service }}:6379. It leads to the nodes that are ready.
 apiVersion: v1
 kind: Service
@@ -175,29 +187,25 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            {{- if not (hasKey $settings "ANNOUNCE_HOST") }}
             - { name: RINGKV_ANNOUNCE_HOST, value: $(POD).{{ $domain }} }
+            {{- end }}
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            {{- if not (hasKey $settings "MOVING_ENDPOINT") }}
             # Where apps reconnect before a pod stops. Remove it if some apps run outside the Kubernetes cluster.
             - { name: RINGKV_MOVING_ENDPOINT, value: {{ $service }}.$(NAMESPACE):6379 }
+            {{- end }}
             # For the probes, and for Prometheus.
             - { name: RINGKV_HTTP_PORT, value: '{{ $httpPort }}' }
+            {{- if not (hasKey $settings "HTTP_HOST") }}
             - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
+            {{- end }}
+            {{- if not (hasKey $settings "SEEDS") }}
             # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
             - { name: RINGKV_SEEDS, value: '{{ join "," $seeds }}' }
+            {{- end }}
             {{- if and $hasZones (not (hasKey $settings "RACK")) }}
             - { name: RINGKV_RACK, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
-            {{- end }}
-            {{- if $hasSentinel }}
-            - { name: RINGKV_SENTINEL_PORT, value: '26379' }
-            - { name: RINGKV_SENTINEL_NAME, value: {{ quote .Values.sentinel.name }} }
-            {{- end }}
-            {{- if .Values.tls.secret }}
-            - { name: RINGKV_TLS, value: 'yes' }
-            - { name: RINGKV_TLS_CLUSTER, value: 'yes' }
-            - { name: RINGKV_TLS_AUTH_CLIENTS, value: '{{ include "ringkv.switch" .Values.tls.authClients | default "no" }}' }
-            - { name: RINGKV_TLS_CERT_FILE, value: /tls/tls.crt }
-            - { name: RINGKV_TLS_KEY_FILE, value: /tls/tls.key }
-            - { name: RINGKV_TLS_CA_CERT_FILE, value: /tls/ca.crt }
             {{- end }}
             {{- range $setting, $value := omit $settings "HTTP_PORT" }}
             - { name: RINGKV_{{ $setting }}, value: {{ quote $value }} }
