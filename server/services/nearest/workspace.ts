@@ -1,20 +1,35 @@
 import { compiledModule } from '../../compiled-loops.js';
+import { addressSpace } from './address-space.js';
 import type { Loops } from './layout.js';
 import { PlainLoops } from './plain-loops.js';
 
 const PAGE_BYTES = 65_536;
-/** Each WebAssembly memory reserves 10 GB of addresses, of which a process has room for about 12,000. */
+/** Each WebAssembly memory reserves up to this many addresses, however small it is. */
+const MEMORY_ADDRESSES = 10 * 2 ** 30;
+/** The tables leave these addresses, and half of the others, to the heap, to Lua and to other commands. */
+const RESERVED_ADDRESSES = 64 * 2 ** 30;
 const MOST_MEMORIES = 2048;
+/** The workspaces of `Workspace.shared`: one for encoding, and one for scans. */
+const SHARED_MEMORIES = 2;
+
+/** Returns how many memories the tables may take in an address space of so many bytes. */
+function memoriesWithin(addresses: number): number {
+  const share = Math.floor((addresses - RESERVED_ADDRESSES) / 2 / MEMORY_ADDRESSES);
+  return Math.max(0, Math.min(share, MOST_MEMORIES));
+}
 
 /** Tests turn this off. */
 export const SIMD = { isWanted: true };
 
 let compiled: WebAssembly.Module | null | undefined;
-let memories = 0;
-let mostMemories = MOST_MEMORIES;
+let memories = SHARED_MEMORIES;
+let mostMemories = memoriesWithin(addressSpace());
+/** Without room for the shared workspaces, all loops are the plain ones, which need no such memory. */
+const hasAddresses = mostMemories >= SHARED_MEMORIES;
 const collected = new FinalizationRegistry<null>(() => memories--);
 
 function simdModule(): WebAssembly.Module | null {
+  if (!hasAddresses) return null;
   try {
     if (compiled === undefined) compiled = compiledModule('code-loops');
   } catch (error) {

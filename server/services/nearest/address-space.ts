@@ -1,0 +1,16 @@
+import { readFileSync } from 'node:fs';
+
+/**
+ * Returns how many bytes of addresses this process has, or Infinity where the system does not tell. They are
+ * few under `ulimit -v`, and with a kernel for small ARM boards.
+ */
+export function addressSpace(): number {
+  try {
+    const limit = /^Max address space +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1];
+    // Linux puts the stack at the top of the address space.
+    const top = /-([0-9a-f]+) .*\[stack\]$/m.exec(readFileSync('/proc/self/maps', 'latin1'))?.[1];
+    return Math.min(Number(limit ?? Infinity), top === undefined ? Infinity : Number.parseInt(top, 16));
+  } catch {
+    return Infinity;
+  }
+}
