@@ -70,6 +70,36 @@ describe.runIf(process.env['NEWEST_REDIS']).each(['one node', 'three nodes', 'th
         .join('\n');
     }
 
+    it.each([
+      '+@all -@write',
+      '+@all -@read',
+      '+@all -@fast',
+      '+@all -@slow',
+      '+@read +@write +@fast +@slow',
+    ])('the rules %s allow the same commands', async (rules) => {
+      const names = [...new Set(WRITTEN.map(([name]) => name.toUpperCase()))].filter((name) =>
+        name.startsWith('V'),
+      );
+      const verdicts = async (server: Server): Promise<boolean[]> => {
+        const link = await server.connect();
+        await link.pipeline([['ACL', 'SETUSER', 'u', 'reset', 'on', 'nopass', '~*', ...rules.split(' ')]]);
+        const arities = (await link.pipeline(names.map((name) => ['COMMAND', 'INFO', name]))).map((reply) =>
+          Math.abs(Number(parseReply(reply).elements[0].elements[1].text)),
+        );
+        const asked = names.map((name, i) => [
+          'ACL',
+          'DRYRUN',
+          'u',
+          name,
+          ...Array(arities[i] - 1).fill('1'),
+        ]);
+        const replies = await link.pipeline(asked).finally(() => link.close());
+        return replies.map((reply) => parseReply(reply).text === 'OK');
+      };
+      expect(names).toHaveLength(13);
+      expect(await verdicts(cluster.nodes[0])).toEqual(await verdicts(redis));
+    });
+
     it.each(MANNERS)('written commands, %s, RESP%s', async (way, resp) => {
       expect(await differences(WRITTEN, way, resp)).toBe('');
     });

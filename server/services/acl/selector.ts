@@ -40,8 +40,6 @@ export function allowedCalls({ commands }: Selector, { spec, parent }: CommandRo
   let allowed: true | string[] = [];
   for (const rule of commands) {
     if (names.has(rule.slice(1))) allowed = rule.startsWith('+') ? true : [];
-    // A user who was made read-only stays so. In Redis this rule misses the writes that have no category.
-    else if (rule === '-@write' && spec.flags.includes('write')) allowed = [];
     else if (allowed !== true && rule.startsWith(`+${spec.name}|`))
       allowed.push(rule.slice(spec.name.length + 2));
   }
