@@ -73,6 +73,7 @@ export class BytesBench {
       exists: (key) => keys.has(key),
       readAny: (key) => this.value(key),
       readKind: (key) => this.value(key),
+      writeKind: (key, _, payload) => void keys.set(key, payload as string),
       patchKind: (key, kind, patches, length) => {
         const [old, dot] = [keys.get(key) ?? '', { writer: 0, hlc: ++this.hlc }];
         for (const [, bytes] of patches) this.written += bytes.length;

@@ -67,7 +67,7 @@ it('estimates are near the truth, most of all at the ends, also after a merge', 
     for (const fraction of [0.001, 0.01, 0.25, 0.5, 0.9, 0.999]) {
       const [truth, error] = [sorted[fraction * sorted.length], Math.min(fraction, 1 - fraction) / 10];
       expect(Math.abs(estimates.quantile(fraction) - truth)).toBeLessThan(error);
-      expect(Math.abs(estimates.fractionBelow(truth) - fraction)).toBeLessThan(error);
+      expect(Math.abs(estimates.weightBelow(truth) / estimates.total - fraction)).toBeLessThan(error);
     }
 });
 

@@ -68,11 +68,16 @@ export class Digest {
     return this.header.mergedWeight + this.buffered;
   }
 
-  /** While every value is still a point of its own, none are united, so that the estimates are exact. */
+  /** Whether every value is still a point of its own. */
+  get isExact(): boolean {
+    return this.header.merged === this.header.mergedWeight;
+  }
+
+  /** An exact digest unites no values here, so that its estimates are exact. */
   merged(): Merged {
     const { header } = this;
     if (this.buffered === 0) return { ...header, centroids: this.centroids() };
-    const compression = header.merged === header.mergedWeight ? Number.POSITIVE_INFINITY : header.compression;
+    const compression = this.isExact ? Number.POSITIVE_INFINITY : header.compression;
     return { ...header, centroids: compressed(this.centroids(), pointsOf(this.buffer()), compression) };
   }
 
@@ -118,12 +123,17 @@ export class Digest {
   }
 }
 
-/** Adds another digest's centroids, as many at a time as Redis's buffer would take. */
-export function united(into: Merged, added: Centroids): Merged {
+/**
+ * Adds another digest's centroids, as many at a time as Redis's buffer would take. With `staysExact`, none of
+ * them are united.
+ */
+export function united(into: Merged, added: Centroids, staysExact = false): Merged {
   if (weightOf(into.centroids) + weightOf(added) >= MAX_WEIGHT) throw new CommandError(OVERFLOW);
   const { means } = added;
   if (means.length === 0) return into;
   let digest = { ...into, min: Math.min(into.min, means[0]), max: Math.max(into.max, means.at(-1)!) };
+  if (staysExact)
+    return { ...digest, centroids: compressed(into.centroids, added, Number.POSITIVE_INFINITY) };
   for (let at = 0, end = 0; at < means.length; at = end) {
     end = at + roomIn(digest);
     digest = withCentroids(digest, rangeOf(added, at, end));

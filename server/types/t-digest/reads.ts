@@ -64,7 +64,7 @@ function rankOf(isReverse: boolean): Question {
     answer(estimates, value, { header: { min, max } }) {
       const { total } = estimates;
       if (value < min || value > max) return value < min === isReverse ? total : -1;
-      const rank = estimates.fractionBelow(value) * total;
+      const rank = estimates.weightBelow(value);
       return isReverse ? total - Math.round(rank) : 0 - Math.round(-rank);
     },
   };
@@ -80,7 +80,7 @@ function valueAt(isReverse: boolean): Question {
       const { total } = estimates;
       if (rank === 0) return isReverse ? max : min;
       if (rank >= total) return isReverse ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
-      return estimates.quantile((isReverse ? total - rank - 1 : rank) / total);
+      return estimates.valueAt(isReverse ? total - rank - 1 : rank);
     },
   };
 }
@@ -154,7 +154,7 @@ export const readCommands: readonly CommandSpec[] = [
     syntax: 'TDIGEST.CDF key value [value ...]',
     run: answering({
       parse: (word) => parseScore(word) ?? fail('error parsing cdf'),
-      answer: (estimates, value) => estimates.fractionBelow(value),
+      answer: (estimates, value) => estimates.weightBelow(value) / estimates.total,
     }),
   },
   {

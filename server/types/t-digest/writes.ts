@@ -2,7 +2,7 @@ import { parseInteger, parseScore } from '../../protocol/formats/index.js';
 import { CommandError, Errors, Refusal } from '../../protocol/resp/index.js';
 import { type Call, type CommandSpec, KEEP_EXPIRY } from '../../services/table/index.js';
 import { digestOf, fail, findDigest, mergedOf, ROW } from './access.js';
-import { blank, payloadOf, T_DIGEST, united } from './digest.js';
+import { blank, capacityOf, payloadOf, T_DIGEST, united } from './digest.js';
 
 const WRITING = { ...ROW, flags: ['write', 'denyoom', 'module'] } as const;
 const FAST_WRITING = { ...ROW, flags: [...WRITING.flags, 'fast'] } as const;
@@ -82,12 +82,14 @@ function merge(call: Call): void {
   if ((compression ?? 0) > ADDRESSABLE_COMPRESSION) fail('allocation of destination digest failed');
   const highest = digests.reduce((most, { header }) => Math.max(most, header.compression), 0);
   let result = blank(compression ?? kept?.header.compression ?? highest);
+  const observations = digests.reduce((sum, digest) => sum + digest.observations, 0);
+  const staysExact = observations < capacityOf(result.compression) && digests.every(({ isExact }) => isExact);
   let swept = 0;
   for (const [i, digest] of digests.entries()) {
     swept += result.centroids.means.length + digest.header.merged + digest.buffered;
     if (swept > MAX_SWEPT)
       throw new Refusal(`ERR this would merge more than ${MAX_SWEPT} centroids: use fewer t-digests at once`);
-    result = united(result, mergedOf(call, digest, keys[i]).centroids);
+    result = united(result, mergedOf(call, digest, keys[i]).centroids, staysExact);
   }
   call.writeKind(target, T_DIGEST, payloadOf(result), 0);
   call.reply.ok();
