@@ -43,6 +43,7 @@ export class SeriesBench {
       argv,
       reply,
       now: this.now,
+      whole: { receivedAt: this.now } as ServerCall['whole'],
       server: { settings: { values } } as unknown as ServerCall['server'],
       typeOf: (key) => (keys.has(key) ? TIME_SERIES : TOMBSTONE),
       exists: (key) => keys.has(key),
