@@ -23,8 +23,13 @@ export const SUMMARIZED: ReadonlySet<Aggregator> = new Set<Aggregator>([
   'countall',
 ]);
 
-/** The factor of `Totals.scaledSum`. A power of two changes no digit. */
+/**
+ * Near the largest doubles a total overflows although its mean does not. It then goes on with values that are
+ * scaled down. A power of two changes no digit, and this one leaves room for the longest bucket.
+ */
 export const SCALE = 2 ** -64;
+/** The factor for distances that are squared. */
+const SPREAD_SCALE = 2 ** -600;
 
 /**
  * All that any aggregator needs to know of a bucket's samples. They are added by rising time, or by falling
@@ -51,6 +56,10 @@ export class Totals implements Summary {
   last = Number.NaN;
   /** The area under the straight lines that join the samples, from `firstTime` to `lastTime`. */
   area = 0;
+  /** These three stand in for a total once it has overflowed. Until then they are NaN. */
+  scaledArea = Number.NaN;
+  scaledDeviations = Number.NaN;
+  scaledSquares = Number.NaN;
 
   add(time: Time, value: number): void {
     if (Number.isNaN(value)) {
@@ -61,11 +70,11 @@ export class Totals implements Summary {
       this.origin = this.first = this.last = value;
       this.firstTime = this.lastTime = time;
     } else if (time < this.firstTime) {
-      this.area += ((value + this.first) * distance(time, this.firstTime)) / 2;
+      this.addLine(value, this.first, distance(time, this.firstTime));
       this.firstTime = time;
       this.first = value;
     } else {
-      this.area += ((value + this.last) * distance(time, this.lastTime)) / 2;
+      this.addLine(value, this.last, distance(time, this.lastTime));
       this.lastTime = time;
       this.last = value;
     }
@@ -74,8 +83,23 @@ export class Totals implements Summary {
     if (value < this.least) this.least = value;
     if (value > this.greatest) this.greatest = value;
     const deviation = value - this.origin;
+    const squares = this.squares + deviation * deviation;
+    if (!Number.isFinite(squares)) this.addScaledDeviation(value);
     this.deviations += deviation;
-    this.squares += deviation * deviation;
+    this.squares = squares;
+  }
+
+  private addLine(a: number, b: number, width: number): void {
+    const area = this.area + ((a + b) * width) / 2;
+    if (!Number.isFinite(area)) this.scaledArea = scaledAreaOf(this) + ((a * SCALE + b * SCALE) * width) / 2;
+    this.area = area;
+  }
+
+  private addScaledDeviation(value: number): void {
+    const [deviations, squares] = scaledSpreadOf(this);
+    const deviation = value * SPREAD_SCALE - this.origin * SPREAD_SCALE;
+    this.scaledDeviations = deviations + deviation;
+    this.scaledSquares = squares + deviation * deviation;
   }
 
   /** Adds a whole chunk. Only the `SUMMARIZED` aggregators are right afterwards. */
@@ -89,6 +113,22 @@ export class Totals implements Summary {
   }
 }
 
+function scaledAreaOf({ area, scaledArea }: Totals): number {
+  return Number.isFinite(area) ? area * SCALE : scaledArea;
+}
+
+function scaledSpreadOf(totals: Totals): [deviations: number, squares: number] {
+  const { deviations, squares } = totals;
+  if (!Number.isFinite(squares)) return [totals.scaledDeviations, totals.scaledSquares];
+  return [deviations * SPREAD_SCALE, squares * SPREAD_SCALE * SPREAD_SCALE];
+}
+
+/** Scales a mean up again. A mean of finite values is finite, however it was rounded. */
+function unscaledMean(mean: number): number {
+  const most = Number.isFinite(mean) ? Number.MAX_VALUE : Number.POSITIVE_INFINITY;
+  return Math.max(-most, Math.min(mean / SCALE, most));
+}
+
 /** Whether the bucket holds a sample that the aggregator takes notice of. */
 export function hasInput(aggregator: Aggregator, { count, nans }: Summary): boolean {
   if (aggregator === 'countnan') return nans > 0;
@@ -100,7 +140,7 @@ export function hasInput(aggregator: Aggregator, { count, nans }: Summary): bool
  */
 export function aggregate(aggregator: Aggregator, totals: Totals): number {
   const { count, nans, sum } = totals;
-  if (aggregator === 'sum') return sum;
+  if (aggregator === 'sum') return Number.isFinite(sum) ? sum : totals.scaledSum / SCALE;
   if (aggregator === 'count') return count;
   if (aggregator === 'countnan') return nans;
   if (aggregator === 'countall') return count + nans;
@@ -113,7 +153,7 @@ export function aggregate(aggregator: Aggregator, totals: Totals): number {
     case 'range':
       return totals.greatest - totals.least;
     case 'avg':
-      return Number.isFinite(sum) ? sum / count : totals.scaledSum / count / SCALE;
+      return Number.isFinite(sum) ? sum / count : unscaledMean(totals.scaledSum / count);
     case 'first':
       return totals.first;
     case 'last':
@@ -123,15 +163,30 @@ export function aggregate(aggregator: Aggregator, totals: Totals): number {
     case 'var.s':
       return variance(totals, count - 1);
     case 'std.p':
-      return Math.sqrt(variance(totals, count));
+      return standardDeviation(totals, count);
     case 'std.s':
-      return Math.sqrt(variance(totals, count - 1));
+      return standardDeviation(totals, count - 1);
     case 'twa':
       return weightedAverage(totals, 0, 0, undefined, undefined);
   }
 }
 
-function variance({ count, deviations, squares }: Totals, divisor: number): number {
+function variance(totals: Totals, divisor: number): number {
+  const { count, deviations, squares } = totals;
+  if (!overflows(totals)) return varianceOf(count, divisor, deviations, squares);
+  return varianceOf(count, divisor, ...scaledSpreadOf(totals)) / SPREAD_SCALE / SPREAD_SCALE;
+}
+
+function standardDeviation(totals: Totals, divisor: number): number {
+  if (!overflows(totals)) return Math.sqrt(variance(totals, divisor));
+  return Math.sqrt(varianceOf(totals.count, divisor, ...scaledSpreadOf(totals))) / SPREAD_SCALE;
+}
+
+function overflows({ deviations, squares }: Totals): boolean {
+  return !Number.isFinite(squares) || !Number.isFinite(deviations * deviations);
+}
+
+function varianceOf(count: number, divisor: number, deviations: number, squares: number): number {
   return count === 1 ? 0 : Math.max(0, squares - (deviations * deviations) / count) / divisor;
 }
 
@@ -149,11 +204,15 @@ export function weightedAverage(
 ): number {
   if (totals.count === 0) {
     if (before === undefined || after === undefined) return Number.NaN;
-    return (heightAt(from, before, after) + heightAt(to, before, after)) / 2;
+    const middle = (scale: number): number =>
+      (heightAt(from, before, after, scale) + heightAt(to, before, after, scale)) / 2;
+    return Number.isFinite(middle(1)) ? middle(1) : unscaledMean(middle(SCALE));
   }
   const area = areaOf(totals, from, to, before, after);
   const width = distance(before ? from : totals.firstTime, after ? to : totals.lastTime);
-  return width === 0 ? totals.last : area / width;
+  if (width === 0) return totals.last;
+  if (Number.isFinite(area)) return area / width;
+  return unscaledMean(areaOf(totals, from, to, before, after, SCALE) / width);
 }
 
 /** The area that `weightedAverage` divides, for a bucket that holds a sample. */
@@ -163,20 +222,22 @@ export function areaOf(
   to: Time,
   before: Sample | undefined,
   after: Sample | undefined,
+  scale = 1,
 ): number {
   const { firstTime, first, lastTime, last } = totals;
-  let { area } = totals;
+  let area = scale === 1 ? totals.area : scaledAreaOf(totals);
   if (before !== undefined) {
-    const height = heightAt(from, before, { time: firstTime, value: first });
-    area += ((height + first) * distance(from, firstTime)) / 2;
+    const height = heightAt(from, before, { time: firstTime, value: first }, scale);
+    area += ((height + first * scale) * distance(from, firstTime)) / 2;
   }
   if (after !== undefined) {
-    const height = heightAt(to, { time: lastTime, value: last }, after);
-    area += ((last + height) * distance(lastTime, to)) / 2;
+    const height = heightAt(to, { time: lastTime, value: last }, after, scale);
+    area += ((last * scale + height) * distance(lastTime, to)) / 2;
   }
   return area;
 }
 
-function heightAt(time: Time, a: Sample, b: Sample): number {
-  return a.value + ((b.value - a.value) * distance(a.time, time)) / distance(a.time, b.time);
+function heightAt(time: Time, a: Sample, b: Sample, scale: number): number {
+  const start = a.value * scale;
+  return start + ((b.value * scale - start) * distance(a.time, time)) / distance(a.time, b.time);
 }

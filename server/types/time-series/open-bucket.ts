@@ -1,4 +1,4 @@
-import { aggregate, hasInput, Totals, weightedAverage } from './aggregators.js';
+import { aggregate, hasInput, SCALE, Totals, weightedAverage } from './aggregators.js';
 import type { Aggregator } from './choices.js';
 import { countField, doubleField, Fields, timeField } from './fields.js';
 import type { Rule } from './layout.js';
@@ -54,6 +54,20 @@ const PARTS: Readonly<Record<Aggregator, readonly Part[]>> = {
   countall: [],
 };
 
+/** The totals that stand in for a part once it has overflowed. `avg` always stores its own. */
+const STAND_INS = {
+  sum: ['scaledSum'],
+  area: ['scaledArea'],
+  squares: ['scaledDeviations', 'scaledSquares'],
+} as const;
+type StandIn = (typeof STAND_INS)[keyof typeof STAND_INS][number];
+
+function standInsOf(aggregator: Aggregator, totals: Totals): readonly StandIn[] {
+  const part = PARTS[aggregator].at(-1);
+  if (part !== 'sum' && part !== 'area' && part !== 'squares') return [];
+  return Number.isFinite(totals[part]) ? [] : STAND_INS[part];
+}
+
 const NONE = 0;
 const OPEN = 1;
 const OPEN_WITH_BEFORE = 2;
@@ -61,13 +75,17 @@ const OPEN_WITH_BEFORE = 2;
 /** One for each rule. A rule has none until it has seen a sample. */
 export type OpenBuckets = (OpenBucket | undefined)[];
 
+/** The stand-ins follow all buckets, where a release that does not know them leaves them unread. */
 export function encodeOpenBuckets(rules: readonly Rule[], buckets: Readonly<OpenBuckets>): string {
-  let payload = '';
+  let [payload, standIns] = ['', ''];
   for (let i = 0; i < rules.length; i++) {
     const bucket = buckets[i];
-    payload += bucket === undefined ? countField(NONE) : encodeBucket(rules[i].aggregator, bucket);
+    const { aggregator } = rules[i];
+    payload += bucket === undefined ? countField(NONE) : encodeBucket(aggregator, bucket);
+    if (bucket === undefined) continue;
+    for (const part of standInsOf(aggregator, bucket.totals)) standIns += doubleField(bucket.totals[part]);
   }
-  return payload;
+  return payload + standIns;
 }
 
 function encodeBucket(aggregator: Aggregator, { start, totals, before }: OpenBucket): string {
@@ -80,7 +98,7 @@ function encodeBucket(aggregator: Aggregator, { start, totals, before }: OpenBuc
 
 export function decodeOpenBuckets(rules: readonly Rule[], payload = ''): OpenBuckets {
   const fields = new Fields(payload);
-  return rules.map(({ aggregator }) => {
+  const buckets = rules.map(({ aggregator }) => {
     const form = fields.count();
     if (form === NONE) return undefined;
     const start = fields.time();
@@ -88,6 +106,7 @@ export function decodeOpenBuckets(rules: readonly Rule[], payload = ''): OpenBuc
     totals.count = Number(fields.time());
     totals.nans = Number(fields.time());
     for (const part of PARTS[aggregator]) totals[part] = fields.double();
+    if (aggregator === 'sum') totals.scaledSum = totals.sum * SCALE;
     if (aggregator === 'twa') {
       totals.firstTime = fields.time();
       totals.lastTime = fields.time();
@@ -95,6 +114,12 @@ export function decodeOpenBuckets(rules: readonly Rule[], payload = ''): OpenBuc
     const before = form === OPEN ? undefined : { time: fields.time(), value: fields.double() };
     return { start, totals, before };
   });
+  for (let i = 0; i < rules.length && !fields.isAtEnd; i++) {
+    const totals = buckets[i]?.totals;
+    if (totals === undefined) continue;
+    for (const part of standInsOf(rules[i].aggregator, totals)) totals[part] = fields.double();
+  }
+  return buckets;
 }
 
 /** The start of the bucket that follows the one with this time. */

@@ -123,6 +123,15 @@ describe('an aggregation', () => {
   ])('answers %s', (line, rows) => expect(shop().text(line)).toBe(rows));
 
   it.each([
+    ['AVG', '9e+307'],
+    ['STDDEV', '6e+307'],
+  ])('%s of numbers near the largest double does not overflow', (reducer, value) =>
+    expect(numbers([3e307, 9e307, 1.5e308]).text(`* GROUPBY 0 REDUCE ${reducer} 1 @n AS r`)).toBe(
+      `1; r ${value}`,
+    ),
+  );
+
+  it.each([
     ['AVG 1 @n', '6'],
     ['MIN 1 @n', '2'],
     ['STDDEV 1 @n', '4'],

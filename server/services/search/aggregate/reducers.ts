@@ -54,29 +54,60 @@ function eachNumber(property: string, visit: (x: number) => void): Accumulator['
   });
 }
 
+/** Takes numbers one by one. */
+interface Statistic {
+  add(x: number): void;
+  result(): number;
+}
+
+function ofNumbers(make: () => Statistic): Maker {
+  return (property) => {
+    const { add, result } = make();
+    return { add: eachNumber(property, add), result };
+  };
+}
+
+/** Numbers times this factor can be squared and added up. A power of two changes no digit. */
+const SCALE = 2 ** -600;
+
+/** For a statistic that grows in proportion to its numbers, and whose totals may overflow before it does. */
+function withoutOverflow(make: () => Statistic): Maker {
+  return ofNumbers(() => {
+    const [plain, scaled] = [make(), make()];
+    const add = (x: number): void => {
+      plain.add(x);
+      scaled.add(x * SCALE);
+    };
+    return {
+      add,
+      result: () => (Number.isFinite(plain.result()) ? plain.result() : scaled.result() / SCALE),
+    };
+  });
+}
+
 function fold(
   start: number,
   step: (sofar: number, x: number) => number,
   end = (all: number, _count: number): number => all,
-): Maker {
-  return (property) => {
+): () => Statistic {
+  return () => {
     let [sofar, seen] = [start, 0];
-    const add = eachNumber(property, (x) => {
+    const add = (x: number): void => {
       sofar = step(sofar, x);
       seen++;
-    });
+    };
     return { add, result: () => end(sofar, seen) };
   };
 }
 
 /** The deviation of a sample, by Welford's method. */
-function deviation(property: string): Accumulator {
+function deviation(): Statistic {
   let [seen, mean, squares] = [0, 0, 0];
-  const add = eachNumber(property, (x) => {
+  const add = (x: number): void => {
     const distance = x - mean;
     mean += distance / ++seen;
     squares += distance * (x - mean);
-  });
+  };
   return { add, result: () => (seen < 2 ? 0 : Math.sqrt(squares / (seen - 1))) };
 }
 
@@ -143,11 +174,11 @@ function first(by: string | undefined, isDescending: boolean): Maker {
 const plus = (a: number, b: number): number => a + b;
 
 const OF_ONE_PROPERTY: ReadonlyMap<string, Maker> = new Map([
-  ['SUM', fold(0, plus, (sum, seen) => (seen === 0 ? NaN : sum))],
-  ['AVG', fold(0, plus, (sum, seen) => sum / seen)],
-  ['MIN', fold(Infinity, Math.min)],
-  ['MAX', fold(-Infinity, Math.max)],
-  ['STDDEV', deviation],
+  ['SUM', withoutOverflow(fold(0, plus, (sum, seen) => (seen === 0 ? NaN : sum)))],
+  ['AVG', withoutOverflow(fold(0, plus, (sum, seen) => sum / seen))],
+  ['MIN', ofNumbers(fold(Infinity, Math.min))],
+  ['MAX', ofNumbers(fold(-Infinity, Math.max))],
+  ['STDDEV', withoutOverflow(deviation)],
   ['COUNT_DISTINCT', distinct((values) => values.size)],
   ['COUNT_DISTINCTISH', distinct((values) => values.size)],
   ['TOLIST', distinct((values) => [...values.values()])],
