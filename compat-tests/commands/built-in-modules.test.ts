@@ -64,9 +64,23 @@ it('JSON commands publish events of the class d, and Bloom filters none', async 
     expect(parseReply(await listener.next())).toEqual(['pmessage', '*', `__keyevent@0__:${event}`, 'k']);
 });
 
+it('the bf-* settings shape a new Bloom filter', async () => {
+  onTestFinished(async () => {
+    await send('CONFIG SET bf-initial-size 100 bf-expansion-factor 2 bf-error-rate 0.01');
+  });
+  await send('CONFIG SET bf-initial-size 5000 bf-expansion-factor 4 bf-error-rate 0.0001');
+  for (const line of ['BF.ADD added a', 'BF.INSERT inserted ITEMS a', 'BF.RESERVE reserved 0.0001 5000'])
+    await send(line);
+  await send('BF.ADD reserved a');
+  expect(await ask('BF.INFO reserved EXPANSION')).toEqual([4]);
+  for (const key of ['added', 'inserted'])
+    expect(await send(`DUMP ${key}`)).toBe(await send('DUMP reserved'));
+  expect(await send('CONFIG SET bf-error-rate 1')).toContain('must be in the range (0.000000, 1.000000)');
+});
+
 it.each([
   ['/opt/lib/rejson.so', false],
-  ['redisearch.so MAXSEARCHRESULTS 10', false],
+  ['redisearch.so MAXSEARCHRESULTS 10', true],
   ['./redisbloom.so', false],
   ['/lib/libvalkey_bloom.so', false],
   ['redistimeseries.so', false],

@@ -16,6 +16,11 @@ const LISTS: ReadonlySet<string> = new Set([
   'client-output-buffer-limit',
   'latency-tracking-info-percentiles',
 ]);
+/** What separates the values of a repeated flag that is no setting. */
+const BETWEEN_REPEATS: ReadonlyMap<string, string> = new Map([
+  ['include', ' '],
+  ['loadmodule', '\n'],
+]);
 
 /**
  * Splits a command line into `flags` that need redis-server's syntax, and the `rest` for commander. In that
@@ -56,6 +61,6 @@ function takeWords(args: string[], name: string, words: string[]): string[] {
 
 function add(flags: Record<string, string>, name: string, words: readonly string[]): void {
   const text = words.length === 1 && name !== 'include' ? words[0] : printWords(words);
-  const between = name === 'include' || ROWS[name]?.inParts ? ' ' : ROWS[name]?.lines;
+  const between = BETWEEN_REPEATS.get(name) ?? (ROWS[name]?.inParts ? ' ' : ROWS[name]?.lines);
   flags[name] = between !== undefined && flags[name] && text ? `${flags[name]}${between}${text}` : text;
 }

@@ -166,7 +166,7 @@ export const ONLY_IN_FILES: ReadonlySet<string> = new Set(
    cluster-slot-migration-log-max-len commandlog-large-reply-max-len commandlog-large-request-max-len
    commandlog-reply-larger-than commandlog-request-larger-than dual-channel-replication-enabled
    extended-redis-compatibility gopher-enabled hash-seed import-mode list-max-ziplist-entries
-   list-max-ziplist-value loadmodule log-timestamp-format lua-replicate-commands mptcp primaryauth
+   list-max-ziplist-value log-timestamp-format lua-replicate-commands mptcp primaryauth
    primaryuser rdb-version-check rdma-bind rdma-completion-vector rdma-port rdma-rx-size repl-mptcp
    slot-migration-max-failover-repl-bytes tcp-keepalive-probes tls-auto-reload-interval unixsocketgroup`.split(
     /\s+/,

@@ -5,9 +5,6 @@ import { REDIS_SETTINGS } from './redis-settings.js';
 import type { GivenSetting } from './settings-file.js';
 import type { SettingValues } from './table.js';
 
-/** Matches the files of the modules, of Redis and of Valkey, whose commands RingKV has. */
-const BUILT_IN_MODULE = /(^|\/)(lib)?(re|redis?|valkey)?[-_]?(json|search|bloom|timeseries)\b[^/]*$/i;
-
 /**
  * Stores the values of Redis settings that have no effect in RingKV, because tools expect to read back what
  * they set.
@@ -42,16 +39,9 @@ export class IdleValues {
    */
   load(lines: readonly GivenSetting[], values: SettingValues): string[] {
     const names = new Set(lines.map(({ name }) => name));
-    const notes = [
-      `these Redis settings are accepted, but have no effect in RingKV: ${[...names].join(', ')}`,
-    ];
+    const list = `these Redis settings are accepted, but have no effect in RingKV: ${[...names].join(', ')}`;
+    const notes = names.size === 0 ? [] : [list];
     for (const { name, value, source } of lines) {
-      // Only the path is shown, because a module's arguments may hold a password.
-      const path = name === 'loadmodule' ? value.split(' ')[0] : undefined;
-      if (path !== undefined && !BUILT_IN_MODULE.test(path))
-        notes.push(
-          `the module ${path} in ${source} is not loaded, so its commands are missing: RingKV has only those of RedisJSON, RediSearch, RedisBloom and RedisTimeSeries`,
-        );
       const setting = IDLE_SETTINGS.get(name);
       const addsUp = name === 'save' && value !== '';
       try {

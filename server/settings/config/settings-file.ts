@@ -3,6 +3,7 @@ import type { ConfigLine } from './config-line.js';
 import { hasNoEffect, IDLE_SETTINGS } from './idle-settings.js';
 import { tryParse } from './kinds.js';
 import { noteOn } from './line-notes.js';
+import { readModuleLine } from './module-lines.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import type { SettingRow } from './setting-row.js';
 import { SETTINGS } from './table.js';
@@ -23,6 +24,7 @@ export interface SettingsFile {
   readonly wrong: readonly string[];
   /** The Redis settings in the file that have no effect in RingKV. */
   readonly idle: readonly GivenSetting[];
+  readonly hasModules: boolean;
   /** The paths of the included files. */
   readonly included: readonly string[];
   /** Warnings about lines that may not mean what their author thinks. */
@@ -30,7 +32,7 @@ export interface SettingsFile {
 }
 
 export function isOnlyOfRedis(name: string): boolean {
-  if (name === 'include' || name === 'rename-command') return true;
+  if (name === 'include' || name === 'loadmodule' || name === 'rename-command') return true;
   return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
 }
 
@@ -45,9 +47,15 @@ export function readSettingsFile(
 ): SettingsFile {
   const reader = new ConfigReader(dir);
   const { wrong, included } = reader;
-  const lines = path === '' ? [] : reader.read(path);
+  const written = path === '' ? [] : reader.read(path);
   reader.dir = dir ?? reader.dir;
-  lines.push(...flags.flatMap((flag) => linesOf(flag, reader)));
+  written.push(...flags.flatMap((flag) => linesOf(flag, reader)));
+  const modules = written.filter(({ name }) => name === 'loadmodule').map(readModuleLine);
+  // As in Redis, a setting overrides a module's argument, wherever their lines stand.
+  const lines = [
+    ...modules.flatMap((one) => one.lines),
+    ...written.filter(({ name }) => name !== 'loadmodule'),
+  ];
   const given = (name: string): string | undefined => {
     const last = lines.findLast((line) => line.name === name);
     return last && textOf(last);
@@ -75,9 +83,11 @@ export function readSettingsFile(
     idle: lines
       .filter(({ name }) => ROWS[name] === undefined && hasNoEffect(name))
       .map((line) => ({ name: line.name, value: textOf(line), source: line.source })),
+    hasModules: modules.length > 0,
     included,
     notes: [
       ...reader.notes,
+      ...modules.flatMap(({ note }) => note ?? []),
       ...lines.flatMap((line) => {
         const row = ROWS[ownName(line.name)];
         return (row && noteOn(line, row)) ?? [];
@@ -102,6 +112,10 @@ export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSe
 
 function linesOf({ name, value, source }: GivenSetting, reader: ConfigReader): ConfigLine[] {
   if (name === 'include') return (wordsOf(value) ?? [value]).flatMap((path) => reader.include(path));
+  if (name === 'loadmodule')
+    return value
+      .split('\n')
+      .map((whole) => ({ name, words: wordsOf(whole) ?? [whole], whole, wasReadOtherwise: false, source }));
   return [{ name, words: [value], whole: value, wasReadOtherwise: false, source }];
 }
 

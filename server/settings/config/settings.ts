@@ -113,7 +113,7 @@ export class Settings {
       settings.notes.push(
         'min-replicas-to-write is above 0, but this is a single node, so it refuses every write: set min-replicas-to-write to 0',
       );
-    if (file.idle.length > 0) {
+    if (file.idle.length > 0 || file.hasModules) {
       settings.notes.push(...settings.idle.load(file.idle, settings.values));
       if (!all.some(({ name }) => name === 'host'))
         settings.notes.push(

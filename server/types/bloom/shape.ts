@@ -3,6 +3,7 @@
 import { Refusal } from '../../protocol/resp/index.js';
 import type { Text } from '../../services/table/index.js';
 import { FILTER_HEADER_BYTES, type LayerHeader } from './layout.js';
+import { MAX_ERROR } from './ranges.js';
 
 /** A command that would make a filter longer is refused, because a dump must fit into one string. */
 export const MAX_FILTER_BYTES = 500 * 1024 * 1024;
@@ -10,8 +11,6 @@ export const MAX_FILTER_BYTES = 500 * 1024 * 1024;
 const MAX_LAYERS = 4096;
 /** The smallest error rate that a double can hold needs this many hashes. */
 const MAX_HASHES = 1075;
-/** RedisBloom lowers a higher error rate to this one. */
-const MAX_ERROR = 0.25;
 /** These have exactly RedisBloom's digits, which show in dumps. */
 // biome-ignore lint/suspicious/noApproximativeNumericConstant: `Math.LN2` may give one hash more
 const LN2 = 0.693147180559945;

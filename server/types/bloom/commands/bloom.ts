@@ -1,17 +1,18 @@
-import { type Call, type CommandSpec, textIn } from '../../../services/table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
+import { type Call, textIn } from '../../../services/table/index.js';
 import { Filter } from '../filter.js';
 import { BLOOM_FILTER } from '../layout.js';
 import type { Reservation } from '../shape.js';
 import { filterOf, newFilter, notFound, READING, save, WRITING } from './access.js';
 import { dumpCommands } from './dumps.js';
 import { infoCommands } from './info.js';
-import { DEFAULTS, parseInsert, parseReserve } from './options.js';
+import { defaultsOf, parseInsert, parseReserve } from './options.js';
 
 /** The answer for one item, or an error line. */
 type Answer = boolean | string;
 
-function reserve(call: Call): void {
-  const reservation = parseReserve(call.argv);
+function reserve(call: ServerCall): void {
+  const reservation = parseReserve(call);
   if (filterOf(call) !== undefined) return call.reply.error('ERR item exists');
   save(call, newFilter(call, reservation));
   call.reply.ok();
@@ -48,7 +49,7 @@ function replyWithAll(call: Call, answers: readonly Answer[]): void {
   for (const answer of answers) replyWith(call, answer);
 }
 
-export const bloomCommands: readonly CommandSpec[] = [
+export const bloomCommands: readonly ServerCommandSpec[] = [
   {
     ...WRITING,
     name: 'bf.reserve',
@@ -65,7 +66,7 @@ export const bloomCommands: readonly CommandSpec[] = [
     summary: 'Adds an item to a Bloom filter',
     complexity: 'O(K) for the K hashes of all layers',
     syntax: 'BF.ADD key item',
-    run: (call) => replyWith(call, add(call, 2, DEFAULTS)[0]),
+    run: (call) => replyWith(call, add(call, 2, defaultsOf(call))[0]),
   },
   {
     ...WRITING,
@@ -74,7 +75,7 @@ export const bloomCommands: readonly CommandSpec[] = [
     summary: 'Adds several items to a Bloom filter',
     complexity: 'O(N*K) for N items and the K hashes of all layers',
     syntax: 'BF.MADD key item [item ...]',
-    run: (call) => replyWithAll(call, add(call, 2, DEFAULTS)),
+    run: (call) => replyWithAll(call, add(call, 2, defaultsOf(call))),
   },
   {
     ...WRITING,
@@ -84,7 +85,7 @@ export const bloomCommands: readonly CommandSpec[] = [
     complexity: 'O(N*K) for N items and the K hashes of all layers',
     syntax:
       'BF.INSERT key [CAPACITY capacity] [ERROR error] [EXPANSION expansion] [NOCREATE] [NONSCALING] ITEMS item [item ...]',
-    run: (call) => replyWithAll(call, add(call, ...parseInsert(call.argv))),
+    run: (call) => replyWithAll(call, add(call, ...parseInsert(call))),
   },
   {
     ...READING,

@@ -1,17 +1,21 @@
 import { parseInteger, parseScore } from '../../../protocol/formats/index.js';
 import { Errors, fail } from '../../../protocol/resp/index.js';
+import type { ServerCall } from '../../../services/call/index.js';
+import { MAX_CAPACITY, MAX_GROWTH } from '../ranges.js';
 import type { Reservation } from '../shape.js';
-
-export const DEFAULTS: Reservation = { error: 0.01, capacity: 100, growth: 2, isNonScaling: false };
-const MAX_CAPACITY = 2 ** 30;
-const MAX_GROWTH = 32_768;
 
 const isError = (rate: number): boolean => rate > 0 && rate < 1;
 const isCapacity = (items: number): boolean => items >= 1 && items <= MAX_CAPACITY;
 const isGrowth = (factor: number): boolean => factor >= 0 && factor <= MAX_GROWTH;
 
+export function defaultsOf({ server }: ServerCall): Reservation {
+  const { bfErrorRate, bfInitialSize, bfExpansionFactor } = server.settings.values;
+  return { error: bfErrorRate, capacity: bfInitialSize, growth: bfExpansionFactor, isNonScaling: false };
+}
+
 /** Parses BF.RESERVE, which in Redis ignores words that are no options. */
-export function parseReserve(argv: readonly string[]): Reservation {
+export function parseReserve(call: ServerCall): Reservation {
+  const { argv } = call;
   if (argv.length > 7) fail(Errors.arity('bf.reserve'));
   const error = parseScore(argv[2]) ?? fail('ERR bad error rate');
   if (!isError(error)) fail('ERR error rate must be in the range (0.000000, 1.000000)');
@@ -21,7 +25,7 @@ export function parseReserve(argv: readonly string[]): Reservation {
   if (words.includes('seed')) fail('ERR the option SEED is not supported');
   const isNonScaling = words.includes('nonscaling');
   const at = words.indexOf('expansion');
-  if (at === -1) return { ...DEFAULTS, error, capacity, isNonScaling };
+  if (at === -1) return { ...defaultsOf(call), error, capacity, isNonScaling };
   const growth = parseInteger(words[at + 1] ?? fail('ERR no expansion')) ?? fail('ERR bad expansion');
   if (isNonScaling && growth !== 0) fail('Nonscaling filters cannot expand');
   if (!isGrowth(growth)) fail(`ERR expansion must be in the range [0, ${MAX_GROWTH}]`);
@@ -29,8 +33,9 @@ export function parseReserve(argv: readonly string[]): Reservation {
 }
 
 /** Parses BF.INSERT. Returns the index of the first item, and no reservation with NOCREATE. */
-export function parseInsert(argv: readonly string[]): readonly [first: number, Reservation | undefined] {
-  const wanted = { ...DEFAULTS };
+export function parseInsert(call: ServerCall): readonly [first: number, Reservation | undefined] {
+  const { argv } = call;
+  const wanted = { ...defaultsOf(call) };
   let creates = true;
   let at = 2;
   const next = (): string => argv[at++] ?? fail(Errors.arity('bf.insert'));
