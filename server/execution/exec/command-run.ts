@@ -1,6 +1,6 @@
 import type { Operation } from '../../../cluster/replication/index.js';
 import { type Kind, NamedElements } from '../../../storage/values/index.js';
-import { ReplyWriter } from '../../protocol/resp/index.js';
+import { type ReplyMeter, ReplyWriter } from '../../protocol/resp/index.js';
 import {
   admitLinks,
   HIDDEN_DB,
@@ -17,6 +17,7 @@ import {
   type Texts,
   textIn,
 } from '../../services/table/index.js';
+import { COPIES } from '../../settings/config/index.js';
 import { HELD, writeTexts } from './held-value.js';
 import { KeyAccess } from './key-access.js';
 import { reach } from './linked-keys.js';
@@ -33,7 +34,7 @@ const UNCOUNTED_BYTES = 64 * 1024;
  * routed. It runs where its request does, which is a `CommandCall` or an `AtomicRun`. Runs are reused, and
  * each use begins with `load`.
  */
-export class CommandRun extends KeyAccess implements ServerCall {
+export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
   readonly reply = new ReplyWriter();
   argv: readonly string[] = [];
   client!: ClientState;
@@ -128,6 +129,16 @@ export class CommandRun extends KeyAccess implements ServerCall {
 
   /** `KeyEvents` takes these calls while events are on. */
   notify(): void {}
+
+  /** The `ReplyMeter` of `reply`, while the handler runs. */
+  expectReply(bytes: number): void {
+    const { operation, whole } = this;
+    // A write that is applied must be answered. One whose reply may be long is held back (`needsDraft`).
+    if (this.isWrite && operation?.wrote && !operation.isDraft) return;
+    if (this.isOfScript) whole.workingSet.expectReply(bytes, COPIES.intoLua);
+    else if (this.isInner) whole.workingSet.expectNextReply(bytes);
+    else whole.workingSet.expectReply(bytes);
+  }
 
   replyInSlices(elements: Elements, count: number, slices: Iterator<void>): void {
     replyInSlices(this, elements, count, slices);

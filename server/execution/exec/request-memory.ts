@@ -30,6 +30,11 @@ export function limitText({ settings: { values } }: ServerContext, most = reques
   return `memory-limit ${memoryLimitOf(values)} leaves ${most} for one request`;
 }
 
+/** The same for the heap, which may be smaller. */
+export function heapText({ settings: { values } }: ServerContext): string {
+  return `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(values)} bytes for it`;
+}
+
 /**
  * Measures a client's next command. Inside MULTI every size includes the commands that are queued already.
  */
@@ -70,8 +75,7 @@ export class ArgumentMeter {
   refuse({ bytes, needed }: RequestSize): string {
     const { transaction } = this.client;
     const most = this.limit(requestBytes);
-    const heap = `the heap of Node.js (--max-old-space-size) has only ${heapRoomBytes(this.server.settings.values)} bytes for it`;
-    const reason = `ERR this ${transaction.active ? 'transaction' : 'command'} of ${bytes} bytes needs about ${Math.ceil(needed)} bytes of memory, and ${needed > most ? limitText(this.server, most) : heap}: send less at once`;
+    const reason = `ERR this ${transaction.active ? 'transaction' : 'command'} of ${bytes} bytes needs about ${Math.ceil(needed)} bytes of memory, and ${needed > most ? limitText(this.server, most) : heapText(this.server)}: send less at once`;
     return transaction.refuse(new Refusal(reason).message);
   }
 

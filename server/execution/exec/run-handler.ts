@@ -2,7 +2,7 @@
 
 import { hasLargeValue, NotAtHand } from '../../../cluster/replication/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
-import { CommandError, Refusal, type ReplyWriter } from '../../protocol/resp/index.js';
+import { CommandError, Refusal, type ReplyMeter, type ReplyWriter } from '../../protocol/resp/index.js';
 import { HIDDEN_DB, runCommand, type ServerCall } from '../../services/call/index.js';
 import { textIn } from '../../services/table/index.js';
 import type { KeyAccess } from './key-access.js';
@@ -10,26 +10,33 @@ import { STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';
 
 type RunningCall = KeyAccess &
+  ReplyMeter &
   ServerCall & { readonly reply: ReplyWriter; readonly isStaged: boolean; readonly noTouch: boolean };
 
 /** `stage first` means that the handler has stopped without effect or reply (see `STAGE_FIRST`). */
 export type HandlerEnd = 'ran' | 'stage first';
 
 export function runHandler(call: RunningCall): HandlerEnd {
+  call.reply.meter = call;
   try {
     if (needsDraft(call)) handleAsDraft(call);
     else handle(call);
+    if (call.isInner) call.reply.compact();
   } catch (thrown) {
     if (thrown instanceof NotAtHand) throw thrown;
     // The error can become a reply only if the command has left no partial write. Handlers read before they
     // write, so that is the usual case.
     if (call.operationIndexes === null && call.operation?.wrote) throw thrown;
     call.reply.take();
+    // An error is never refused, however many of a long argument's bytes it quotes.
+    call.reply.meter = undefined;
     if (thrown === STAGE_FIRST) return 'stage first';
     const error = withPagesExplained(thrown);
     const told = error instanceof CommandError ? error : failed(call, error as Error);
     if (told instanceof Refusal && call.operation?.isDraft) throw told;
     call.reply.error(told.message);
+  } finally {
+    call.reply.meter = undefined;
   }
   return 'ran';
 }
@@ -66,11 +73,11 @@ function handleStaged(call: RunningCall): void {
 /**
  * Whether the command's writes must be held back as drafts until it has succeeded. A write to a large value
  * can fail after its first change, on an unreadable page or for lack of memory. A linked key may
- * turn out not to be at hand.
+ * turn out not to be at hand, and a reply may turn out too long.
  */
 function needsDraft(call: RunningCall): boolean {
   if (!call.isWrite || call.operation === null || call.operation.isDraft) return false;
-  if (call.row.followsLinks(call.argv)) return true;
+  if (call.row.followsLinks(call.argv) || call.row.mayReplyAtLength(call.argv, false)) return true;
   for (let i = 0; i < call.keys.count; i++) if (hasLargeValue(call.record(i))) return true;
   return false;
 }

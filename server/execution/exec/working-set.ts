@@ -20,11 +20,12 @@ import { ahead, type Edit, type Meter, memoryOfAll, type NewElement } from '../.
 import {
   COPIES,
   commandBytes,
+  heapRoomBytes,
   requestBytes,
   SMALL_STEP_KEYS,
   unmeasuredKeys,
 } from '../../settings/config/index.js';
-import { limitText } from './request-memory.js';
+import { heapText, limitText } from './request-memory.js';
 import type { Routable } from './routable.js';
 
 /** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
@@ -116,13 +117,30 @@ export class WorkingSet {
     this.read = 0;
   }
 
-  /**
-   * Counts the reply of a command in a transaction. Throws a `Refusal` if the replies exceed what
-   * `memory-limit` allows.
-   */
+  /** Counts the finished reply of a command in a transaction. Throws like `expectReply`. */
   replied(bytes: number): void {
+    this.expectNextReply(bytes);
     this.replyBytes += bytes;
-    this.expectValues(this.replyBytes);
+  }
+
+  /** Like `expectReply`, for a reply that is kept together with those that `replied` has counted. */
+  expectNextReply(bytes: number): void {
+    this.expectReply(this.replyBytes + bytes);
+  }
+
+  /** Throws a `Refusal` if a reply of this length exceeds what `memory-limit` or the heap allows. */
+  expectReply(bytes: number, copies: number = COPIES.value): void {
+    const refusal = bytes > ALWAYS_BYTES && this.refuses ? this.replyRefusal(bytes, copies) : null;
+    if (refusal !== null) throw refusal;
+  }
+
+  replyRefusal(bytes: number, copies: number = COPIES.value): Refusal | null {
+    const { server } = this;
+    const needed = bytes * copies;
+    const fitsLimit = needed <= requestBytes(server.settings.values);
+    if (fitsLimit && needed <= heapRoomBytes(server.settings.values)) return null;
+    const limit = fitsLimit ? heapText(server) : limitText(server);
+    return needsMemory(needed, `for ${bytes} bytes of replies`, limit, 'read less');
   }
 
   /** Counts zeros that are about to pad a string. Throws a `Refusal` if `memory-limit` allows no more. */

@@ -10,6 +10,7 @@ export {
   joined,
   type ReplyBytes,
   type ReplyFields,
+  type ReplyMeter,
   type ReplyValue,
   ReplyWriter,
   type RespVersion,

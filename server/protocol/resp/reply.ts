@@ -32,6 +32,12 @@ export interface ReplyFields {
   readonly [name: string]: ReplyValue;
 }
 
+/** Bounds a reply while it is built. */
+export interface ReplyMeter {
+  /** Called about once for each chunk, before the reply grows to this length. Throws to refuse it. */
+  expectReply(bytes: number): void;
+}
+
 /** A reply is split into chunks of about this many bytes. A longer string becomes a chunk of its own. */
 const CHUNK_BYTES = 64 * 1024;
 /**
@@ -57,6 +63,8 @@ const SMALL_INTEGERS = Array.from({ length: 1024 }, (_, n) => `:${n}\r\n`);
 const SMALL_BULK_HEADERS = Array.from({ length: 1024 }, (_, n) => `$${n}\r\n`);
 
 export class ReplyWriter {
+  /** Set only while the code that writes can be stopped by an exception. */
+  meter: ReplyMeter | undefined = undefined;
   private chunks: string[] | undefined;
   private out = '';
   private chunkBytes = 0;
@@ -111,6 +119,11 @@ export class ReplyWriter {
     return chunks;
   }
 
+  /** Makes the output take no more memory than its length. Call it on a reply that waits among many. */
+  compact(): void {
+    flat(this.out);
+  }
+
   /** Appends reply bytes that are already encoded. */
   raw(bytes: ReplyBytes): void {
     this.mayBeError = true;
@@ -119,7 +132,7 @@ export class ReplyWriter {
   }
 
   ok(): void {
-    this.out += '+OK\r\n';
+    this.append('+OK\r\n');
   }
 
   simple(text: string): void {
@@ -138,7 +151,7 @@ export class ReplyWriter {
   }
 
   integer(n: number | bigint): void {
-    this.out += typeof n === 'number' && n >= 0 && n < 1024 ? SMALL_INTEGERS[n] : `:${n}\r\n`;
+    this.append(typeof n === 'number' && n >= 0 && n < 1024 ? SMALL_INTEGERS[n] : `:${n}\r\n`);
   }
 
   /** Writes a bulk string, or a null reply if `bytes` is null or undefined. */
@@ -162,7 +175,7 @@ export class ReplyWriter {
   }
 
   nullArray(): void {
-    this.out += this.resp === 3 ? '_\r\n' : '*-1\r\n';
+    this.append(this.resp === 3 ? '_\r\n' : '*-1\r\n');
   }
 
   array(length: number): void {
@@ -183,7 +196,7 @@ export class ReplyWriter {
   }
 
   boolean(value: boolean): void {
-    this.out += this.resp === 3 ? (value ? '#t\r\n' : '#f\r\n') : value ? ':1\r\n' : ':0\r\n';
+    this.append(this.resp === 3 ? (value ? '#t\r\n' : '#f\r\n') : value ? ':1\r\n' : ':0\r\n');
   }
 
   /** Writes a double, or a bulk string in RESP2. `text` is the number as Redis would print it. */
@@ -219,6 +232,11 @@ export class ReplyWriter {
     if (bytes.length + this.out.length <= CHUNK_BYTES) {
       this.out += bytes;
       return;
+    }
+    if (this.meter !== undefined) {
+      this.meter.expectReply(this.length + bytes.length);
+      // The handler may have joined the text from many short ones, and the meter counts only its length.
+      flat(bytes);
     }
     this.chunks ??= [];
     this.chunkBytes += bytes.length + this.out.length;
