@@ -1,14 +1,19 @@
 // Short requests whose replies are thousands of times as long as their keys' values.
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { RespConnection } from '../harness/connection.js';
 import { RingCluster } from '../harness/servers.js';
 
 const CLIENTS = 24;
 const VALUE = 'v'.repeat(3000);
 const TIMES = 4000;
 
-async function smallNode(): Promise<RingCluster> {
+function smallCluster(count: number, settings: Record<string, string> = {}): Promise<RingCluster> {
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=192');
-  const cluster = await RingCluster.start(1, { 'memory-limit': '384mb' }).finally(vi.unstubAllEnvs);
+  return RingCluster.start(count, { 'memory-limit': '384mb', ...settings }).finally(vi.unstubAllEnvs);
+}
+
+async function smallNode(): Promise<RingCluster> {
+  const cluster = await smallCluster(1);
   onTestFinished(() => cluster.stop());
   return cluster;
 }
@@ -34,4 +39,74 @@ it('a node answers more clients than its heap has room for at once', { timeout: 
   const union = `$[${Array(TIMES).fill(0)}]`;
   const lengths = clients.map(async (one) => (await one.command('JSON.GET', 'key', union)).length);
   expect(Math.min(...(await Promise.all(lengths)))).toBeGreaterThan(TIMES * VALUE.length);
+});
+
+const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item);
+const AGGREGATORS = 'min,max,sum,avg,first,last,twa,std.p,std.s,var.p,var.s,range,count';
+const EMPTY_BUCKETS = ['-', '+', 'AGGREGATION', AGGREGATORS, '1', 'EMPTY'];
+const REFUSED = /^-ERR this needs at least \d+ bytes of memory/;
+const SMALL_VALUES = [
+  ['TS.ADD', '{k}series', '1', '1', 'LABELS', 'a', 'b'],
+  ['TS.ADD', '{k}series', '99000000', '2'],
+  ['HSET', '{k}hash', 'f', VALUE],
+  ['SADD', '{k}set', VALUE],
+  ['ZADD', '{k}zset', '1', VALUE],
+  ['VADD', '{k}vectors', 'VALUES', '2', '1', '1', VALUE],
+  ['XADD', '{k}stream', '1-1', 'f', VALUE],
+  ['XGROUP', 'CREATE', '{k}stream', 'g', '0'],
+  ['XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', '{k}stream', '>'],
+];
+/** Each of these would reply with more than a small node's heap holds. */
+const MAGNIFYING_READS = [
+  ['TS.RANGE', '{k}series', ...EMPTY_BUCKETS],
+  ['SRANDMEMBER', '{k}set', '-150000'],
+  ['HRANDFIELD', '{k}hash', '-150000', 'WITHVALUES'],
+  ['ZRANDMEMBER', '{k}zset', '-150000'],
+  ['VRANDMEMBER', '{k}vectors', '-150000'],
+];
+
+describe.each([
+  ['one node', 1, {}],
+  ['three nodes', 3, {}],
+  ['shards', 3, { sharding: 'consensus' }],
+])('a reply that outgrows memory on %s', { timeout: 120_000 }, (_, count, settings) => {
+  let cluster: RingCluster;
+  let client: RespConnection;
+
+  beforeAll(async () => {
+    cluster = await smallCluster(count, settings);
+    client = await cluster.nodes.at(-1)!.connect();
+    for (const argv of SMALL_VALUES) expect(await client.command(...argv)).not.toMatch(/^-/);
+  }, 60_000);
+  afterAll(() => cluster.stop());
+  afterEach(async () => {
+    for (const node of cluster.nodes) expect(await node.command('EXISTS', '{k}mark')).toBe(':0\r\n');
+  });
+
+  async function transaction(commands: readonly string[][]): Promise<string> {
+    return (await client.pipeline([['MULTI'], ['SET', '{k}mark', '1'], ...commands, ['EXEC']])).at(-1)!;
+  }
+
+  it.each(MAGNIFYING_READS)('leaves nothing of a transaction or script with %s', async (...argv) => {
+    expect(await transaction([argv])).toMatch(REFUSED);
+    const script = "redis.call('SET', KEYS[1], 1) return #redis.pcall(unpack(ARGV))";
+    expect(await client.command('EVAL', script, '1', '{k}mark', ...argv)).toMatch(REFUSED);
+  });
+
+  it('counts the replies of a transaction together', async () => {
+    expect(await transaction(times(200, ['SRANDMEMBER', '{k}set', '-1000']))).toMatch(REFUSED);
+  });
+
+  it.runIf(!('sharding' in settings))('counts the series that a query has found', async () => {
+    expect(await transaction([['TS.MRANGE', ...EMPTY_BUCKETS, 'FILTER', 'a=b']])).toMatch(REFUSED);
+  });
+
+  it('leaves nothing of a write whose reply repeats a value', async () => {
+    const fields = ['FIELDS', '50000', ...times(50_000, 'f')];
+    expect(await client.command('HGETEX', '{k}hash', 'EX', '1000', ...fields)).toMatch(REFUSED);
+    expect(await client.command('HTTL', '{k}hash', 'FIELDS', '1', 'f')).toBe('*1\r\n:-1\r\n');
+    const ids = times(50_000, '1-1');
+    expect(await client.command('XCLAIM', '{k}stream', 'g', 'thief', '0', ...ids)).toMatch(REFUSED);
+    expect(await client.command('XPENDING', '{k}stream', 'g', '-', '+', '1', 'thief')).toBe('*0\r\n');
+  });
 });

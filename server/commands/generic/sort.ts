@@ -135,10 +135,7 @@ function sort(call: ServerCall, mayStore: boolean): void {
   const count = chosen.length * Math.max(1, get.length);
   if (storeKey === undefined) {
     reply.array(count);
-    for (const one of found) {
-      reply.bulk(one);
-      call.whole.workingSet.expectValues(reply.length);
-    }
+    for (const one of found) reply.bulk(one);
     return;
   }
   if (count === 0) call.remove(storeKey);

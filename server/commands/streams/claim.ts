@@ -14,6 +14,7 @@ import {
   writeEntries,
 } from '../../services/streams/index.js';
 import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../services/table/index.js';
+import { namesMany } from '../collections/repeats.js';
 import { seen } from './xreadgroup.js';
 
 function writeClaimed({ reply }: Call, entries: readonly Entry[], onlyIds: boolean): void {
@@ -195,6 +196,7 @@ function xautoclaim(call: Call): void {
 export const claimCommands: readonly CommandSpec[] = [
   {
     name: 'xclaim',
+    magnifies: namesMany,
     arity: -6,
     flags: ['write', 'fast'],
     keys: ONE_KEY,

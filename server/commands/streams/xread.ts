@@ -13,6 +13,7 @@ import {
 } from '../../services/streams/index.js';
 import type { Call } from '../../services/table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
+import { namesMany } from '../collections/repeats.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 
 const ONLY_FOR_GROUPS =
@@ -102,6 +103,7 @@ function parseReading(argv: readonly string[]): Reading | string {
 export const xreadCommand: ServerCommandSpec = readingRow(
   {
     name: 'xread',
+    magnifies: namesMany,
     arity: -4,
     flags: ['readonly', 'blocking', 'movablekeys'],
     keys: { first: 0, last: 0, step: 0 },

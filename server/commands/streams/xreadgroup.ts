@@ -17,6 +17,7 @@ import {
 } from '../../services/streams/index.js';
 import { type Call, countCopy, type Edit } from '../../services/table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
+import { namesMany } from '../collections/repeats.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 import { type Found, writeStreams } from './xread.js';
 
@@ -202,6 +203,7 @@ function parseReading(argv: readonly string[]): Reading | string {
 export const xreadgroupCommand: ServerCommandSpec = readingRow(
   {
     name: 'xreadgroup',
+    magnifies: namesMany,
     arity: -7,
     flags: ['write', 'blocking', 'movablekeys'],
     keys: { first: 0, last: 0, step: 0 },

@@ -6,6 +6,7 @@ export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
 export { freeArgumentUpTo, sliceOfArgument } from './pieced-argument.js';
 export {
+  flat,
   isError,
   joined,
   type ReplyBytes,

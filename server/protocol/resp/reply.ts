@@ -248,10 +248,14 @@ export class ReplyWriter {
   }
 }
 
+/** Nothing reads this, but the optimiser would remove a read of a character that has no effect. */
+const LAST_READ = new Uint16Array(1);
+
 /**
  * Returns the same text, after making V8 flatten it by reading one character. Until then, a string
  * concatenated from short ones takes ten times its length in memory.
  */
-function flat(text: string): string {
-  return Number.isNaN(text.charCodeAt(text.length >> 1)) ? '' : text;
+export function flat(text: string): string {
+  LAST_READ[0] = text.charCodeAt(text.length >> 1);
+  return text;
 }

@@ -1,7 +1,7 @@
 // The handler of the commands that find their keys in the index of a kind (`../queries`).
 
 import { kindOf, NamedElements } from '../../../storage/values/index.js';
-import { CommandError, Refusal } from '../../protocol/resp/index.js';
+import { CommandError, flat, Refusal } from '../../protocol/resp/index.js';
 import { COPIES, commandBytes } from '../../settings/config/index.js';
 import type { Gathering, ParseQuery, Part, Query } from '../queries/index.js';
 import { type CommandRow, NO_KEYS, TEXT_SLICE } from '../table/index.js';
@@ -110,7 +110,7 @@ function runInStep(call: ServerCall, query: Query): void {
     let text = '';
     for (const piece of query.partOf(key, elements, elementsOf(link))) {
       meter.take(COPIES.value * piece.length);
-      text += piece;
+      text += flat(piece);
     }
     return { key, text };
   });

@@ -152,8 +152,12 @@ export function luaBytes(values: Limit): number {
  * Returns a Lua interpreter's memory limit, and the limit for data copied out of it, which is held in memory
  * three times.
  */
-export function luaLimits(values: Limit): { bytes: number; copiedBytes: number } {
-  return { bytes: luaBytes(values), copiedBytes: Math.floor(requestBytes(values) / COPIES.value) };
+export function luaLimits(values: Limit & Pick<SettingValues, 'cacheSize'>): {
+  bytes: number;
+  copiedBytes: number;
+} {
+  const room = Math.max(LEAST_COMMAND_BYTES, Math.min(requestBytes(values), heapRoomBytes(values)));
+  return { bytes: luaBytes(values), copiedBytes: Math.floor(room / COPIES.value) };
 }
 
 /**

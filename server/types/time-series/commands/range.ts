@@ -89,6 +89,7 @@ function rangeRow(name: string, isReversed: boolean, summary: string): ServerCom
     ...READ,
     name,
     arity: -4,
+    magnifies: (argv) => indexOfWord(argv, 'empty', 2) >= 0,
     followsLinks: wantsLatest,
     summary,
     complexity: 'O(N) for N samples in the range',
