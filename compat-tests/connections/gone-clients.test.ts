@@ -1,5 +1,4 @@
 // @module-tag redis
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -194,44 +193,41 @@ describe.each([
 
   if (name === 'Redis') return;
 
-  describe('with more behind BLPOP than it may read ahead', () => {
-    const BYTES = 24 * MB;
+  // At this memory limit, all connections together may hold 21.3 MB.
+  describe('at the limit of what it reads ahead', () => {
     const backlog = (): Promise<number> => server.admin.figure('ledger_backlog_bytes', 'memory');
+    const limitCloses = (): Promise<number> =>
+      server.admin.figure('client_query_buffer_limit_disconnections', 'stats');
 
-    /** At this memory limit, one connection gets 10.7 MB. */
-    async function fill(via: Via): Promise<Client> {
-      const client = await open(server, via);
-      await block(server, client, 'BLPOP', 'jobs', '0');
-      client.connection.send(pipelineOf(BYTES));
-      await settles(backlog, (bytes) => bytes > 10.6 * MB);
+    async function blockedWith(bytes: number, key = 'jobs'): Promise<Client> {
+      const client = await open(server);
+      await block(server, client, 'BLPOP', key, '0');
+      await send(client, pipelineOf(bytes));
       return client;
     }
 
-    it.each(WAYS.filter(([ending, via]) => ending === 'reset' || via === 'a Unix socket'))(
-      'pops nothing just after the client has %s %s',
-      async (ending, via) => {
-        const client = await fill(via);
-        ENDINGS[ending](client);
-        await once(client.plain, 'close');
-        await server.admin.command('RPUSH', 'jobs', 'job');
-        await isForgotten(server, client);
-        expect([await server.admin.command('LLEN', 'jobs'), await backlog()]).toEqual([':1\r\n', 0]);
-      },
-    );
+    it('disconnects a client whose close would stay hidden, and pops nothing for it', async () => {
+      const before = await limitCloses();
+      const client = await open(server);
+      await block(server, client, 'BLPOP', 'jobs', '0');
+      client.socket.end(pipelineOf(40 * MB));
+      await isForgotten(server, client);
+      expect(await afterPush(server)).toEqual(NOTHING_TAKEN);
+      expect([await limitCloses(), await backlog()]).toEqual([before + 1, 0]);
+      client.socket.destroy();
+    });
 
-    it('holds no more, still notices the close of another client, and serves all in order', async () => {
-      const client = await fill('TCP');
-      const other = await open(server);
-      await block(server, other, 'BLPOP', 'other jobs', '0');
-      await send(other, pipelineOf(3 * MB));
-      other.socket.destroy();
-      await isForgotten(server, other);
-      expect(await backlog()).toBeLessThan(11 * MB);
+    it('disconnects the client that holds most, and serves the other in order', async () => {
+      const greedy = await blockedWith(18 * MB, 'other jobs');
+      await settles(backlog, (bytes) => bytes > 17.5 * MB);
+      const client = await blockedWith(6 * MB);
+      await isForgotten(server, greedy);
+      greedy.socket.destroy();
 
       await server.admin.command('RPUSH', 'jobs', 'job');
       expect(await client.connection.next()).toContain('job\r\n');
       client.socket.end();
-      for (let i = 1; i <= writesOf(BYTES); i++)
+      for (let i = 1; i <= writesOf(6 * MB); i++)
         expect((await client.connection.next()) + (await client.connection.next())).toBe(`+OK\r\n:${i}\r\n`);
       await isForgotten(server, client);
       expect(await backlog()).toBe(0);

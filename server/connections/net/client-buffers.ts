@@ -1,5 +1,5 @@
 import type { Account, MemoryLedger, Waiter } from '../../../cluster/memory-ledger.js';
-import type { ReadAheadRoom } from './inbox.js';
+import type { Inbox, ReadAheadRoom } from './inbox.js';
 
 /** A connection's commands that have not started count once they take this many bytes. */
 export const COUNTED_INPUT_BYTES = 8 * 1024;
@@ -16,7 +16,7 @@ const LAST_TICKS = 400;
 const UNASKED_SHARE = 1 / 2;
 /**
  * Input that is read ahead may take this share of `backlog`, or the smaller one while slow clients have
- * filled it. Beyond that a socket is not read, and only a reset shows that its client is gone.
+ * filled it. Beyond that the client with the most is disconnected: unread input could hide its close.
  */
 const READ_AHEAD_SHARE = 1 / 2;
 const READ_AHEAD_SHARE_WHEN_FULL = 1 / 16;
@@ -55,6 +55,7 @@ export class ClientBuffer {
 export class ClientBuffers implements ReadAheadRoom {
   /** The connections that decode no input at present. */
   readonly paused = new Set<{ watch(): void }>();
+  private readonly readAhead = new Map<Inbox, number>();
   private readAheadBytes = 0;
   private readonly counted = new Set<ClientBuffer>();
   /** The input that may become a large request, or is one. */
@@ -106,16 +107,17 @@ export class ClientBuffers implements ReadAheadRoom {
     return true;
   }
 
-  /** No connection holds more than it leaves free, so that a long pipeline cannot hide another's close. */
-  mayReadAhead(heldBytes: number): boolean {
-    const { backlog, isBackedUp } = this.ledger;
-    const room = backlog.share * (isBackedUp ? READ_AHEAD_SHARE_WHEN_FULL : READ_AHEAD_SHARE);
-    return heldBytes < room - this.readAheadBytes;
-  }
-
-  bookReadAhead(bytes: number): void {
-    this.readAheadBytes += bytes;
-    this.ledger.backlog.bytes += bytes;
+  noteReadAhead(inbox: Inbox, bytes: number): void {
+    const { readAhead, ledger } = this;
+    const more = bytes - (readAhead.get(inbox) ?? 0);
+    if (bytes === 0) readAhead.delete(inbox);
+    else readAhead.set(inbox, bytes);
+    this.readAheadBytes += more;
+    ledger.backlog.bytes += more;
+    const room = ledger.backlog.share * (ledger.isBackedUp ? READ_AHEAD_SHARE_WHEN_FULL : READ_AHEAD_SHARE);
+    if (more <= 0 || this.readAheadBytes <= room) return;
+    const [fullest] = [...readAhead].reduce((most, one) => (one[1] > most[1] ? one : most));
+    fullest.overflow();
   }
 
   /**

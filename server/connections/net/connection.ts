@@ -80,7 +80,13 @@ export class Connection {
     private readonly bursts: Bursts,
   ) {
     this.client = session.client;
-    this.inbox = new Inbox(socket, buffers, defer, (chunk) => this.decode(chunk));
+    this.inbox = new Inbox(
+      socket,
+      buffers,
+      defer,
+      (chunk) => this.decode(chunk),
+      () => this.closeAtLimit('input'),
+    );
     this.outbox = new Outbox(socket, defer);
     session.input = this.input;
     session.long.outlet = this;
@@ -88,7 +94,10 @@ export class Connection {
 
   /** Handles a chunk of bytes from the socket. Its memory is used again afterwards. */
   take(chunk: Buffer): void {
-    if (!this.ended) this.inbox.receive(chunk);
+    if (this.ended) return;
+    this.inbox.receive(chunk);
+    if (this.inbox.bytes > 0 && this.inbox.bytes > this.server.settings.values.clientQueryBufferLimit)
+      this.closeAtLimit('input');
   }
 
   private decode(chunk: Buffer): void {

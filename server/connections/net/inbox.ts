@@ -5,9 +5,8 @@ const BLOCK_BYTES = 64 * 1024;
 
 /** The memory for input that is read ahead. All connections share it. */
 export interface ReadAheadRoom {
-  mayReadAhead(heldBytes: number): boolean;
-  /** Books memory, or releases it if `bytes` is negative. */
-  bookReadAhead(bytes: number): void;
+  /** Records the memory that the inbox holds. If that has grown, any inbox may `overflow` at once. */
+  noteReadAhead(inbox: Inbox, bytes: number): void;
 }
 
 /**
@@ -27,6 +26,8 @@ export class Inbox {
     private readonly room: ReadAheadRoom,
     private readonly defer: (run: () => void) => void,
     private readonly take: (chunk: Buffer) => void,
+    /** Closes the connection, and calls `clear`. */
+    readonly overflow: () => void,
   ) {}
 
   /** Handles a chunk from the socket. Its memory is used again afterwards. */
@@ -34,18 +35,16 @@ export class Inbox {
     if (this.bytes === 0 && !this.readsAhead) return this.take(chunk);
     for (let at = 0; at < chunk.length; ) {
       const used = this.bytes % BLOCK_BYTES;
-      if (used === 0) {
-        this.blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
-        this.room.bookReadAhead(BLOCK_BYTES);
-      }
+      if (used === 0) this.blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
       const copied = chunk.copy(this.blocks.at(-1)!, used, at);
       at += copied;
       this.bytes += copied;
     }
     this.steerSocket();
+    this.noteMemory();
   }
 
-  /** Stops passing bytes on. Call it again to change `readsAhead`, or to use room that became free. */
+  /** Stops passing bytes on. Call it again to change `readsAhead`. */
   pause(readsAhead: boolean): void {
     this.isPaused = true;
     this.readsAhead = readsAhead;
@@ -61,22 +60,26 @@ export class Inbox {
 
   /** Drops the bytes that were read ahead. */
   clear(): void {
-    this.room.bookReadAhead(-this.blocks.splice(0).length * BLOCK_BYTES);
-    this.bytes = 0;
+    this.blocks.length = this.bytes = 0;
+    this.noteMemory();
+  }
+
+  private noteMemory(): void {
+    this.room.noteReadAhead(this, this.blocks.length * BLOCK_BYTES);
   }
 
   private passOn(): void {
     while (!this.isPaused && this.bytes > 0) {
       const chunk = this.blocks.shift()!.subarray(0, this.bytes);
       this.bytes -= chunk.length;
-      this.room.bookReadAhead(-BLOCK_BYTES);
+      this.noteMemory();
       this.take(chunk);
     }
     this.steerSocket();
   }
 
   private steerSocket(): void {
-    const reads = this.isPaused ? this.readsAhead && this.room.mayReadAhead(this.bytes) : this.bytes === 0;
+    const reads = this.isPaused ? this.readsAhead : this.bytes === 0;
     if (reads === this.isReading) return;
     this.isReading = reads;
     if (reads) this.socket.resume();
