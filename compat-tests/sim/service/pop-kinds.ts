@@ -28,7 +28,7 @@ const STREAM = {
   left: "EVAL return(redis.call('XRANGE',KEYS[1],'('..redis.call('XINFO','GROUPS',KEYS[1])[1][8],'+')) 1 @a",
 };
 
-export const POP_KINDS = {
+const IN_ONE_SLOT = {
   BLPOP: { ...LIST, pop: 'BLPOP @a SECONDS' },
   BRPOP: { ...LIST, pop: 'BRPOP @b @a SECONDS' },
   BLMPOP: { ...LIST, pop: 'BLMPOP SECONDS 2 @b @a LEFT COUNT 2' },
@@ -41,8 +41,22 @@ export const POP_KINDS = {
   'XREADGROUP of two': { ...STREAM, pop: 'XREADGROUP GROUP g me COUNT 2 BLOCK MS NOACK STREAMS @b @a > >' },
 } as const satisfies Record<string, PopKind>;
 
+/** These pops first name an empty key with another hash tag. */
+const ACROSS_SLOTS = {
+  'BLPOP across slots': { ...LIST, pop: 'BLPOP {other@} @a SECONDS' },
+  'BLMPOP across slots': { ...LIST, pop: 'BLMPOP SECONDS 2 {other@} @a LEFT COUNT 2' },
+  'BZPOPMIN across slots': { ...SORTED_SET, pop: 'BZPOPMIN {other@} @a SECONDS' },
+  'XREADGROUP across slots': {
+    ...STREAM,
+    prepare: `${STREAM.prepare}; ${STREAM.prepare.replace('@a @b', '{other@} {other@}')}`,
+    pop: 'XREADGROUP GROUP g me COUNT 1 BLOCK MS STREAMS {other@} @a > >',
+  },
+} as const satisfies Record<string, PopKind>;
+
+export const POP_KINDS = { ...IN_ONE_SLOT, ...ACROSS_SLOTS };
 export type PopName = keyof typeof POP_KINDS;
-export const POP_NAMES = Object.keys(POP_KINDS) as readonly PopName[];
+export const POP_NAMES = Object.keys(IN_ONE_SLOT) as readonly PopName[];
+export const CROSS_SLOT_POP_NAMES = Object.keys(ACROSS_SLOTS) as readonly PopName[];
 
 /** Replaces the placeholders in a `PopKind` command template. */
 export function fill(template: string, tag: string, element = '', timeoutMs = 0): string {

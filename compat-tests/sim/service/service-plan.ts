@@ -3,7 +3,7 @@ import type { Plan } from '../simulation.js';
 import type { SwarmOptions } from '../swarm-options.js';
 import { withoutDelays } from '../unsharded/prompt-plan.js';
 import { SimRandom } from '../world/sim-random.js';
-import { POP_NAMES } from './pop-kinds.js';
+import { CROSS_SLOT_POP_NAMES, POP_NAMES } from './pop-kinds.js';
 import type { PopPlan } from './pop-workload.js';
 
 const FAULT_CHANCE = 0.5;
@@ -62,10 +62,11 @@ export function servicePlan(options: SwarmOptions): Plan {
 /** The same check for a cluster with shards, whose clients get all promises of three nodes within a slot. */
 export function shardServicePlan(options: SwarmOptions): Plan {
   const plan = servicePlan({ ...options, unsharded: false });
+  const acrossSlots = new SimRandom(`pops ${options.seed}`).pick(CROSS_SLOT_POP_NAMES);
   return {
     ...plan,
     settings: { ...plan.settings, sharding: 'consensus', sloppy: 'default' },
-    pops: { ...plan.pops!, levels: STEP_LEVELS },
+    pops: { ...plan.pops!, kinds: [...plan.pops!.kinds, acrossSlots], levels: STEP_LEVELS },
     steps: { ...plan.steps!, usages: ['one slot'] },
   };
 }
