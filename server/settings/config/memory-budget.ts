@@ -156,7 +156,7 @@ export function luaLimits(values: Limit & Pick<SettingValues, 'cacheSize'>): {
   bytes: number;
   copiedBytes: number;
 } {
-  const room = Math.max(LEAST_COMMAND_BYTES, Math.min(requestBytes(values), heapRoomBytes(values)));
+  const room = Math.min(requestBytes(values), heapRoomBytes(values));
   return { bytes: luaBytes(values), copiedBytes: Math.floor(room / COPIES.value) };
 }
 
