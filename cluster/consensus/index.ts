@@ -11,7 +11,7 @@ export {
 export { isOfReplyLog } from './leader/internal-keys.js';
 export { LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';
-export { LEADER_READ_QUERY, type ReadJob, ReadJobs } from './leader-reads/read-jobs.js';
+export { LEADER_READ_QUERY, type ReadJob, ReadJobs, WALK } from './leader-reads/read-jobs.js';
 export { SlotRanges } from './leader-reads/slot-ranges.js';
 export { LeasedReads } from './read-lease/leased-reads.js';
 export { ReadLeases } from './read-lease/read-leases.js';

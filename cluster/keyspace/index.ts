@@ -1,7 +1,17 @@
 // Operations on all keys of the cluster: scanning and counting.
 
-export { ClusterKeyspace, cursorAt } from './keyspace.js';
+export { ClusterKeyspace } from './keyspace.js';
 export { numbers, parse } from './keyspace-questions.js';
+export { hasLeaderWalks, type Walker } from './leader-walks.js';
 export type { ScanFilter } from './listed-scan.js';
 export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';
+export {
+  cursorAt,
+  KEYS_PER_SCAN,
+  type KeyList,
+  type KeyListPart,
+  listByScans,
+  scanPages,
+  type Walks,
+} from './walks.js';

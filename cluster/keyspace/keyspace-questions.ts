@@ -31,9 +31,7 @@ export const Query = {
   SizeAnyway: 7,
   /** Scans a list of slots that need not be adjacent. */
   ScanSlots: 8,
-  /** `CoordinatorScan` and `CoordinatorSize` ask the coordinator of an unsharded cluster about all slots. */
-  CoordinatorScan: 20,
-  CoordinatorSize: 21,
+  // 20 and 21 are taken: 0.36.0 asks them, and goes on to a replica if it gets no answer.
 } as const;
 
 /**

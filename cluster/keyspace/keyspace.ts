@@ -1,45 +1,20 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
-import { HASHES, type RecordStore } from '../../storage/records/index.js';
-import { fnv1a, SLOTS, type VersionType } from '../../storage/values/index.js';
+import type { RecordStore } from '../../storage/records/index.js';
+import type { LeaderReads, Registers } from '../consensus/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { NOBODY, slotOf, type Topology } from '../ring/index.js';
-import { type CallDone, type Peers, SELF } from '../rpc/index.js';
-import { CoordinatorWalks } from './coordinator-walks.js';
+import type { Holds } from '../replication/index.js';
+import type { Peers } from '../rpc/index.js';
 import { ExpiredKeys } from './expired-keys.js';
-import {
-  askAgain,
-  FILLING,
-  foundText,
-  isGone,
-  MOVED,
-  numbers,
-  parse,
-  parseFound,
-  Query,
-} from './keyspace-questions.js';
-import type { ScanFilter } from './listed-scan.js';
+import { Query } from './keyspace-questions.js';
+import { LeaderWalks, type LeaderWalksWorld, type Walker } from './leader-walks.js';
 import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
-import { type Scanned, scanRuns } from './slot-runs.js';
+import { ReplicaWalks } from './replica-walks.js';
+import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
+import type { Walks } from './walks.js';
 
-/**
- * RANDOMKEY scans for about this many keys and picks one. A larger batch gets past runs of deleted keys
- * sooner.
- */
-const CHOICE = 50;
-/** The maximum number of keys requested per scan when listing the keys of a slot. */
-const SLOT_KEYS_PER_SCAN = 10_000;
-const ALL_SLOTS: readonly number[] = Array.from({ length: SLOTS }, (_, slot) => slot);
-
-type Failure = string | null;
-
-/** Returns the scan cursor that points at this key. */
-export function cursorAt(key: string): number {
-  return slotOf(key) * HASHES + fnv1a(key);
-}
-
-/** The local state that keyspace operations read. */
-export interface KeyspaceRecords {
+/** The local state that walks read. */
+interface KeyspaceRecords {
   readonly store: RecordStore;
   readonly counts: LiveCounts;
   readonly recounter: Counted;
@@ -48,378 +23,54 @@ export interface KeyspaceRecords {
 
 /** The other parts of the node that know how current its records are. */
 interface KeyspaceParts {
-  readonly registers: { readonly isCaughtUp: boolean; whenCurrent(run: () => void): void };
+  readonly registers: Pick<Registers, 'whenCurrent'>;
+  readonly leaderReads: LeaderReads;
   readonly gossip: GossipOfReplicas;
   readonly sweeper: { readonly unsweptFrom: number };
 }
 
-/**
- * Scans and counts the keys of the whole cluster from any node. Each slot is read locally if this
- * node is a replica, and otherwise from its first live replica. A replica that is still filling a new disk
- * (`healing/filling.ts`) is the last resort. The result misses keys that the chosen replica lacks, so a
- * replica that is known to be stale is passed over. An unsharded cluster asks its coordinator first.
- */
+/** Scans and counts the keys of the whole cluster from any node, and answers the walks of other nodes. */
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
-  private readonly local: LocalKeyspace;
-  private readonly walks: CoordinatorWalks;
+  readonly ofReplicas: ReplicaWalks;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
+  private readonly world: LeaderWalksWorld;
 
   constructor(
-    private readonly node: Peers,
+    private readonly node: Peers & { readonly coordinator: { readonly holds: Holds } },
     { store, counts, recounter, parts }: KeyspaceRecords,
-    private readonly context: Pick<NodeContext, 'clock' | 'random' | 'progress'>,
+    context: Pick<NodeContext, 'clock' | 'random' | 'progress' | 'topology'>,
     /** Called when a scan of this node's rows fails with a disk error. */
     unreadable: (error: Error) => void,
     byPolicy?: ShownByPolicy,
   ) {
-    const { clock } = context;
+    const { clock, random, topology } = context;
+    const { leaderReads } = parts;
     const expired = new ExpiredKeys(store, counts, () => parts.sweeper.unsweptFrom);
-    this.stale = new StaleReplicas(() => parts.gossip);
+    const local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, unreadable);
+    const shares = new ShareWalks({ store, counts, local, clock, topology, holds: node.coordinator.holds });
+    leaderReads.jobs.walk = (job) => shares.run(job);
     this.parts = parts;
-    this.local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, unreadable);
-    this.walks = new CoordinatorWalks(node, this.local, () => parts.registers.isCaughtUp, this.stale);
+    this.stale = new StaleReplicas(() => parts.gossip);
+    this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
+    this.world = { node, random, leaderReads, withoutLeader: this.ofReplicas };
   }
 
-  /**
-   * Returns the next keys of a cluster-wide scan (see `server/services/call/keyspace.ts`). With more nodes
-   * than replicas, a node holds only short runs of adjacent slots. If one run has too few keys and no type is
-   * given, the following slots are requested from their nodes in parallel.
-   */
-  scan(db: number, cursor: number, count: number, end: Scanned, filter: ScanFilter = {}): void {
-    if (filter.slots?.includes(0)) {
-      const scanRun = (from: number, endSlot: number, left: number, scanned: Scanned): void =>
-        this.scanBefore(endSlot, db, from, left, scanned, undefined, filter);
-      // Empty runs end at once, and a caller may scan on from its callback. Deferring bounds the stack.
-      return this.context.clock.defer(() => scanRuns(filter.slots!, cursor, count, scanRun, end));
-    }
-    if (!this.walks.isElsewhere) return this.scanReplicas(db, cursor, count, end, filter);
-    this.walks.scan({ db, from: cursor, count, ...filter }, (found) =>
-      found === undefined ? this.scanReplicas(db, cursor, count, end, filter) : end(null, ...found),
-    );
+  /** Use these only if the cluster `hasLeaderWalks`. */
+  ofLeaders(walker: Walker): Walks {
+    return new LeaderWalks(this.world, walker);
   }
 
-  private scanReplicas(db: number, cursor: number, count: number, end: Scanned, filter: ScanFilter): void {
-    const scanned: Scanned = (failure, next, keys) => {
-      const isStretch = filter.type === undefined && next !== 0 && next % HASHES === 0;
-      if (failure !== null || !isStretch || keys.length >= count) return end(failure, next, keys);
-      this.scanAhead(db, next / HASHES, count - keys.length, (further, more) =>
-        end(null, further, keys.concat(more)),
-      );
-    };
-    this.scanBefore(SLOTS, db, cursor, count, scanned, undefined, filter);
-  }
-
-  /**
-   * Scans as many slots from `first` on as should hold `count` keys, on their nodes in parallel. If any node
-   * fails, it returns no keys and a cursor at `first`, so that the next call scans that slot normally.
-   */
-  private scanAhead(
-    db: number,
-    first: number,
-    count: number,
-    done: (next: number, keys: readonly string[]) => void,
-  ): void {
-    const { topology } = this.node;
-    const held = topology.isReplica.reduce((sum, one) => sum + one, 0);
-    const last = Math.min(SLOTS, first + this.local.slotsWith(db, count, held));
-    const slotsOf = this.byServer(ALL_SLOTS.slice(first, last));
-    const start = first * HASHES;
-    if (slotsOf === null) return done(start, []);
-    const share = Math.ceil(count / slotsOf.size);
-    const found: string[] = [];
-    let next = last * HASHES;
-    let left = slotsOf.size;
-    const take: Scanned = (failure, upTo, keys) => {
-      if (failure !== null) next = start;
-      else if (upTo !== 0) next = Math.min(next, upTo);
-      for (const key of keys) found.push(key);
-      if (--left > 0) return;
-      const isBefore = (key: string): boolean => cursorAt(key) < next;
-      done(next >= SLOTS * HASHES ? 0 : next, found.filter(isBefore));
-    };
-    for (const [server, slots] of slotsOf) {
-      if (server === SELF) this.scanOwn(db, slots, share, take);
-      else
-        this.node.query(server, Query.ScanSlots, JSON.stringify([db, share, ...slots]), (answer) => {
-          const parsed = answer === MOVED || answer === FILLING ? undefined : parseFound(answer);
-          if (parsed === undefined) take(MOVED, 0, []);
-          else take(null, ...parsed);
-        });
-    }
-  }
-
-  /** Groups the slots by the node to ask for them. Returns null if some slot has no available replica. */
-  private byServer(slots: readonly number[]): ReadonlyMap<number, readonly number[]> | null {
-    const slotsOf = new Map<number, number[]>();
-    for (const slot of slots) {
-      const server = this.serverOf(slot);
-      if (server === NOBODY) return null;
-      const others = slotsOf.get(server);
-      if (others === undefined) slotsOf.set(server, [slot]);
-      else others.push(slot);
-    }
-    return slotsOf;
-  }
-
-  /** Scans one node's run of adjacent slots from the cursor, stopping before `endSlot`. */
-  private scanBefore(
-    endSlot: number,
-    db: number,
-    cursor: number,
-    count: number,
-    done: Scanned,
-    until?: number,
-    filter: ScanFilter = {},
-  ): void {
-    const slot = Math.floor(cursor / HASHES);
-    if (slot >= SLOTS) return done(null, 0, []);
-    const hash = cursor % HASHES;
-    const { membershipVersion, epoch } = this.node.topology;
-    const server = this.serverOf(slot);
-    if (server === NOBODY) return done(unreachable(slot), 0, []);
-    const end = Math.min(endSlot, this.endOfRun(slot, server));
-    if (server === SELF) {
-      this.local.scan({ db, from: cursor, end, count, ...filter }, (failure, next, keys) => {
-        // After a read error or a ring change, retry if another replica has taken over some of these slots.
-        const isDoubtful = failure !== null || this.node.topology.epoch !== epoch;
-        if (isDoubtful && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
-          return this.scanBefore(endSlot, db, cursor, count, done, until, filter);
-        done(failure, next, keys);
-      });
-      return;
-    }
-    const kind = this.isFilling(server) ? Query.ScanAnyway : Query.Scan;
-    const question = [db, slot, hash, end, count, ...(filter.type === undefined ? [] : [filter.type])];
-    this.node.query(server, kind, JSON.stringify(question), (answer, failure) => {
-      if (answer === FILLING) {
-        this.node.topology.setFilling(server, true);
-        return this.scanBefore(endSlot, db, cursor, count, done, until, filter);
-      }
-      if (answer === MOVED || isGone(failure)) {
-        const again = (next?: number) => this.scanBefore(endSlot, db, cursor, count, done, next, filter);
-        const giveUp = () => done(unreachable(slot), 0, []);
-        return askAgain(this.node, membershipVersion, this.context, until, again, giveUp);
-      }
-      const parsed = parseFound(answer);
-      if (parsed === undefined) done(unanswered(slot), 0, []);
-      else done(null, parsed[0], parsed[1]);
-    });
-  }
-
-  size(db: number, done: (f: Failure, keys: number) => void, slots?: Uint8Array): void {
-    if (slots?.includes(0)) {
-      const wanted = ALL_SLOTS.filter((slot) => slots[slot] === 1);
-      return wanted.length === 0 ? done(null, 0) : this.sizeOf(db, wanted, done);
-    }
-    if (!this.walks.isElsewhere) return this.sizeOf(db, ALL_SLOTS, done);
-    this.walks.size(db, (keys) => (keys === undefined ? this.sizeOf(db, ALL_SLOTS, done) : done(null, keys)));
-  }
-
-  slotSize(db: number, slot: number, done: (f: Failure, keys: number) => void): void {
-    this.sizeOf(db, [slot], done);
-  }
-
-  slotKeys(
-    db: number,
-    slot: number,
-    count: number,
-    done: (f: Failure, keys: readonly string[]) => void,
-  ): void {
-    const found: string[] = [];
-    const goOn = (cursor: number): void => {
-      const portion = Math.min(count - found.length, SLOT_KEYS_PER_SCAN);
-      this.scanBefore(slot + 1, db, cursor, portion, (failure, next, keys) => {
-        if (failure !== null) return done(failure, []);
-        for (const key of keys) if (found.length < count) found.push(key);
-        if (found.length >= count || Math.floor(next / HASHES) !== slot) done(null, found);
-        else goOn(next);
-      });
-    };
-    goOn(slot * HASHES);
-  }
-
-  private sizeOf(
-    db: number,
-    wanted: readonly number[],
-    done: (f: Failure, keys: number) => void,
-    until?: number,
-  ): void {
-    const { membershipVersion } = this.node.topology;
-    const slotsOf = this.byServer(wanted);
-    if (slotsOf === null) {
-      const lost = wanted.find((slot) => this.serverOf(slot) === NOBODY);
-      return done(unreachable(lost!), 0);
-    }
-    let left = slotsOf.size;
-    let total = 0;
-    let failed: Failure = null;
-    let moved = false;
-    let learnt = false;
-    const end = (): void => {
-      if (--left > 0) return;
-      if (learnt && !moved && failed === null) return this.sizeOf(db, wanted, done, until);
-      if (!moved || failed !== null) return done(failed, total);
-      const again = (next?: number) => this.sizeOf(db, wanted, done, next);
-      askAgain(this.node, membershipVersion, this.context, until, again, () => done(UNCOUNTED, 0));
-    };
-    const add = (keys: number | undefined): void => {
-      if (keys === undefined) failed = UNCOUNTED;
-      else total += keys;
-      end();
-    };
-    for (const [server, slots] of slotsOf) {
-      if (server === SELF)
-        this.local.size(db, slots, (keys) => {
-          moved ||= this.hasLost(slots);
-          add(keys);
-        });
-      else
-        this.askSize(server, db, slots, (answer, failure) => {
-          if (answer === FILLING) learnt = true;
-          else if (answer === MOVED || isGone(failure)) moved = true;
-          else return add(parse<number>(answer));
-          end();
-        });
-    }
-  }
-
-  private askSize(server: number, db: number, slots: readonly number[], done: CallDone): void {
-    const kind = this.isFilling(server) ? Query.SizeAnyway : Query.Size;
-    this.node.query(server, kind, JSON.stringify([db, ...slots]), (answer, failure) => {
-      if (answer === FILLING) this.node.topology.setFilling(server, true);
-      done(answer, failure);
-    });
-  }
-
-  randomKey(db: number, done: (f: Failure, key: string | undefined) => void, slots?: Uint8Array): void {
-    const start =
-      Math.floor(this.context.random.next() * SLOTS) * HASHES +
-      Math.floor(this.context.random.next() * HASHES);
-    const pickFrom = (cursor: number, mayWrap: boolean): void => {
-      const pick = (failure: Failure, next: number, keys: readonly string[]): void => {
-        if (failure !== null) done(failure, undefined);
-        else if (keys.length > 0) done(null, keys[Math.floor(this.context.random.next() * keys.length)]);
-        else if (next !== 0) pickFrom(next, mayWrap);
-        else if (mayWrap) pickFrom(0, false);
-        else done(null, undefined);
-      };
-      this.scan(db, cursor, CHOICE, pick, { slots });
-    };
-    pickFrom(start, true);
-  }
-
-  /** Answers a keyspace query from another node. */
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
-    const run = (): void => this.answerNow(kind, payload, reply);
+    const run = (): void => this.ofReplicas.answer(kind, payload, reply);
     // A follower's rows lack an acknowledged write until it learns that the proposal was chosen.
     if (this.node.ready && (kind === Query.Scan || kind === Query.Size))
       this.parts.registers.whenCurrent(run);
     else run();
   }
 
-  private answerNow(kind: number, payload: string, reply: (answer: string) => void): void {
-    if (kind === Query.Scan || kind === Query.ScanAnyway) {
-      const question = numbers(payload);
-      if (question.length < 5) return reply('');
-      const [db, slot, hash, end, count, type] = question;
-      const slots = Array.from({ length: Math.min(end, SLOTS) - slot }, (_, i) => slot + i);
-      const objection = this.objection(slots, kind === Query.ScanAnyway);
-      if (objection !== null) return reply(objection);
-      const request = { db, from: slot * HASHES + hash, end, count, type: type as VersionType | undefined };
-      this.local.scan(request, (failure, next, keys) => {
-        if (failure === null && !this.hasLost(slots)) reply(foundText(next, keys));
-        else reply(this.objection(slots, kind === Query.ScanAnyway) ?? '');
-      });
-    } else if (kind === Query.ScanSlots) {
-      const [db, count, ...slots] = numbers(payload);
-      if (count === undefined) return reply('');
-      const objection = this.objection(slots, false);
-      if (objection !== null) return reply(objection);
-      this.scanOwn(db, slots, count, (failure, next, keys) =>
-        reply(failure === null ? foundText(next, keys) : ''),
-      );
-    } else if (kind === Query.Size || kind === Query.SizeAnyway) {
-      const [db, ...slots] = numbers(payload);
-      if (db === undefined) return reply('');
-      const objection = this.objection(slots, kind === Query.SizeAnyway);
-      if (objection !== null) return reply(objection);
-      this.local.size(db, slots, (keys) => reply(this.hasLost(slots) ? MOVED : JSON.stringify(keys)));
-    } else if (kind === Query.CoordinatorScan) {
-      this.walks.answerScan(payload, reply);
-    } else if (kind === Query.CoordinatorSize) {
-      this.walks.answerSize(payload, ALL_SLOTS, reply);
-    } else {
-      reply('');
-    }
-  }
-
   tick(): void {
     this.stale.refresh(this.node.topology);
   }
-
-  /**
-   * Checks whether this node can answer a peer's query about these slots. Returns `MOVED` if it is not ready
-   * or not an established replica of all of them. Returns `FILLING` if a more complete replica is up and
-   * `anyway` is false, and otherwise null.
-   */
-  private objection(slots: readonly number[], anyway: boolean): string | null {
-    const { node } = this;
-    if (!node.ready || this.hasLost(slots)) return MOVED;
-    return anyway || slots.every((slot) => node.topology.isSource(slot)) ? null : FILLING;
-  }
-
-  /** A walk asks again at its end, because a ring change may have dropped rows under it. */
-  private hasLost(slots: readonly number[]): boolean {
-    const { topology } = this.node;
-    return slots.some((slot) => slot >= SLOTS || !isPlaced(topology, slot));
-  }
-
-  private isFilling(peer: number): boolean {
-    return this.node.topology.filling[peer] === 1;
-  }
-
-  /**
-   * Scans local slots. It fails with `MOVED` if the ring changes during the scan, because the node might have
-   * begun to drop their rows.
-   */
-  private scanOwn(db: number, slots: readonly number[], count: number, done: Scanned): void {
-    const { epoch } = this.node.topology;
-    this.local.scanSlots(db, slots, count, (failure, next, keys) =>
-      done(this.node.topology.epoch === epoch ? failure : MOVED, next, keys),
-    );
-  }
-
-  private serverOf(slot: number): number {
-    const { topology } = this.node;
-    const usual = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
-    const server = this.stale.freshest(topology, slot, usual);
-    // Do not ask a node with an empty disk while another replica is down: it would report no keys, although
-    // that replica might have many.
-    return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;
-  }
-
-  /** Returns the first slot after `slot` that is not read from `server`, or `SLOTS` if there is none. */
-  private endOfRun(slot: number, server: number): number {
-    if (this.node.topology.samples.every((sample) => this.serverOf(sample.slot) === server)) return SLOTS;
-    const width = this.node.topology.rangeWidth;
-    let end = slot - (slot % width) + width;
-    while (end < SLOTS && this.serverOf(end) === server) end += width;
-    return end;
-  }
-}
-
-const UNCOUNTED =
-  'NOQUORUM a replica did not answer or could not count its keys; the number of keys is unknown: try again';
-function isPlaced(topology: Topology, slot: number): boolean {
-  return topology.sources(slot).includes(topology.self);
-}
-
-function unreachable(slot: number): string {
-  return `NOQUORUM no replica of slot ${slot} that has its data is reachable: start or reconnect the nodes that are down; nothing was read`;
-}
-
-function unanswered(slot: number): string {
-  return `NOQUORUM a replica of slot ${slot} did not answer or could not list its keys: try again, and check the nodes if this repeats; nothing was read`;
 }

@@ -17,6 +17,8 @@ export interface ScanRequest extends Omit<ScanFilter, 'slots'> {
   readonly from: number;
   readonly end: number;
   readonly count: number;
+  /** The time by which expiry is judged, in Unix ms. The default is the present. */
+  readonly now?: number | undefined;
 }
 
 interface Listed {

@@ -79,9 +79,9 @@ export class LocalKeyspace {
   private fromList(request: ScanRequest, done: Scanned): void {
     const { store } = this;
     const { failedSeq } = store;
-    const { db, count, type } = request;
-    const { keys, unsure, next, isAtGap } = scanListed(store.names.use(db), request, this.clock.now());
-    const isThere = this.thereIn(db, type);
+    const { db, count, type, now = this.clock.now() } = request;
+    const { keys, unsure, next, isAtGap } = scanListed(store.names.use(db), request, now);
+    const isThere = this.thereIn(db, type, now);
     let isReadable = true;
     const judge = ({ key, record, corrupt }: RecordEntry): boolean => {
       // A record that stays damaged is listed, as in a walk of the disk.
@@ -105,7 +105,7 @@ export class LocalKeyspace {
   /** Walks the rows, and adds their names to the list. */
   private fromDisk(request: ScanRequest, done: Scanned): void {
     const { store, counted } = this;
-    const { db, from, end, count, type, texts = [] } = request;
+    const { db, from, end, count, type, texts = [], now = this.clock.now() } = request;
     // Wrong counts make the walk skip keys, which the list would lack for good.
     const fill = counted.known && !counted.isRight ? undefined : store.names.beginFill(db);
     const scanned = (error: Error | null, keys: string[], place: ScanPlace | null): void => {
@@ -124,7 +124,7 @@ export class LocalKeyspace {
     if (slot === undefined) return scanned(null, [], null);
     const start = { slot, hash: Math.max(0, from - slot * HASHES) };
     const nextSlot = this.isSparse(db) ? (first: number) => this.nextSlot(request, first) : undefined;
-    scanLocal(store, db, start, end, count, this.thereIn(db, type), scanned, nextSlot, fill?.see);
+    scanLocal(store, db, start, end, count, this.thereIn(db, type, now), scanned, nextSlot, fill?.see);
   }
 
   private nextSlot({ db, end }: ScanRequest, first: number): number | undefined {
@@ -151,12 +151,17 @@ export class LocalKeyspace {
     );
   }
 
-  size(db: number, slots: readonly number[], done: (keys: number) => void): void {
+  /** Calls `run` once `size` would count at once. */
+  whenCounted(run: () => void): void {
+    this.counted.whenCounted(run);
+  }
+
+  size(db: number, slots: readonly number[], done: (keys: number) => void, now?: number): void {
     this.counted.whenCounted(() => {
       let keys = 0;
       if (slots.length === SLOTS) keys = this.counts.total(db);
       else for (const slot of slots) keys += this.counts.slot(db, slot);
-      this.expired.count(db, slots, this.clock.now(), (expired) => done(Math.max(0, keys - expired)));
+      this.expired.count(db, slots, now ?? this.clock.now(), (expired) => done(Math.max(0, keys - expired)));
     });
   }
 
@@ -179,9 +184,8 @@ export class LocalKeyspace {
     return this.counted.known && this.byPolicy?.concerns(db) !== true && this.counts.slot(db, slot) === 0;
   }
 
-  private thereIn(db: number, type: VersionType | undefined): IsThere {
+  thereIn(db: number, type: VersionType | undefined, now: number): IsThere {
     const { store, byPolicy } = this;
-    const now = this.clock.now();
     return (key, record) => {
       if (record === null) return false;
       const shown = presence(record, now, store.writers);

@@ -11,6 +11,7 @@ type ScanRun = (cursor: number, end: number, count: number, done: Scanned) => vo
 
 /**
  * Finds about `count` keys in the slots that are marked with 1. The next cursor is 0 after the last of them.
+ * A run ends at a gap in the marks, and at `endOfRun`.
  */
 export function scanRuns(
   slots: Uint8Array,
@@ -18,6 +19,7 @@ export function scanRuns(
   count: number,
   scan: ScanRun,
   done: Scanned,
+  endOfRun: (first: number) => number = () => SLOTS,
 ): void {
   const found: string[] = [];
   let [bytes, runs] = [0, 0];
@@ -28,14 +30,15 @@ export function scanRuns(
     if (found.length >= count || bytes >= ENOUGH_BYTES || runs++ === MOST_RUNS)
       return done(null, start, found);
     const gap = slots.indexOf(0, first);
-    scan(start, gap < 0 ? SLOTS : gap, count - found.length, (failure, next, keys) => {
+    const end = Math.min(gap < 0 ? SLOTS : gap, endOfRun(first));
+    scan(start, end, count - found.length, (failure, next, keys) => {
       if (failure !== null) return done(failure, 0, []);
       for (const key of keys) {
         found.push(key);
         bytes += key.length;
       }
       // A scan that stops within a run has done enough work for one answer.
-      if (next === gap * HASHES) goOn(next);
+      if (next === end * HASHES) goOn(next);
       else done(null, next, found);
     });
   };

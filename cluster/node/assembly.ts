@@ -194,9 +194,9 @@ export class Assembly {
     this.node.objection = () => this.shardingChange.refusal;
     this.migrationTasks = this.add(this.makeMigrationTasks());
     this.add(this.changes);
-    this.keyspace = this.add(this.makeKeyspace());
     this.reads = new ReadParts(inputs, this.context, this.node, this.registers);
     this.leaderReads = this.add(this.makeLeaderReads());
+    this.keyspace = this.add(this.makeKeyspace());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.enforce());

@@ -6,6 +6,7 @@ export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
 export { FLUSH_KEY, isFlushKey } from './holds/flush-key.js';
 export type { Hold } from './holds/hold.js';
+export type { Holds } from './holds/holds.js';
 export type { KeySource, Suspension } from './holds/suspension.js';
 export { ColdChanges } from './large/cold-pages.js';
 export {

@@ -1,5 +1,6 @@
 import type { RepairControl } from '../../cluster/healing/anti-entropy/anti-entropy.js';
 import type { HandoffFigures } from '../../cluster/healing/handoff.js';
+import { type KeyList, listByScans, type Walks } from '../../cluster/keyspace/index.js';
 import type { MemberView, NodeLoad } from '../../cluster/membership/member-view.js';
 import type { PubSubOptions } from '../../cluster/pubsub/pubsub.js';
 import type { RingControl } from '../../cluster/rebalance/ring-control.js';
@@ -161,11 +162,11 @@ export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspac
 }
 
 /** A fake keyspace with a fixed list of keys. A scan cursor is an index into that list. */
-export class FakeKeyspace implements Keyspace {
+export class FakeKeyspace implements Keyspace, Walks {
   readonly joinObjection = null;
   /** If set, every method that can fail reports this error. */
   error: string | null = null;
-  /** The name and arguments of each call to `scan`, `slotSize`, `slotKeys`, `flush` and `swap`, in order. */
+  /** The name and arguments of each call to `scan`, `flush` and `swap`, in order. */
   readonly asked: unknown[][] = [];
 
   constructor(private readonly keys: readonly string[]) {}
@@ -186,19 +187,12 @@ export class FakeKeyspace implements Keyspace {
     done(this.error, this.keys.length);
   }
 
-  slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void {
-    this.asked.push(['slotSize', db, slot]);
-    done(this.error, this.keys.length);
+  walks(): Walks {
+    return this;
   }
 
-  slotKeys(
-    db: number,
-    slot: number,
-    count: number,
-    done: (error: string | null, keys: readonly string[]) => void,
-  ): void {
-    this.asked.push(['slotKeys', db, slot, count]);
-    done(this.error, this.keys.slice(0, count));
+  list(db: number, list: KeyList, done: (error: string | null) => void): void {
+    listByScans(this, db, list, done);
   }
 
   randomKey(_db: number, done: (error: string | null, key: string | undefined) => void): void {

@@ -6,7 +6,7 @@ export { type Dropped, dropRows } from './drop-rows.js';
 export { ForkRows } from './fork-rows.js';
 export { type Hint, type HintFigures, HintStore } from './hint-store.js';
 export { KEY_OVERHEAD, liveBytes } from './live-bytes.js';
-export { LiveCounts } from './live-counts.js';
+export { type KeyWatcher, LiveCounts } from './live-counts.js';
 export { neighbours } from './nearby-slots.js';
 export { Quarantine } from './quarantine.js';
 export { type HashRange, listRange, type RangeList, rowsOf } from './range-list.js';

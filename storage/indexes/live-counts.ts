@@ -20,6 +20,9 @@ const HEADER_BYTES = 17;
  */
 const TRAILERS = [INTERNAL_DB + 1, DATABASES];
 
+/** Is called when a key changes. `before` is the record that was counted until then. */
+export type KeyWatcher = (key: DataKey, before: KeyRecord | null, after: KeyRecord | null) => void;
+
 /**
  * Counts the live keys per database and slot, and their bytes. The counts are exact because every record
  * change is reported here. An expired key counts until the sweep replaces it with a tombstone, as in Redis it
@@ -41,8 +44,7 @@ export class LiveCounts implements RecordObserver {
    * new version, or undefined for a deletion.
    */
   onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
-  /** Each of these is called when a key changes, with the record that was counted until then. */
-  readonly watchers = new Set<(key: DataKey, before: KeyRecord | null) => void>();
+  readonly watchers = new Set<KeyWatcher>();
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
   private readonly expiring: number[] = [];
@@ -70,7 +72,8 @@ export class LiveCounts implements RecordObserver {
     after: KeyRecord | null,
     key: string,
   ): void {
-    if (this.watchers.size > 0) for (const tell of this.watchers) tell({ db, slot, hash, key }, before);
+    if (this.watchers.size > 0)
+      for (const tell of this.watchers) tell({ db, slot, hash, key }, before, after);
     const old = standing(before, this.writers);
     const now = standing(after, this.writers);
     const was = alive(old);

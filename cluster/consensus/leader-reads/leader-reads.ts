@@ -87,6 +87,11 @@ export class LeaderReads implements NodePart {
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }
 
+  /** Splits the slots by the node that runs their reads. */
+  sharesOf(slots: SlotRanges): SlotRanges[] {
+    return slots.byLeader(this.world.node.topology, this.jobs.barrier.leaderAt);
+  }
+
   tick(_: number, elapsedMs: number): void {
     this.jobs.tick(elapsedMs);
     if (this.paused.length === 0) return;
@@ -101,7 +106,7 @@ export class LeaderReads implements NodePart {
     const { share } = asking.read;
     asking.fetching = undefined;
     share?.restart();
-    if (share !== undefined && share.slots.byLeader(this.world.node.topology).length > 1) share.fallApart();
+    if (share !== undefined && this.sharesOf(share.slots).length > 1) share.fallApart();
     else this.ask(asking);
   }
 

@@ -48,12 +48,14 @@ export class ReadBarrier {
 
   /** The `leader` of all these slots, or `NOBODY` if they have several. */
   leaderOf(slots: SlotRanges): PeerId {
-    const { topology } = this.node;
-    const leaderAt = (slot: number): PeerId =>
-      topology.hasSteps ? this.of(slot).leader : topology.firstLive[slot];
-    const leader = leaderAt(slots.first);
-    return slots.samples(topology).every((slot) => leaderAt(slot) === leader) ? leader : NOBODY;
+    const leader = this.leaderAt(slots.first);
+    return slots.samples(this.node.topology).every((slot) => this.leaderAt(slot) === leader)
+      ? leader
+      : NOBODY;
   }
+
+  readonly leaderAt = (slot: number): PeerId =>
+    this.node.topology.hasSteps ? this.of(slot).leader : this.node.topology.firstLive[slot];
 
   /**
    * Checks the shards of these slots, without the fact. Where each slot has a register of its own no leader

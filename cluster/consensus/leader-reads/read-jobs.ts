@@ -23,6 +23,9 @@ export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as
  */
 export const Told = { Done: 'D', Piece: 'P', Running: 'R', NotBegun: 'N', Lost: 'L' } as const;
 
+/** The request of a walk of the keyspace begins with this. */
+export const WALK = 'walk ';
+
 /** A question without a result is answered after this many ms, so that its sender does not time out. */
 const HOLD_MS = 250;
 /** A read is abandoned if its sender has not asked for this many ms. */
@@ -73,6 +76,8 @@ interface Job extends ReadJob {
 export class ReadJobs {
   /** The server sets this callback. */
   run: (job: ReadJob) => void = (job) => job.done('');
+  /** The keyspace sets this one, which gets the requests that begin with `WALK`. */
+  walk: (job: ReadJob) => void = (job) => job.giveUp();
   private readonly jobs = new Map<string, Job>();
   private readonly waiting = new Set<Job>();
   /** By the text of its slots, when a barrier in progress is presumed to have lost a message. */
@@ -185,7 +190,8 @@ export class ReadJobs {
   private begin(job: Job): void {
     if (!this.waiting.delete(job)) return;
     job.state = Told.Running;
-    this.run(job);
+    if (job.request.startsWith(WALK)) this.walk(job);
+    else this.run(job);
   }
 
   private finish(job: Job, result: TextParts, freed?: () => void): void {

@@ -6,11 +6,43 @@ import { lacksWriters } from '../../rpc/index.js';
 export class SlotRanges {
   static readonly ALL: SlotRanges = new SlotRanges([0, SLOTS]);
 
+  private marked: Uint8Array | undefined;
+  private listed: number[] | undefined;
+
   /** `bounds` has the first slot of each range, and the slot behind it. */
   private constructor(private readonly bounds: number[]) {}
 
   static parse(text: string): SlotRanges {
-    return new SlotRanges(text.split(',').map(Number));
+    return text === SlotRanges.ALL.text ? SlotRanges.ALL : new SlotRanges(text.split(',').map(Number));
+  }
+
+  static between(first: number, end: number): SlotRanges {
+    return new SlotRanges([first, end]);
+  }
+
+  /** Reverses `marks`. */
+  static of(marks: Uint8Array): SlotRanges {
+    const bounds: number[] = [];
+    for (let at = marks.indexOf(1); at >= 0; at = marks.indexOf(1 - (bounds.length % 2), at)) bounds.push(at);
+    return new SlotRanges(bounds.length % 2 === 0 ? bounds : [...bounds, SLOTS]);
+  }
+
+  /** By slot, 1 if it is one of these. */
+  get marks(): Uint8Array {
+    if (this.marked !== undefined) return this.marked;
+    const { bounds } = this;
+    this.marked = new Uint8Array(SLOTS);
+    for (let i = 0; i < bounds.length; i += 2) this.marked.fill(1, bounds[i], bounds[i + 1]);
+    return this.marked;
+  }
+
+  get list(): readonly number[] {
+    if (this.listed !== undefined) return this.listed;
+    const { bounds } = this;
+    this.listed = [];
+    for (let i = 0; i < bounds.length; i += 2)
+      for (let slot = bounds[i]; slot < bounds[i + 1]; slot++) this.listed.push(slot);
+    return this.listed;
   }
 
   get text(): string {
@@ -19,6 +51,11 @@ export class SlotRanges {
 
   get first(): number {
     return this.bounds[0];
+  }
+
+  /** The slot behind the first range. */
+  get firstEnd(): number {
+    return this.bounds[1];
   }
 
   has(slot: number): boolean {
@@ -39,12 +76,12 @@ export class SlotRanges {
     return slots;
   }
 
-  /** Splits the slots by the node that coordinates them. */
-  byLeader(topology: Topology): SlotRanges[] {
+  /** Splits the slots by the node that leads them. */
+  byLeader(topology: Topology, leaderAt: (slot: number) => number): SlotRanges[] {
     const parts = new Map<number, number[]>();
     this.forEachRun(topology, (first, end) => {
-      const bounds = parts.get(topology.firstLive[first]) ?? [];
-      parts.set(topology.firstLive[first], bounds);
+      const bounds = parts.get(leaderAt(first)) ?? [];
+      parts.set(leaderAt(first), bounds);
       if (bounds.at(-1) === first) bounds[bounds.length - 1] = end;
       else bounds.push(first, end);
     });

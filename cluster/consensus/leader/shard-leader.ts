@@ -132,7 +132,8 @@ export class ShardLeader extends Leader {
    */
   becomeSteady(isNeeded = false): void {
     const { world } = this;
-    const isStalled = isNeeded && this.hasLongScript && !this.busy && !this.inherited.any;
+    // The queued steps may all wait for a long script, here or in another shard, which waits for the reader.
+    const isStalled = isNeeded && !this.busy && !this.inherited.any;
     const seesAll = world.topology().liveReplicas(this.register) === world.topology().sizeOf(this.register);
     const pauseMs = isNeeded && (this.hasOwnPromise || seesAll) ? UNRIVALLED_ELECT_MS : READERS_ELECT_MS;
     if (!(super.idle || isStalled) || world.store.writeError !== null) return;
@@ -400,7 +401,7 @@ export class ShardLeader extends Leader {
     const batch = new ShardBatch(world, tasks, this.batchState(replyLogEntries, knows));
     this.run(batch, tasks);
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > batch.again.length;
-    if (batch.waiting.length > 0 || isLinkAlone) this.conclude(batch, chain);
+    if (batch.waiting.length > 0 || mustLink) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
 

@@ -1,6 +1,6 @@
 import { AskedRanges } from '../../../cluster/healing/anti-entropy/asked-ranges.js';
 import { LatencyLimit, LatencyMeter } from '../../../cluster/healing/index.js';
-import { ClusterKeyspace } from '../../../cluster/keyspace/index.js';
+import { ReplicaWalks } from '../../../cluster/keyspace/replica-walks.js';
 import { Clearing } from '../../../cluster/rebalance/clearing.js';
 import { type Outline, readOutline } from '../../../storage/records/commit/outline.js';
 import { RawRows } from '../../../storage/records/commit/raw-rows.js';
@@ -75,7 +75,7 @@ export const moveMutants: readonly Mutant[] = [
     'clearing: walk goes on',
     'a walk answers for slots that were dropped under it',
     walksOverDroppedRows,
-    () => replace(ClusterKeyspace.prototype, 'hasLost', () => () => false),
+    () => replace(ReplicaWalks.prototype, 'hasLost', () => () => false),
   ),
   inScene('pace: cached reads unseen', 'reads on the short way have no latency', heldUpCachedReads, () =>
     replace(LatencyMeter.prototype, 'addShortReads', () => () => {}),

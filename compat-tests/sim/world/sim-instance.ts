@@ -410,7 +410,9 @@ export class SimInstance {
   }
 
   private size(done: (outcome: Outcome) => void): void {
-    this.assembly.keyspace.size(0, (failure, size) => done({ failure, dots: [], sights: [], size }));
+    this.assembly.keyspace.ofReplicas.size(0, (failure, size) =>
+      done({ failure, dots: [], sights: [], size }),
+    );
   }
 
   /** Scans from `cursor` with at most `steps` requests, because a full scan takes thousands. */
@@ -420,7 +422,7 @@ export class SimInstance {
     found: readonly string[],
     done: (outcome: Outcome) => void,
   ): void {
-    this.assembly.keyspace.scan(0, cursor, SCAN_COUNT, (failure, next, items) => {
+    this.assembly.keyspace.ofReplicas.scan(0, cursor, SCAN_COUNT, (failure, next, items) => {
       const keys = [...found, ...items];
       if (failure !== null) done(failed(failure));
       else if (next === 0 || steps === 1) done({ failure: null, dots: [], sights: [], scanned: keys, next });

@@ -1,7 +1,9 @@
+import { SlotRanges } from '../../../cluster/consensus/index.js';
+import { KEYS_PER_SCAN, scanPages } from '../../../cluster/keyspace/index.js';
 import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors } from '../../protocol/resp/index.js';
-import { type ServerCommandSpec, valueLater, walksOf } from '../../services/call/index.js';
+import { type ServerCall, type ServerCommandSpec, valueLater, walksOf } from '../../services/call/index.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(
@@ -30,7 +32,7 @@ export const clusterCountKeys: ServerCommandSpec = clusterRow(
     const slot = parseInt64(call.argv[2]);
     if (slot === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot)) return call.reply.error('ERR Invalid slot');
-    walksOf(call).slotSize(call.db, Number(slot), valueLater(call));
+    walksOf(call).size(call.db, valueLater(call), marksOf(Number(slot)));
   },
 );
 
@@ -48,9 +50,32 @@ export const clusterGetKeys: ServerCommandSpec = clusterRow(
     const [slot, count] = [parseInt64(call.argv[2]), parseInt64(call.argv[3])];
     if (slot === undefined || count === undefined) return call.reply.error(Errors.notInteger);
     if (!isSlot(slot) || count < 0) return call.reply.error('ERR Invalid slot or number of keys');
-    walksOf(call).slotKeys(call.db, Number(slot), Number(count), valueLater(call));
+    listSlot(call, Number(slot), Number(count));
   },
 );
+
+function listSlot(call: ServerCall, slot: number, count: number): void {
+  const { db } = call;
+  const walks = walksOf(call);
+  const filter = { slots: marksOf(slot) };
+  const answer = valueLater(call);
+  const found: string[] = [];
+  const take = (keys: readonly string[]): boolean => {
+    for (const key of keys) if (found.length < count) found.push(key);
+    return found.length < count;
+  };
+  scanPages(
+    (cursor, scanned) =>
+      walks.scan(db, cursor, Math.min(count - found.length, KEYS_PER_SCAN), scanned, filter),
+    0,
+    take,
+    (failure) => answer(failure, found),
+  );
+}
+
+function marksOf(slot: number): Uint8Array {
+  return SlotRanges.between(slot, slot + 1).marks;
+}
 
 function isSlot(slot: number | bigint): boolean {
   return slot >= 0 && slot < SLOTS;

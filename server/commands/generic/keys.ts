@@ -18,10 +18,11 @@ export const keysCommand: ServerCommandSpec = {
   run(call) {
     const { reply, done } = call.later();
     const found = new FoundKeys(call.argv[1], call.server.settings.values);
-    found.collect(walksOf(call), call.db, Number.POSITIVE_INFINITY, (error) => {
+    const tell = (error: string | null): void => {
       if (error !== null || found.areTooMany) reply.error(error ?? TOO_MANY);
       else found.tell(reply);
       done();
-    });
+    };
+    walksOf(call).list(call.db, found, tell, found.filter);
   },
 };

@@ -1,3 +1,4 @@
+import { listByScans } from '../../../cluster/keyspace/index.js';
 import { typeNamed } from '../../../storage/values/index.js';
 import { globMatch, globTexts, parseInt64 } from '../../protocol/formats/index.js';
 import { beforeNul, Errors } from '../../protocol/resp/index.js';
@@ -55,14 +56,15 @@ export const scanCommand: ServerCommandSpec = {
     // KEYS does.
     keyspace.size(db, (failure, size) => {
       if (failure !== null || size > askedFor) return step();
-      const found = new FoundKeys(pattern, settings.values);
-      found.collect(keyspace, db, settings.values.cacheSize * REPLY_SHARE, (error, next) => {
+      const found = new FoundKeys(pattern, settings.values, settings.values.cacheSize * REPLY_SHARE);
+      const tellAll = (error: string | null, next: number): void => {
         if (error !== null || found.areTooMany) return step();
         reply.array(2);
         reply.bulk(String(next));
         found.tell(reply);
         done();
-      });
+      };
+      listByScans(keyspace, db, found, tellAll, found.filter);
     });
   },
 };

@@ -1,11 +1,8 @@
-import type { ScanFilter } from '../../../cluster/keyspace/index.js';
+import type { ClusterKeyspace, Walker, Walks } from '../../../cluster/keyspace/index.js';
 import { storedDatabases } from '../../../storage/records/index.js';
 import type { Keyspace } from '../../services/call/index.js';
 
 type Failure = string | null;
-
-/** A `Keyspace` that takes the numbers of stored databases, instead of the numbers that clients use. */
-export type StoredKeyspace = Omit<Keyspace, 'swap' | 'flush' | 'joinObjection'>;
 
 /** The parts of the node that `Databases` needs, such as saving the mapping of database numbers to disk. */
 export interface DatabasesStore {
@@ -23,18 +20,17 @@ export interface DatabasesStore {
   missing(): string | null;
   /**
    * Calls `run` once the register proposals that this node has accepted are decided, or the wait times out,
-   * so that a scan sees acknowledged writes. A sharded cluster does not wait.
+   * so that a walk of its own rows sees those writes.
    */
   whenCurrent(run: () => void): void;
 }
 
-/** Returns a keyspace whose operations all fail, with the error line `why`. */
-function refusing(why: string): StoredKeyspace {
+/** Returns walks that all fail, with the error line `why`. */
+function refusing(why: string): Walks {
   return {
     scan: (_db, _cursor, _count, done) => done(why, 0, []),
+    list: (_db, _list, done) => done(why),
     size: (_db, done) => done(why, 0),
-    slotSize: (_db, _slot, done) => done(why, 0),
-    slotKeys: (_db, _slot, _count, done) => done(why, []),
     randomKey: (_db, done) => done(why, undefined),
   };
 }
@@ -53,15 +49,10 @@ export class Databases implements Keyspace {
   constructor(
     count: number,
     saved: readonly number[] | undefined,
-    private readonly cluster: StoredKeyspace,
+    private readonly cluster: Pick<ClusterKeyspace, 'ofLeaders' | 'ofReplicas'>,
     private readonly store: DatabasesStore,
   ) {
     this.physical = storedDatabases(count).map((stored, db) => saved?.[db] ?? stored);
-  }
-
-  private get stored(): StoredKeyspace {
-    const why = this.store.missing();
-    return why === null ? this.cluster : refusing(why);
   }
 
   /**
@@ -90,35 +81,18 @@ export class Databases implements Keyspace {
     return this.physical.indexOf(stored);
   }
 
-  scan(
-    db: number,
-    cursor: number,
-    count: number,
-    done: (error: Failure, next: number, keys: readonly string[]) => void,
-    filter?: ScanFilter,
-  ): void {
-    this.store.whenCurrent(() => this.stored.scan(this.physical[db], cursor, count, done, filter));
-  }
-
-  size(db: number, done: (error: Failure, keys: number) => void, slots?: Uint8Array): void {
-    this.store.whenCurrent(() => this.stored.size(this.physical[db], done, slots));
-  }
-
-  slotSize(db: number, slot: number, done: (error: Failure, keys: number) => void): void {
-    this.stored.slotSize(this.physical[db], slot, done);
-  }
-
-  slotKeys(
-    db: number,
-    slot: number,
-    count: number,
-    done: (error: Failure, keys: readonly string[]) => void,
-  ): void {
-    this.stored.slotKeys(this.physical[db], slot, count, done);
-  }
-
-  randomKey(db: number, done: (error: Failure, key: string | undefined) => void, slots?: Uint8Array): void {
-    this.store.whenCurrent(() => this.stored.randomKey(this.physical[db], done, slots));
+  walks(walker?: Walker): Walks {
+    const { cluster, store, physical } = this;
+    const why = store.missing();
+    if (why !== null) return refusing(why);
+    const stored = walker === undefined ? cluster.ofReplicas : cluster.ofLeaders(walker);
+    const soon = (run: () => void): void => (walker === undefined ? store.whenCurrent(run) : run());
+    return {
+      scan: (db, ...rest) => soon(() => stored.scan(physical[db], ...rest)),
+      list: (db, ...rest) => soon(() => stored.list(physical[db], ...rest)),
+      size: (db, ...rest) => soon(() => stored.size(physical[db], ...rest)),
+      randomKey: (db, ...rest) => soon(() => stored.randomKey(physical[db], ...rest)),
+    };
   }
 
   flush(db: number | undefined, done: (error: Failure) => void): void {

@@ -19,7 +19,7 @@ export {
   TELL_IMPORT,
   withInternal,
 } from './followed-import.js';
-export type { Keyspace, Walks } from './keyspace.js';
+export type { Keyspace } from './keyspace.js';
 export { expectKind } from './kind-level.js';
 export { okLater, valueLater } from './late-replies.js';
 export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
@@ -45,4 +45,4 @@ export {
 export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { type Layout, NEWS_MS, SlotMasters } from './slot-masters.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';
-export { walksOf } from './walk-quorum.js';
+export { walksOf } from './walks.js';

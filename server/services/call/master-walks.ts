@@ -1,5 +1,5 @@
+import type { Walks } from '../../../cluster/keyspace/index.js';
 import { LAST_CURSOR } from '../../../storage/records/index.js';
-import type { Walks } from './keyspace.js';
 import type { ServerCall } from './server-call.js';
 
 /** The bits of a safe integer above a position in the keyspace hold 0 or one of 63 tags, and a flag. */
@@ -11,23 +11,23 @@ const TAGS_PER_START = 27;
 const STALE_LIST_MS = 300_000;
 
 /** Returns the walks of a client on `cluster-client-port`. They cover the slots of this node. */
-export function masterWalks(call: ServerCall): Walks {
-  const { keyspace } = call.server;
+export function masterWalks(call: ServerCall, keyspace: Walks): Walks {
   const slots = call.row.isFlush ? slotsToFlush(call) : withYielded(call, call.server.masters.listed);
+  const among = (wanted?: Uint8Array): Uint8Array => wanted?.map((is, slot) => is & slots[slot]) ?? slots;
   return {
     scan(db, cursor, count, done, filter) {
       // Lua prints only 14 digits of a number, and a script's pages are cut at plain positions.
       const isUntagged = call.row.spec.name !== 'scan' || (call.isInner && cursor < LAST_CURSOR);
-      if (isUntagged) return keyspace.scan(db, cursor, count, done, { ...filter, slots });
+      if (isUntagged)
+        return keyspace.scan(db, cursor, count, done, { ...filter, slots: among(filter?.slots) });
       const { tag, covered, from } = scopeOf(call, cursor);
       const tagged: typeof done = (error, next, keys) => done(error, next && tag * LAST_CURSOR + next, keys);
       keyspace.scan(db, from, count, tagged, { ...filter, slots: covered && slotsToScan(call, covered) });
     },
-    size: (db, done) => keyspace.size(db, done, slots),
-    randomKey: (db, done) => keyspace.randomKey(db, done, slots),
-    slotSize: (db, slot, done) => (slots[slot] === 1 ? keyspace.slotSize(db, slot, done) : done(null, 0)),
-    slotKeys: (db, slot, count, done) =>
-      slots[slot] === 1 ? keyspace.slotKeys(db, slot, count, done) : done(null, []),
+    list: (db, list, done, filter) =>
+      keyspace.list(db, list, done, { ...filter, slots: among(filter?.slots) }),
+    size: (db, done, wanted) => keyspace.size(db, done, among(wanted)),
+    randomKey: (db, done, wanted) => keyspace.randomKey(db, done, among(wanted)),
   };
 }
 

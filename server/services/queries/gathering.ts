@@ -83,7 +83,7 @@ export class Gathering {
   };
 
   private askLeaders(slots: SlotRanges): void {
-    const shares = slots.byLeader(this.world.node.topology);
+    const shares = this.world.leaderReads.sharesOf(slots);
     this.asking += shares.length;
     for (const share of shares) this.ask(share);
   }

@@ -11,7 +11,7 @@ export interface QueryWorld {
   readonly store: RecordStore;
   readonly coordinator: Pick<Coordinator, 'reads' | 'ledger'>;
   readonly registers: Pick<Registers, 'held' | 'isCaughtUp'>;
-  readonly leaderReads: Pick<LeaderReads, 'start'>;
+  readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
   readonly clock: Clock;
   readonly work: LongWork;
   /** `max-command-memory`, in bytes. */

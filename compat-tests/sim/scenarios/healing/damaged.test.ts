@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { cursorAt } from '../../../../cluster/keyspace/index.js';
 import { ALL, SERIAL } from '../../../../cluster/ring/levels.js';
 import { slotOf } from '../../../../cluster/ring/slot.js';
 import { LENGTH_BYTES } from '../../../../cluster/rpc/frame-writer.js';
@@ -136,7 +137,7 @@ it('a walk lists a key whose copy is damaged as long as nobody can tell whether 
   const [first, , third] = replicasOf(world);
   const walk = (): readonly string[] | undefined => {
     let keys: readonly string[] | undefined;
-    first.instance!.assembly.keyspace.slotKeys(0, slotOf(KEY), 10, (failure, found) => {
+    first.instance!.assembly.keyspace.ofReplicas.scan(0, cursorAt(KEY), 10, (failure, _, found) => {
       expect(failure).toBe(null);
       keys = found;
     });

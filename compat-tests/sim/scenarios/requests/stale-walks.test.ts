@@ -2,7 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { COMMANDS_DB } from '../../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
 
-const WALKS = ['KEYS *', 'SCAN 0', 'SCAN 0 COUNT 10000000', 'DBSIZE', 'RANDOMKEY'];
+/** Each walk, with its reply in an empty database. */
+const WALKS = {
+  'KEYS *': '[]',
+  'SCAN 0': '[0 []]',
+  'SCAN 0 COUNT 10000000': '[0 []]',
+  DBSIZE: '0',
+  RANDOMKEY: 'nil',
+};
 
 function grownTo(size: number): ThreeNodes {
   const scene = new ThreeNodes(1, { handoverMinWrites: 0 });
@@ -15,15 +22,17 @@ function grownTo(size: number): ThreeNodes {
 }
 
 describe.each([3, 4])('walks of the keyspace on %i nodes', (size) => {
-  it('are refused by a node that reaches no other replica, unless the level is ONE', () => {
+  it('show no deleted key on a node that reaches no other replica, unless the level is ONE', () => {
     const scene = grownTo(size);
     const { world } = scene;
     const [one, cut, other] = world.replicasOf('begun');
     for (const { address } of [one, other]) world.network.cutBoth(cut.address, address);
     world.runFor(NOTICED_MS);
     expect(scene.ask(one, 'DEL begun')).toBe('1');
-    for (const walk of WALKS) expect(scene.ask(cut, walk), walk).toMatch(/^NOQUORUM/);
-    expect(scene.ask(cut, 'MULTI', 'DBSIZE', 'EXEC')).toContain('NOQUORUM');
+    // A fourth node passes the questions on to the leaders.
+    for (const [walk, empty] of Object.entries(WALKS))
+      expect(scene.ask(cut, walk).split(' the command')[0], walk).toBe(size === 3 ? 'NOQUORUM' : empty);
+    if (size === 3) expect(scene.ask(cut, 'MULTI', 'DBSIZE', 'EXEC')).toContain('NOQUORUM');
     expect(scene.ask(cut, 'KV.AT ONE KEYS *')).toBe('[begun]');
     expect(scene.ask(cut, 'KV.CONSISTENCY READ ONE', 'MULTI', 'DBSIZE', 'EXEC')).toBe('OK OK QUEUED [1]');
     cut.crash();
@@ -68,7 +77,9 @@ it('a scan sends its texts to the coordinator, which leaves out the keys without
   scene.ask(scene.first, 'SET other 1');
   const found: string[] = [];
   const filter = { texts: ['the'] };
-  keyspace.scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items), filter);
+  keyspace
+    .ofLeaders({ isEnclosed: false, isWanted: () => true })
+    .scan(COMMANDS_DB, 0, 10, (_, __, items) => found.push(...items), filter);
   scene.world.runUntil(() => found.length > 0);
   expect(found.sort()).toEqual(['other']);
   expect(scene.ask(scene.second, 'KEYS ?the*')).toBe('[other]');

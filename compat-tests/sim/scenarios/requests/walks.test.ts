@@ -48,7 +48,7 @@ describe('walks of the keyspace', () => {
     let steps = 0;
     let end = false;
     const walk = (cursor: number): void =>
-      keyspace.scan(0, cursor, 10, (failure, next, items) => {
+      keyspace.ofReplicas.scan(0, cursor, 10, (failure, next, items) => {
         expect(failure).toBe(null);
         steps++;
         found.push(...items);
@@ -73,7 +73,10 @@ describe('walks of the keyspace', () => {
 
     /** What DBSIZE and SCAN tell. */
     function seen(world: SimWorld, node: SimNode): unknown[] {
-      const { keyspace } = node.instance!.assembly;
+      const keyspace = node.instance!.assembly.keyspace.ofLeaders({
+        isEnclosed: false,
+        isWanted: () => true,
+      });
       const told: unknown[] = [];
       keyspace.size(0, (failure, keys) => told.unshift(failure ?? keys));
       keyspace.scan(0, 0, 10, (failure, _, items) => told.push(failure ?? items.toSorted()));

@@ -14,7 +14,7 @@ function walk(world: SimWorld, node: SimNode): readonly string[] {
   const found: string[] = [];
   let over = false;
   const from = (cursor: number): void =>
-    node.instance!.assembly.keyspace.scan(0, cursor, 1000, (failure, next, items) => {
+    node.instance!.assembly.keyspace.ofReplicas.scan(0, cursor, 1000, (failure, next, items) => {
       if (failure !== null) throw new Error(failure);
       found.push(...items);
       if (next === 0) over = true;
@@ -27,7 +27,7 @@ function walk(world: SimWorld, node: SimNode): readonly string[] {
 
 function size(world: SimWorld, node: SimNode): number | string {
   let size: number | string | undefined;
-  node.instance!.assembly.keyspace.size(0, (failure, keys) => {
+  node.instance!.assembly.keyspace.ofReplicas.size(0, (failure, keys) => {
     size = failure ?? keys;
   });
   expect(world.runUntil(() => size !== undefined)).toBe(true);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { StoreBench } from '../../storage/records/record-store.test-support.js';
+import { SlotRanges } from '../consensus/index.js';
 import type { Clock } from '../environment.js';
 import { membersOf, testProgress } from '../kit.test-support.js';
 import { TICK_MS } from '../node-part.js';
@@ -8,21 +9,21 @@ import { Forwarder } from '../rpc/forwarder.js';
 import type { CallDone } from '../rpc/peer-calls.js';
 import type { Peers } from '../rpc/peers.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
-import { ClusterKeyspace } from './keyspace.js';
+import { ExpiredKeys } from './expired-keys.js';
 import { MOVED, Query } from './keyspace-questions.js';
+import { LocalKeyspace } from './local-keyspace.js';
+import { ReplicaWalks } from './replica-walks.js';
+import { StaleReplicas } from './stale-replicas.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 
-function keyspaceOf({ store, counts }: StoreBench, node: Peers, elapsed: () => number): ClusterKeyspace {
+function keyspaceOf({ store, counts }: StoreBench, node: Peers, elapsed: () => number): ReplicaWalks {
   const clock = { now: () => NOW, elapsed } as Clock;
   const recounter = { known: false, isRight: false, whenCounted: (run: () => void) => run() };
-  const parts = {
-    registers: { isCaughtUp: false, whenCurrent: (run: () => void) => run() },
-    gossip: { cutFrom: () => [], factsOf: () => undefined },
-    sweeper: { unsweptFrom: 0 },
-  };
+  const expired = new ExpiredKeys(store, counts, () => 0);
+  const local = new LocalKeyspace(store, counts, recounter, expired, clock, undefined, () => {});
   const context = { clock, random: { next: () => 0 }, progress: testProgress(() => clock.elapsed()) };
-  return new ClusterKeyspace(node, { store, counts, recounter, parts }, context, () => {});
+  return new ReplicaWalks(node, local, new StaleReplicas(() => ({ cutFrom: () => [] })), context);
 }
 
 describe('a replica that does not yet know the ring of a request', () => {
@@ -53,9 +54,10 @@ describe('a replica that does not yet know the ring of a request', () => {
     keyspace.scan(0, slot * 2 ** 32, 10, (failure, _, [found]) => {
       told.scan = `${now} ${failure ?? found}`;
     });
-    keyspace.slotSize(0, slot, (failure, size) => {
+    const counted = (failure: string | null, size: number): void => {
       told.size = `${now} ${failure ?? size}`;
-    });
+    };
+    keyspace.size(0, counted, SlotRanges.between(slot, slot + 1).marks);
     for (; now < 5000; now += TICK_MS) forwarder.tick(now);
     return told;
   }

@@ -1,0 +1,92 @@
+import { HASHES } from '../../storage/records/index.js';
+import { fnv1a } from '../../storage/values/index.js';
+import { slotOf } from '../ring/index.js';
+import type { ScanFilter } from './listed-scan.js';
+import type { Scanned } from './slot-runs.js';
+
+/** A walk that needs many keys asks for this many at a time. */
+export const KEYS_PER_SCAN = 10_000;
+
+/** A Redis error line without the `-`, or null. */
+type Failure = string | null;
+
+/** Takes the keys of a `list`. Each node that is asked fills one part. */
+export interface KeyList {
+  newPart(): KeyListPart;
+  /** Once this is true, the walk ends early. */
+  readonly isFull: boolean;
+}
+
+export interface KeyListPart {
+  add(keys: readonly string[]): void;
+  /** Forgets the part's keys, because its slots are listed again. */
+  drop(): void;
+}
+
+/** The ways to read the names of a database's live keys. */
+export interface Walks {
+  /**
+   * Finds about `count` keys from `cursor` on. Cursors are non-negative safe integers: 0 begins a scan, and a
+   * `next` of 0 ends it. A scan returns every key that existed throughout, and none twice.
+   */
+  scan(db: number, cursor: number, count: number, done: Scanned, filter?: ScanFilter): void;
+  /** Finds all keys. */
+  list(db: number, list: KeyList, done: (failure: Failure) => void, filter?: ListFilter): void;
+  /** `slots` narrows this and `randomKey` as it does a scan. */
+  size(db: number, done: (failure: Failure, keys: number) => void, slots?: Uint8Array): void;
+  /** The key is undefined if the database is empty. */
+  randomKey(db: number, done: (failure: Failure, key: string | undefined) => void, slots?: Uint8Array): void;
+}
+
+export type ListFilter = Omit<ScanFilter, 'type'>;
+
+/** Returns the scan cursor that points at this key. */
+export function cursorAt(key: string): number {
+  return slotOf(key) * HASHES + fnv1a(key);
+}
+
+/** Scans from `first` until the keys end or `take` returns false. `done` gets the cursor to go on from. */
+export function scanPages(
+  scan: (cursor: number, done: Scanned) => void,
+  first: number,
+  take: (keys: readonly string[]) => boolean,
+  done: (failure: Failure, next: number) => void,
+): void {
+  let cursor = first;
+  let isRunning = false;
+  let isDue = true;
+  const scanned: Scanned = (failure, next, keys) => {
+    if (failure !== null) return done(failure, 0);
+    cursor = next;
+    if (take(keys) && next !== 0) scanOn();
+    else done(null, next);
+  };
+  // A scan may call back at once, and recursion would then overflow the stack.
+  const scanOn = (): void => {
+    isDue = true;
+    if (isRunning) return;
+    isRunning = true;
+    while (isDue) {
+      isDue = false;
+      scan(cursor, scanned);
+    }
+    isRunning = false;
+  };
+  scanOn();
+}
+
+/** Lists page by page, so the keys are not those of one moment. */
+export function listByScans(
+  walks: Pick<Walks, 'scan'>,
+  db: number,
+  list: KeyList,
+  done: (failure: Failure, next: number) => void,
+  filter?: ListFilter,
+): void {
+  const part = list.newPart();
+  const take = (keys: readonly string[]): boolean => {
+    part.add(keys);
+    return !list.isFull;
+  };
+  scanPages((cursor, scanned) => walks.scan(db, cursor, KEYS_PER_SCAN, scanned, filter), 0, take, done);
+}
