@@ -3,9 +3,9 @@ import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { fight } from './queue-under-kills.js';
 import { Report, say, whole } from './report.js';
-import { redis, ringkv, type System } from './systems.js';
+import { type System, systemNamed } from './systems.js';
 
-const HELP = `npm run bench -- jobs [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1,3] [--many 100000] [--seed 1] [--only times|kills]
+const HELP = `npm run bench -- jobs [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1-everysec,1,3] [--many 100000] [--seed 1] [--only times|kills]
 Workers that wait in BLMOVE get one job every few ms: how long it takes from the push to the worker.
 Then --many jobs go through queues on three nodes that are killed at random, half of them at SERIAL: which are lost, and which are given out twice.
 These nodes are in Dynamo mode, and a kill ends one or all of them. Workers move each job to a list of their own,
@@ -21,7 +21,7 @@ const { values: options } = parseArgs({
     workers: { type: 'string', default: '50' },
     jobs: { type: 'string', default: '1500' },
     every: { type: 'string', default: '10' },
-    systems: { type: 'string', default: 'redis,1,3' },
+    systems: { type: 'string', default: 'redis,1-everysec,1,3' },
     many: { type: 'string', default: '100000' },
     seed: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
@@ -77,7 +77,7 @@ async function times(): Promise<void> {
   const report = new Report();
   report.head('system', 'p50 ms', 'p99 ms', 'slowest ms');
   for (const system of options.systems.split(',')) {
-    const server = await (system === 'redis' ? redis() : ringkv(Number(system)));
+    const server = await systemNamed(system);
     try {
       const all = await latencies(
         server,

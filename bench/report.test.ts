@@ -67,9 +67,14 @@ describe('the results page', () => {
 });
 
 it('a row of the speed table has the latency of Redis and RingKV, and no figure of a peer that has failed', () => {
-  const [first, ...ours] = [1, 2, 3, 4].map((n) => ({ throughput: 1000 * n, p50: 0, p99: n, cpu: 4 * n }));
+  const [first, ...ours] = [1, 2, 3, 4, 5, 6].map((n) => ({
+    throughput: 1000 * n,
+    p50: 0,
+    p99: n,
+    cpu: 4 * n,
+  }));
   const table = speedTable([], [{ load: { title: 'GET' }, figures: [first, undefined, ...ours] }]);
   expect(table.split('\n')[2]).toBe(
-    '| GET | 1,000 (4.0) |  | 2,000 (8.0) | 3,000 (12) | 4,000 (16) | 1.0, 2.0, 3.0, 4.0 |',
+    '| GET | 1,000 (4.0) |  | 2,000 (8.0) | 3,000 (12) | 4,000 (16) | 5,000 (20) | 6,000 (24) | 1.0, 2.0, 3.0, 4.0, 5.0, 6.0 |',
   );
 });

@@ -11,10 +11,11 @@ import { restartSeconds } from './restart.js';
 import { type Fact, factTable, type LoadResult, RING_SYSTEMS, speedTable } from './speed-table.js';
 import { measureSteps } from './steps.js';
 import { STREAM_LOADS } from './streams.js';
-import { others, type RingSystem, redis, ringkv, type System } from './systems.js';
+import { EVERYSEC, others, type RingSystem, redis, ringkv, type System } from './systems.js';
 
 const HELP = `npm run bench -- main [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default,steps]
 Measures RingKV against redis-server on this machine, with 50 clients and 100,000 random keys. Redis has appendfsync everysec.
+RingKV syncs every write, except in the columns that name everysec too.
 Values have 100 bytes, figures are medians, and CPU counts all server processes. All clients use one node,
 which coordinates, except in Dynamo mode's "SET, forwarded". Scripts and MULTI count and set an expiry.
 --only default: redis-benchmark without options, which keeps all elements of a kind in one key. Its SADD and
@@ -54,9 +55,10 @@ async function steps(): Promise<void> {
 }
 
 async function besideRedis(): Promise<void> {
-  const systems = [await redis(), ...(await others()), await ringkv(1)];
+  const systems = [await redis(), ...(await others()), await ringkv(1), await ringkv(1, EVERYSEC)];
   const cluster = { ...(await ringkv(3, { sharding: 'dynamo' })), name: 'Dynamo mode' };
-  systems.push({ ...(await ringkv(3)), name: 'unsharded' }, cluster);
+  const unsynced = { ...(await ringkv(3, { sharding: 'dynamo', ...EVERYSEC })), name: 'Dynamo, everysec' };
+  systems.push({ ...(await ringkv(3)), name: 'unsharded' }, unsynced, cluster);
   const alone = systems.at(-RING_SYSTEMS)!;
   const names = systems.map(({ name }) => name);
   const facts: Fact[] = [];
@@ -83,7 +85,8 @@ async function besideRedis(): Promise<void> {
       await pause(REST_MS);
       memory.push(memoryRow(`MB after ${REST_MS / 1000} s of rest`, systems, 'VmRSS'));
     }
-    if (isWanted({ title: 'default' })) ofDefault = await defaultRun([systems[0], alone, cluster]);
+    if (isWanted({ title: 'default' }))
+      ofDefault = await defaultRun([systems[0], ...systems.slice(-RING_SYSTEMS)]);
   } finally {
     for (const system of systems) await system.stop();
   }

@@ -10,8 +10,8 @@ export interface LoadResult {
   readonly figures: readonly (Figures | undefined)[];
 }
 
-/** One node, three unsharded ones, and three in Dynamo mode. */
-export const RING_SYSTEMS = 3;
+/** One node, three unsharded ones, and three in Dynamo mode; the first and the last also with `everysec`. */
+export const RING_SYSTEMS = 5;
 
 /**
  * Requests a second and processor time of all systems; the latency of the first and of RingKV. `more`:

@@ -83,8 +83,21 @@ export async function others(): Promise<System[]> {
   return systems;
 }
 
+/** With this, a single node or Dynamo mode promises no more than a peer that does not sync. */
+export const EVERYSEC = { appendfsync: 'everysec' };
+
+/** Starts a value of `--systems`. */
+export function systemNamed(name: string): Promise<System> {
+  return name === 'redis' ? redis() : ringkvNamed(name);
+}
+
+/** `name` is a number of nodes, which `-everysec` may follow. */
+export function ringkvNamed(name: string): Promise<RingSystem> {
+  return ringkv(Number.parseInt(name, 10), name.endsWith('-everysec') ? EVERYSEC : {});
+}
+
 /**
- * RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three, sharded
+ * RingKV nodes with their defaults: every write is synced, N=3 R=2 W=2 as soon as there are three, and shards
  * with more. `build`: a built checkout of 0.14.0 or later.
  */
 export async function ringkv(
@@ -94,9 +107,10 @@ export async function ringkv(
 ): Promise<RingSystem> {
   const main = resolve(build, 'dist/server/main.js');
   const cluster = await RingCluster.start(count, settings, undefined, main);
+  const size = count === 1 ? 'one node' : `${count} nodes`;
   return {
     nodes: cluster.nodes,
-    name: count === 1 ? 'one node' : `${count} nodes`,
+    name: settings['appendfsync'] === 'everysec' ? `${size}, everysec` : size,
     ports: cluster.nodes.map((node) => node.port),
     pids: cluster.nodes.map((node) => node.process.pid),
     stop: () => cluster.stop(),

@@ -3,14 +3,14 @@ import type { Operation } from '../../compat-tests/workload/housekeeping/operati
 import { available, OPERATIONS } from '../../compat-tests/workload/housekeeping/operations.js';
 import { type Outcome, summaryOf, trial } from '../../compat-tests/workload/housekeeping/trial.js';
 import { head, Report, row, say, whole } from '../report.js';
-import { redis, ringkv } from '../systems.js';
+import { systemNamed } from '../systems.js';
 
 /** An operation should take at most so many times Redis's time on three nodes. The last lines name others. */
 const MOST_TIMES_REDIS = 10;
 /** Further kinds of errors in one trial are only counted. */
 const MOST_SHOWN = 5;
 
-const HELP = `npm run bench -- housekeeping [--jobs 50000] [--only bullmq,bull-clean] [--systems redis,1,3] [--kill] [--patience 600]
+const HELP = `npm run bench -- housekeeping [--jobs 50000] [--only bullmq,bull-clean] [--systems redis,1-everysec,1,3] [--kill] [--patience 600]
 Runs the housekeeping of job queues beside live workers, a producer and an unrelated client, on new servers each time.
 On three nodes, BullMQ and Bull have a worker at each node. The other clients use a follower.
 
@@ -26,20 +26,26 @@ const { values: options } = parseArgs({
   options: {
     jobs: { type: 'string', default: '50000' },
     only: { type: 'string' },
-    systems: { type: 'string', default: 'redis,1,3' },
+    systems: { type: 'string', default: 'redis,1-everysec,1,3' },
     kill: { type: 'boolean', default: false },
     patience: { type: 'string', default: '600' },
     help: { type: 'boolean', default: false },
   },
 });
 const KILLED = '3 nodes, leader killed';
-const TITLES: Record<string, string> = { redis: 'Redis', 1: 'one node', 3: '3 nodes' };
+const TITLES: Record<string, string> = {
+  redis: 'Redis',
+  '1-everysec': 'one node, everysec',
+  1: 'one node',
+  3: '3 nodes',
+};
 const jobs = Number(options.jobs);
 const patienceMs = Number(options.patience) * 1000;
 const systems = options.systems.split(',');
 if (!Number.isInteger(jobs) || jobs < 1) throw new Error('--jobs must be a positive whole number');
 if (!(patienceMs > 0)) throw new Error('--patience must be a positive number');
-if (!systems.every((system) => system in TITLES)) throw new Error('--systems takes redis, 1 and 3');
+if (!systems.every((system) => system in TITLES))
+  throw new Error('--systems takes redis, 1-everysec, 1 and 3');
 if (options.kill && !systems.includes('3')) throw new Error('--kill needs 3 among --systems');
 
 if (options.help) say(HELP);
@@ -84,7 +90,7 @@ async function onAll(operation: Operation): Promise<Map<string, Outcome>> {
 }
 
 async function measure(operation: Operation, system: string, killAfterMs?: number): Promise<Outcome> {
-  const servers = await (system === 'redis' ? redis() : ringkv(Number(system)));
+  const servers = await systemNamed(system);
   return trial(operation, servers, { jobs, patienceMs, killAfterMs }).finally(() => servers.stop());
 }
 

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { leaderOf } from '../../compat-tests/harness/cluster-sight.js';
 import { say, table, whole } from '../report.js';
-import { type RingSystem, redis, ringkv, type System } from '../systems.js';
+import { EVERYSEC, type RingSystem, redis, ringkv, type System } from '../systems.js';
 import { runCases } from './cases.js';
 import { hasFailed, type Outcome } from './trial.js';
 import { Walk } from './walk.js';
@@ -16,7 +16,8 @@ npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
 bench/heavy/walk-table.ts explains the notation. --dynamo (or --sharded) runs it in Dynamo mode.
 
-Nodes have their default settings. Any error or lost job makes the exit code 1.`;
+Nodes have their default settings, unless a column names everysec, which Redis has too.
+Any error or lost job makes the exit code 1.`;
 
 const { values: options } = parseArgs({
   options: {
@@ -40,6 +41,7 @@ else if ((await (options.walk ? walk() : compare())) > 0) process.exitCode = 1;
 async function compare(): Promise<number> {
   const systems = [
     await measure(await redis(process.env['NEWEST_REDIS'])),
+    await measure(await ringkv(1, EVERYSEC)),
     await measure(await ringkv(1)),
     await measure(await ringkv(3)),
   ];

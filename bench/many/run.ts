@@ -3,13 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import type { TestProcess } from '../../compat-tests/harness/process.js';
-import { RedisServer, RingCluster } from '../../compat-tests/harness/servers.js';
+import { RedisServer } from '../../compat-tests/harness/servers.js';
 import { cpuSeconds, residentMB } from '../measure.js';
+import { ringkvNamed } from '../systems.js';
 import type { Met } from './bystander.js';
 import { RawClient } from './raw-client.js';
 import { type Work, worksOn } from './work.js';
 
-const HELP = `npm run bench -- many [--keys 1000000] [--systems redis,1,3] [--only MGET,KEYS]
+const HELP = `npm run bench -- many [--keys 1000000] [--systems redis,1-everysec,1,3] [--only MGET,KEYS]
 One client does things with very many keys at once: how long it takes beside redis-server, the processor time of all its
 servers, the slowest SET of another client meanwhile, whether a node was suspected, and the most memory that a node took.`;
 
@@ -23,7 +24,7 @@ interface Server {
 const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
-    systems: { type: 'string', default: 'redis,1,3' },
+    systems: { type: 'string', default: 'redis,1-everysec,1,3' },
     only: { type: 'string', default: '' },
     help: { type: 'boolean', default: false },
   },
@@ -61,14 +62,8 @@ async function start(system: string): Promise<Server> {
     const server = await RedisServer.start('--appendonly', 'yes', '--appendfsync', 'everysec');
     return { name: 'redis', ports: [server.port], processes: [server.process], stop: () => server.stop() };
   }
-  const cluster = await RingCluster.start(Number(system));
-  const { nodes } = cluster;
-  return {
-    name: system === '1' ? 'one node' : `${system} nodes`,
-    ports: nodes.map(({ port }) => port),
-    processes: nodes.map(({ process: one }) => one),
-    stop: () => cluster.stop(),
-  };
+  const ring = await ringkvNamed(system);
+  return { ...ring, processes: ring.nodes.map(({ process: one }) => one) };
 }
 
 async function runAll(server: Server, works: readonly Work[], redisMs: Map<string, number>): Promise<void> {

@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import { say } from '../report.js';
+import { EVERYSEC } from '../systems.js';
 import { capNodes } from './cap.js';
 import { Cells, PEER } from './cells.js';
 import { importing, random, refill, rename, stream } from './collections.js';
@@ -81,7 +82,13 @@ function columnsOf(counts: readonly number[]): Column[] {
   return counts.flatMap((nodes) => {
     const name = nodes === 1 ? 'one node' : `${nodes} nodes`;
     const other = { name: `${name} of ${build}`, open: () => ringStore(nodes, build) };
-    return [{ name, open: () => ringStore(nodes) }, ...(build === undefined ? [] : [other])];
+    // Kvrocks does not sync.
+    const unsynced = { name: `${name}, everysec`, open: () => ringStore(nodes, '.', EVERYSEC) };
+    return [
+      { name, open: () => ringStore(nodes) },
+      ...(nodes === 1 ? [unsynced] : []),
+      ...(build === undefined ? [] : [other]),
+    ];
   });
 }
 

@@ -24,9 +24,13 @@ export interface Store {
 }
 
 /** `build`: a built checkout. Three nodes are unsharded. */
-export async function ringStore(nodes: number, build = '.'): Promise<Store> {
+export async function ringStore(
+  nodes: number,
+  build = '.',
+  more: Record<string, string> = {},
+): Promise<Store> {
   const main = resolve(build, 'dist/server/main.js');
-  const settings = { 'memory-limit': String(LIMIT_BYTES) };
+  const settings = { 'memory-limit': String(LIMIT_BYTES), ...more };
   const cluster = await RingCluster.start(nodes, settings, undefined, main);
   const processes = (): TestProcess[] => cluster.nodes.map(({ process }) => process);
   return {

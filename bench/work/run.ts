@@ -26,6 +26,7 @@ const command = new Command('npm run bench -- work')
   .argument('[folders...]', 'built checkouts of 0.14.0 or later')
   .option('--nodes <n>', 'size of the cluster', Number, 3)
   .option('--sharding <mode>', 'the setting of that name', 'auto')
+  .option('--appendfsync <mode>', 'the setting of that name; the peers of one node do not sync', 'always')
   .option('--failover', 'kill and restart the leader first, so that every key has had two writers')
   .option('--delay <ms>', 'added to each message between nodes', Number, 0)
   .option('--slow-sync <ms>', 'added to each sync, also of the peers', Number, 0)
@@ -39,6 +40,7 @@ const command = new Command('npm run bench -- work')
 const options = command.opts<{
   nodes: number;
   sharding: string;
+  appendfsync: string;
   failover?: true;
   delay: number;
   slowSync: number;
@@ -86,7 +88,8 @@ async function startBuilds(checkouts: readonly string[]): Promise<void> {
 async function startBuild(checkout: string, place: number): Promise<void> {
   const build = new CountedBuild(checkout, join(folder.path, String(place)), options.delay);
   const name: string = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
-  const ring = await ringkv(options.nodes, { sharding: options.sharding }, build.folder);
+  const { sharding, appendfsync } = options;
+  const ring = await ringkv(options.nodes, { sharding, appendfsync }, build.folder);
   const system = { ...ring, name, build };
   systems[place] = system;
   if (options.failover) Object.assign(system, await failOver(ring));

@@ -37,7 +37,7 @@ export function clusterSettings(
           (memory.cacheShare < 1 && settings.isDefault('cache-size') ? memory.cacheShare : 1),
       ),
     rowCacheSize: () => rowCacheBytes(values),
-    appendfsync: (usual) => (settings.isDefault('appendfsync') ? usual : values.appendfsync),
+    appendfsync: () => values.appendfsync,
     gcGrace: () => (values.gcGrace === 'auto' ? 'auto' : values.gcGrace * 1000),
     hintThrottle: () => values.hintThrottle,
     hintWindow: () => values.hintWindow,

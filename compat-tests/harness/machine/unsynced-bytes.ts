@@ -87,6 +87,12 @@ export class UnsyncedBytes {
     return this.ofFiles(dir, /^commits-/).filter(({ length }) => length > 0);
   }
 
+  isInSyncedCommitLog(dir: string, text: string): boolean {
+    return this.ofFiles(dir, /^commits-/).some(({ path, from }) =>
+      readFileSync(path).subarray(0, from).includes(text),
+    );
+  }
+
   private ofFiles(dir: string, pattern: RegExp): Unsynced[] {
     const database = realpathSync(join(dir, 'db'));
     const names = readdirSync(database).filter((name) => pattern.test(name));

@@ -42,8 +42,8 @@ export const REPLICATION = {
   ),
   appendfsync: row(
     oneOf('everysec', 'always', 'no'),
-    'everysec',
-    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides. An unsharded cluster syncs every write at QUORUM regardless. If it is not set, a cluster with shards uses always.',
+    'always',
+    'When the log is [synced to disk](cluster.md#appendfsync): once a second, before each acknowledgement, or when the system decides. Linearizable writes with several replicas are synced regardless.',
     mutable,
   ),
   'request-timeout': row(
