@@ -160,7 +160,13 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
     await send(redis, [...loggedWrites(300), ['SET', 'last', '1']]);
     await becomes(node, ['EXISTS', 'last'], /^:1/);
     await mustBeEqual(node, redis);
+    // Redis replicates neither of these.
+    await send(redis, [
+      ['VADD', 'single', 'VALUES', '1', '5', 'zero'],
+      ['VADD', 'long', 'FP32', vector(), '1999'],
+    ]);
     await move.ends(0, 'switch');
+    await mustBeEqual(node, redis);
   });
 
   it.each(['one node', 'three nodes'] as const)('reach a Redis replica and its AOF: %s', async (layout) => {

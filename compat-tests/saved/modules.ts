@@ -4,7 +4,12 @@ import { framed } from '../../server/services/rdb/index.js';
 import { bytesOf, length, string } from './bytes.js';
 
 /** The ids of the types, without the version of the encoding. */
-const IDS = { json: 0x45e25238df912c00n, bloom: 0x3016e5a289bef800n, search: 0x7edfe29dd7b1d000n };
+const IDS = {
+  json: 0x45e25238df912c00n,
+  bloom: 0x3016e5a289bef800n,
+  search: 0x7edfe29dd7b1d000n,
+  series: 0x4d20c1f9360f1000n,
+};
 
 /** A number in brackets is a double. */
 export type Part = number | string | readonly [number];

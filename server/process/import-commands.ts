@@ -74,7 +74,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     )
     .option(
       '--sample <keys>',
-      'how many keys to compare between source and target; 0 skips the comparison',
+      'how many keys to compare between source and target; 0 skips the comparison, and fetches no key again',
       wholeNumber,
       1000,
     )

@@ -7,6 +7,7 @@ import {
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { typeOfKind } from '../../services/data-types/index.js';
 import {
   canDump,
@@ -17,7 +18,8 @@ import {
   stringDumpParts,
 } from '../../services/rdb/index.js';
 import { groupsOf, Stream } from '../../services/streams/index.js';
-import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../services/table/index.js';
+import { bytesIn, type Call, ONE_KEY, textIn } from '../../services/table/index.js';
+import type { SettingName } from '../../settings/config/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
 /** An error message quotes at most this many bytes of a key. */
@@ -34,7 +36,7 @@ const RESTORE = {
 } as const;
 
 /** DUMP, RESTORE. */
-export const dumpCommands: readonly CommandSpec[] = [
+export const dumpCommands: readonly ServerCommandSpec[] = [
   {
     name: 'dump',
     arity: 2,
@@ -111,7 +113,7 @@ function* replyWithParts(reply: ReplyWriter, parts: Iterable<string | number>): 
 /**
  * Runs RESTORE. It checks for errors in Redis's order: the options, an existing key, the TTL, and the dump.
  */
-function restore(call: Call) {
+function restore(call: ServerCall) {
   const { argv, reply } = call;
   const options = parseRestoreOptions(argv);
   if (typeof options === 'string') return reply.error(options);
@@ -131,7 +133,11 @@ function restore(call: Call) {
   if (expireAt !== 0 && expireAt <= call.expiredUpTo) call.remove(key);
   else if ('elements' in dump) call.replace(key, dump.type, dump.elements, expireAt);
   else if (dump.kind === undefined) call.write(key, dump.payload, expireAt);
-  else call.writeKind(key, dump.kind, dump.payload, expireAt);
+  else {
+    const setting = (name: string): string => call.server.settings.print(name as SettingName);
+    const payload = typeOfKind(dump.kind).codec.withSettings?.(dump.payload, setting) ?? dump.payload;
+    call.writeKind(key, dump.kind, payload, expireAt);
+  }
   if (options.idleMs !== undefined || options.frequency !== undefined)
     call.restoreUse(key, options.idleMs, options.frequency);
   reply.ok();

@@ -2,6 +2,7 @@ import { DEFAULT, modeName, SERIAL, SLOTS, type Topology } from '../../../cluste
 import { Errors, toWire } from '../../protocol/resp/index.js';
 import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
+import { SHARED_TYPE_SETTINGS } from '../../settings/config/index.js';
 import { maxValueBytes } from '../strings/limits.js';
 
 /**
@@ -47,6 +48,7 @@ export const importCommand: ServerCommandSpec = {
       'max-siblings': maxSiblings,
       'maxmemory-policy': maxmemoryPolicy,
       'slot-prefixes': toWire(slotPrefixes),
+      'type-settings': SHARED_TYPE_SETTINGS.flatMap((name) => [name, server.settings.print(name)]),
       members: nodes.map(({ host, port }) => `${host}:${port}`).join(' '),
     });
   },

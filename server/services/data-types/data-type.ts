@@ -78,6 +78,11 @@ export interface Codec {
   read(data: ModuleData, encoding: number, context: ReadContext): string;
   /** Reads a value of named elements from a file, where it may be larger than memory. */
   readInPieces?(data: ModuleData, encoding: number, context: ReadContext): Pieces;
+  /**
+   * For a value that `read` has left to follow its server's settings, returns the payload to store, with
+   * ours. Returns undefined for any other.
+   */
+  withSettings?(payload: string, setting: (name: string) => string | undefined): string | undefined;
   /** Estimates the length of what `write` gives, if that may be far more than the payload's. */
   writtenBytes?(payload: Payload): number;
   /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
@@ -126,6 +131,22 @@ interface Links {
   clear(elements: NamedElements): void;
   /** Called after RENAME has moved the value. It may reach the other ends, and write them. */
   renamed(call: Call, from: string, to: string): void;
+  /** Returns the payload with the links that its DUMP has left out, or undefined if there are none. */
+  fetch(linked: LinkedKey): Promise<string | undefined>;
+  /** The encodings that save a link only at the end where it begins. */
+  readonly oneSidedEncodings: readonly number[];
+  /** Returns the elements with which the other end of such a link confirms it. */
+  backTo(key: string): string;
+}
+
+/** A key of another server. */
+export interface LinkedKey {
+  readonly key: string;
+  /** Decodes its DUMP. */
+  payload(): string;
+  readonly ask: Ask;
+  /** Reports a part of a link that the server does not show. */
+  warn(what: string): void;
 }
 
 interface Changes {
@@ -145,6 +166,10 @@ interface Replay {
   readonly lists?: Readonly<Record<string, readonly [first: number, step: number]>>;
   /** The commands that Redis logs with only their accepted items. An error in their reply is a lost write. */
   readonly acceptedOnly?: readonly string[];
+  /** Whether the command may give another value here than it gave in Redis. */
+  readonly isInexact?: (name: string, argv: Argv) => boolean;
+  /** Set if Redis leaves some of the type's writes out of its log. */
+  readonly hasUnloggedWrites?: true;
   /** Cuts another long command into some with arguments of at most `bytes`, if it can. */
   readonly cut?: (name: string, argv: Argv, bytes: number) => readonly Argv[] | undefined;
 }

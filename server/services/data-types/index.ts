@@ -7,6 +7,7 @@ export type {
   Codec,
   DataType,
   LaterEncoding,
+  LinkedKey,
   Payload,
   Pieces,
   ReadContext,

@@ -7,7 +7,7 @@ export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_ADVICE } from './idle-advice.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
-export { YES_NO } from './kinds.js';
+export { tryParse, YES_NO } from './kinds.js';
 export { LIMITS, type LimitRow } from './limits.js';
 export {
   COPIES,
@@ -50,6 +50,7 @@ export {
   SETTINGS,
   type SettingName,
   type SettingValues,
+  SHARED_TYPE_SETTINGS,
 } from './table.js';
 export { LEAST_MEMORY_BYTES } from './topics/memory.js';
 export { BUS_PORT_OFFSET } from './topics/node.js';

@@ -60,3 +60,8 @@ type ValueOf<R> = R extends SettingRow<infer T> ? T : never;
 export type SettingValues = {
   -readonly [Name in SettingName as Camel<Name>]: ValueOf<(typeof SETTINGS)[Name]>;
 };
+
+/** The settings of the data types that shape what a command writes. */
+export const SHARED_TYPE_SETTINGS = (Object.keys(TYPE_SETTINGS) as SettingName[]).filter(
+  (name) => SETTINGS[name].shared,
+);

@@ -25,6 +25,7 @@ import {
   type Position,
   positionBookmark,
 } from './import-progress.js';
+import { InexactKeys } from './inexact-keys.js';
 import { refuseOwnStream } from './loops.js';
 import { lacksStream, type ReplicaWorld, SourceReplica } from './replica.js';
 import { type Shard, slotsOf } from './source.js';
@@ -113,6 +114,7 @@ export class FollowSession {
         for (const item of items) if (item.kind === 'aux') this.note(i, item.name, item.value);
         await loader.take(items);
       }
+      await loader.end();
     }
     await rehearsal.tryOn(target);
     const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
@@ -147,8 +149,13 @@ export class FollowSession {
     for (const replica of replicas) {
       const loader = loaderFor(new TargetWriter(progress.target));
       this.loaded.push(loader.loaded);
-      for await (const items of readRdb(replica.copy.drain())) await loader.take(items);
-      await loader.flush();
+      const inexact = this.inexactKeys(progress, copy, replica.shard);
+      for await (const items of readRdb(replica.copy.drain())) {
+        for (const item of items) if (item.kind === 'key') inexact?.noteCopied(item);
+        await loader.take(items);
+      }
+      await loader.end();
+      await inexact?.save();
       replica.copy.close();
     }
     const positions = replicas.map(({ start: { id, offset } }, i) => ({
@@ -197,11 +204,15 @@ export class FollowSession {
       const { address } = (await this.world.source.shards())[shard] ?? replica.shard;
       return asking(address, async ({ link }) => (await link.pipeline([argv]))[0]);
     });
+    const inexact = this.inexactKeys(progress, position.copy, replica.shard);
+    await inexact?.load();
     try {
       for await (const commands of readCommands(replica.stream.drain(), { offset: position.offset })) {
         await renamed.restore(commands);
         const units = reader.unitsOf(commands);
+        for (const { argv } of commands) inexact?.note(argv);
         if (units.length === 0) continue;
+        await inexact?.save();
         await applier.apply(units, replica.id);
         replica.noteApplied(units.at(-1)!.end);
       }
@@ -210,6 +221,11 @@ export class FollowSession {
       throw error;
     }
     throw new Error('the replication stream from the source has ended');
+  }
+
+  /** A RingKV sends the results of its writes, so its keys are always exact. */
+  private inexactKeys(progress: ImportProgress, copy: number, shard: Shard): InexactKeys | undefined {
+    return this.world.source.ring ? undefined : new InexactKeys(progress, copy, shard);
   }
 
   private async watch(): Promise<never> {

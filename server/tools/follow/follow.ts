@@ -25,6 +25,7 @@ import {
   withBookmarks,
 } from './import-progress.js';
 import { refuseFollower } from './loops.js';
+import { refuseOtherSettings } from './same-settings.js';
 import { type Shard, Source } from './source.js';
 import { type SourceAddress, titleOf } from './source-address.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
@@ -95,6 +96,7 @@ export class Follow {
     // forever.
     for (const warning of [...(await sideEffectsOn(this.source)), ...(await missingAt(target))])
       this.options.say(warning);
+    await refuseOtherSettings(this.source, target);
     for (; ; await wait(TRY_AGAIN_AFTER_MS)) {
       try {
         await this.tryOnce(target);

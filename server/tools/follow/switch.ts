@@ -1,9 +1,17 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { Evictions, Target } from '../import/index.js';
+import { Evictions, Target, TargetWriter } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare, type Side } from './compare.js';
-import { ImportProgress, importStatus, joinImport, PROMOTED_BOOKMARK } from './import-progress.js';
+import {
+  COPY_BOOKMARK,
+  ImportProgress,
+  importStatus,
+  joinImport,
+  PROMOTED_BOOKMARK,
+} from './import-progress.js';
+import { InexactKeys } from './inexact-keys.js';
 import type { StreamPlace } from './psync.js';
+import { refetch } from './refetch.js';
 import { ringSide } from './sides.js';
 import { Source } from './source.js';
 import type { SourceAddress } from './source-address.js';
@@ -27,7 +35,8 @@ export interface SwitchOptions {
   /** How long the source stays paused after a successful switch. */
   readonly pauseMs: number;
   /**
-   * About how many keys to compare between source and target. With 0, not even the key counts are compared.
+   * About how many keys to compare between source and target. With 0, not even the key counts are compared,
+   * and no key is fetched again.
    */
   readonly sample: number;
   /** Rejects when the user interrupts the command. */
@@ -43,6 +52,11 @@ export interface Successor {
   readonly advice: string;
   /** Returns how far it has applied each of the source's streams, or undefined without a whole copy. */
   places(): Promise<readonly StreamPlace[] | undefined>;
+  /**
+   * Once it has all writes, fetches the values that the stream has not told exactly. It calls `renew` as long
+   * as it makes progress.
+   */
+  mend?(renew: () => Promise<void>): Promise<void>;
   /** Rethrows a difference between the two sides, with its cause if that is known. */
   blame(difference: Error): Promise<never>;
   /** Rejects if it may have begun another full copy, which drops the data that was compared. */
@@ -76,6 +90,20 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     side: ringSide(target),
     advice: '`ringkv import --follow` is running with a small lag',
     places: () => progress.positions(shards).catch(explain),
+    async mend(renew) {
+      if (source.ring) return;
+      const copy = Number(await progress.read(COPY_BOOKMARK));
+      const writer = new TargetWriter(progress.target);
+      const warn = (what: string): void => options.say(`warning: ${what}`);
+      let count = 0;
+      for (const [i, shard] of shards.entries()) {
+        const inexact = new InexactKeys(progress, copy, shard);
+        await inexact.load();
+        count += await refetch(inexact.names, { source: from.sides[i], writer, renew, warn });
+      }
+      if (count > 0)
+        options.say(`${count} keys were fetched again, since Redis does not replicate them exactly`);
+    },
     blame: (difference) => Evictions.ever(target).blame(difference),
     // A copy needs a new run, which disconnects `progress` and then reads the bookmark.
     keepCopy: () => progress.overwrite(PROMOTED_BOOKMARK, String(run)).catch(explain),
@@ -93,30 +121,40 @@ export async function moveWrites(
   successor: Successor,
 ): Promise<void> {
   const { timeoutMs, pauseMs, say } = options;
-  const inTime = <T>(work: Promise<T>): Promise<T> =>
-    Promise.race([work, options.interrupted, late(timeoutMs, successor.advice)]);
+  const inTime = <T>(work: Promise<T>, stage = { beganMs: performance.now() }): Promise<T> =>
+    Promise.race([work, options.interrupted, late(stage, timeoutMs, successor.advice)]);
   // Catch up before pausing, so that the source's writers are not paused if the successor is down or far
   // behind.
   await inTime(caughtUp(source, successor));
   const pause = await inTime(source.pause());
+  let isOver = false;
   try {
+    const stage = { beganMs: performance.now() };
+    const hold = (): Promise<void> => {
+      // A stage that is over must not pause the source again.
+      if (isOver) throw new Error('the switch was cancelled');
+      stage.beganMs = performance.now();
+      return pause.hold(timeoutMs + SPARE_MS);
+    };
     const check = async (): Promise<void> => {
-      await pause.hold(timeoutMs + SPARE_MS);
+      await hold();
       say('writes are paused on the source; waiting for the last ones to reach the target');
       await caughtUp(source, successor);
       await source.mustBeUnchanged();
       if (options.sample === 0) return;
+      await successor.mend?.(hold);
       const { keys, sampled } = await compare(source.sides, successor.side, options.sample).catch(
         successor.blame,
       );
       say(`both sides have ${keys} keys, and the ${sampled} that were compared are equal`);
     };
-    await inTime(check());
+    await inTime(check(), stage);
     await source.mustBeUnchanged();
     await pause.hold(pauseMs);
     await inTime(successor.keepCopy());
     await successor.promote();
   } catch (error) {
+    isOver = true;
     throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
   }
   say(`switch now: point your applications at ${successor.name}`);
@@ -126,8 +164,9 @@ export async function moveWrites(
   for (const remark of pause.remarks) say(remark);
 }
 
-async function late(ms: number, advice: string): Promise<never> {
-  await wait(ms, undefined, { ref: false });
+async function late(stage: { readonly beganMs: number }, ms: number, advice: string): Promise<never> {
+  for (let left = ms; left > 0; left = stage.beganMs + ms - performance.now())
+    await wait(left, undefined, { ref: false });
   throw new Error(
     `the switch was cancelled because the target has not caught up within ${ms / 1000} seconds: check that ${advice}, then try again`,
   );

@@ -114,5 +114,5 @@ async function feed(
     if (!(error instanceof ReadError) || error.fault !== 'cut tail' || cutTail === undefined) throw error;
     cutTail(error);
   }
-  await loader.flush();
+  await loader.end();
 }

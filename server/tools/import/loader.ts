@@ -24,9 +24,11 @@ import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.j
 import type { Part } from './key-commands.js';
 import { isInPieces } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
+import { OneSidedLinks } from './one-sided-links.js';
 import { POSITION_BYTES } from './room.js';
 import { asApproximate, definitionText, searchObjection } from './search-commands.js';
 import type { Argv } from './target.js';
+import { completed } from './type-defaults.js';
 import type { Write } from './write-parts.js';
 import type { Writer } from './writer.js';
 
@@ -118,6 +120,7 @@ export class Loader {
   private lastExpired = '';
   /** Each master of a cluster saves the same search indexes. */
   private readonly indexNames = new Set<string>();
+  private readonly oneSided = new OneSidedLinks();
 
   constructor(
     private readonly writer: Writer,
@@ -151,12 +154,28 @@ export class Loader {
     return this.writer.flush();
   }
 
+  /** Like `flush`, after the last items. */
+  async end(): Promise<void> {
+    await this.completeLinks();
+    await this.flush();
+  }
+
+  private completeLinks(): Promise<void> {
+    return this.oneSided.complete(this.writer, (db, from, to) =>
+      this.leaveOut(
+        `the rule from ${shownKey(from)} to ${shownKey(to)} in database ${db}`,
+        'its destination takes part in another rule, which RingKV does not allow',
+      ),
+    );
+  }
+
   private item(item: AofItem): Promise<void> | undefined {
     switch (item.kind) {
       case 'key':
         return this.piece(item);
       case 'command':
-        return this.command(item);
+        if (this.oneSided.isEmpty) return this.command(item);
+        return this.completeLinks().then(() => this.command(item));
       case 'aux':
         return this.field(item.name, item.value);
       case 'library':
@@ -177,7 +196,7 @@ export class Loader {
   private piece(item: RdbKey): Promise<void> | undefined {
     const { value, isFirst, isLast } = item;
     const { valueBytes } = this.writer.limits;
-    if ('payload' in value) return this.text(item, value);
+    if ('payload' in value) return this.text(item, completed(value, this.writer.limits));
     if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {
       this.bytes +=
@@ -253,6 +272,7 @@ export class Loader {
     const why = this.objectionTo(item) ?? objection;
     if (why !== undefined) return this.leaveOutKey(db, key, why);
     this.loaded.keys++;
+    if (item.hasOneSidedLinks && 'payload' in found) this.oneSided.note(db, key, found);
     return this.write(item, found, part);
   }
 

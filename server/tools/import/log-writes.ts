@@ -3,11 +3,12 @@ import { setSlotPrefixes, slotOf } from '../../../cluster/ring/index.js';
 import { commandTable, parseTrimOptions } from '../../commands/index.js';
 import { Refusal, reasonOf } from '../../protocol/resp/index.js';
 import { typeOfCommand } from '../../services/data-types/index.js';
-import { decodeDump, dumpOf } from '../../services/rdb/index.js';
+import { decodeDump, dumpOf, encodeDump } from '../../services/rdb/index.js';
 import type { CommandRow, KeyRef } from '../../services/table/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
 import { searchObjection, withPublicName } from './search-commands.js';
 import type { Argv, Limits } from './target.js';
+import { completed } from './type-defaults.js';
 import { isListOfKeys, type Write } from './write-parts.js';
 
 /** Commands that are replayed because they change state, though Redis does not flag them as writes. */
@@ -154,7 +155,14 @@ export class LogWrites {
       const value = decodeDump(argv[3], this.limits.valueBytes);
       if (value === 'too long') return TOO_LONG;
       if (typeof value === 'string') return 'its value is damaged, or of a type that RingKV does not have';
-      if ('payload' in value || this.expiry === undefined) return argv;
+      if ('payload' in value) {
+        // A long value is written in parts, which RESTORE does not see.
+        const whole = completed(value, this.limits);
+        return whole === value
+          ? argv
+          : argv.with(3, encodeDump(whole.payload, whole.kind, { key: argv[1], isWholeFile: true }));
+      }
+      if (this.expiry === undefined) return argv;
       const mapped = withMappedFields(value, this.expiry);
       return mapped === value ? argv : argv.with(3, dumpOf(mapped));
     } catch (error) {

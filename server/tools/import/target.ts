@@ -34,6 +34,8 @@ export interface Limits {
   /** True if the target's `maxmemory-policy` is an LRU or LFU policy. */
   readonly evicts: boolean;
   readonly slotPrefixes: string;
+  /** The settings that shape the values of data types, by name. */
+  readonly typeSettings: ReadonlyMap<string, string>;
 }
 
 /**
@@ -227,6 +229,7 @@ export class Target {
       siblings: Number(fields.get('max-siblings')),
       evicts: /-l[rf]u$/.test(String(fields.get('maxmemory-policy'))),
       slotPrefixes: String(fields.get('slot-prefixes')),
+      typeSettings: fieldsOf(fields.get('type-settings') ?? []) as Limits['typeSettings'],
     };
     const members = String(fields.get('members')).split(' ').filter(Boolean);
     if (typeof address !== 'function') this.others = members.map((one) => addressOfMember(address, one));

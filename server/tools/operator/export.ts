@@ -2,6 +2,8 @@ import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
 import { commandBytes, type RawAnswer, Unreachable } from '../../protocol/link/index.js';
+import type { Ask } from '../../services/data-types/index.js';
+import { encodeDump, withLinks } from '../../services/rdb/index.js';
 import {
   libraryCommands,
   readPlainly,
@@ -167,13 +169,16 @@ class Exporter {
     const replies = await patiently(() => this.read(keys));
     const from = this.expiry === 'pttl' ? Date.now() : 0;
     const commands: Buffer[] = [];
+    const linked = await Promise.all(keys.map((key, i) => this.withLinks(key, replies[2 * i + 1])));
     for (const [i, key] of keys.entries()) {
       const [ttl, payload] = [replies[2 * i], replies[2 * i + 1]];
       const failed = [ttl, payload].find((reply) => reply instanceof Error);
       if (failed) this.notes.leftOut(shownKey(key), failed.message);
       if (failed || payload === null || ttl === GONE) continue;
       const [dump, expireAt] = [payload as Buffer, ttl === FOR_EVER ? 0 : from + (ttl as number)];
-      const own = restoreCommands(key, dump, expireAt) ?? (await this.unreadable(key, dump, expireAt));
+      const own = linked[i]
+        ? restoreCommand(key, linked[i], expireAt)
+        : (restoreCommands(key, dump, expireAt) ?? (await this.unreadable(key, dump, expireAt)));
       if (own !== undefined) commands.push(own);
     }
     if (commands.length === 0) return;
@@ -182,6 +187,32 @@ class Exporter {
     this.keys += commands.length;
     this.bytes += commands.reduce((sum, { length }) => sum + length, 0);
     if (!this.out.write(Buffer.concat(commands))) await once(this.out, 'drain');
+  }
+
+  /** Returns the dump with the key's links to others, such as compaction rules, if it has any. */
+  private async withLinks(key: Buffer, dump: RawAnswer): Promise<Buffer | undefined> {
+    if (!Buffer.isBuffer(dump)) return undefined;
+    const { link, notes } = this;
+    const name = key.latin1Slice();
+    const ask: Ask = (...commands) =>
+      patiently(async () => {
+        const answers = await link.pipeline(commands);
+        for (const answer of answers) if (answer instanceof Error) throw answer;
+        return answers;
+      });
+    try {
+      const value = await withLinks(name, dump, ask, notes.warn);
+      return (
+        value &&
+        Buffer.from(encodeDump(value.payload, value.kind, { key: name, isWholeFile: true }), 'latin1')
+      );
+    } catch (error) {
+      if (error instanceof Unreachable) throw error;
+      const [type] = await link.pipeline([['TYPE', name]]);
+      if (type !== 'none')
+        notes.lacks(`the rules of ${shownKey(key)} are left out: ${(error as Error).message}`);
+      return undefined;
+    }
   }
 
   /**

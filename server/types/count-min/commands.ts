@@ -78,6 +78,8 @@ function merge(call: Call): void {
   const [, key, countText, ...words] = call.argv;
   const count = parseInteger(countText) ?? fail('invalid numkeys');
   if (count <= 0) fail('Number of keys must be positive');
+  const wraps = words.length > count && words.at(-1) === 'WRAP';
+  if (wraps) words.pop();
   const weightsAt = words.findIndex((word) => word.toLowerCase() === 'weights');
   if (weightsAt === -1 && words.length !== count) fail('wrong number of keys');
   if (weightsAt !== -1 && (weightsAt !== count || words.length !== 2 * count + 1))
@@ -88,7 +90,7 @@ function merge(call: Call): void {
     if (source.width !== target.width || source.depth !== target.depth) fail('width/depth is not equal');
     return [source, weight];
   });
-  save(call, target, mergePatches(target, sources, call.meterOf(key)));
+  save(call, target, mergePatches(target, sources, call.meterOf(key), wraps));
   call.reply.ok();
 }
 
@@ -150,7 +152,7 @@ export const countMinCommands: readonly CommandSpec[] = [
     arity: -4,
     counted: 2,
     keyFlags: ['RW access update', 'RO access'],
-    note: 'The sources count as keys too, for access rights and slots',
+    note: 'The sources count as keys too, for access rights and slots. Imports add a last word `WRAP`, with which counters overflow as in old releases of RedisBloom',
     summary: 'Replaces a count-min sketch by the weighted sum of others',
     complexity: 'O(N*C) for N sketches of C counters',
     syntax: 'CMS.MERGE destination numkeys source [source ...] [WEIGHTS weight [weight ...]]',

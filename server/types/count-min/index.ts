@@ -26,5 +26,9 @@ export const countMin: DataType = {
   needsMajority: true,
   codec: { encodings: [ENCODING], written: ENCODING, read: readSketch, write: writeSketch },
   changes: { edit: editSketch },
-  replay: { lists: { 'cms.incrby': [2, 2] } },
+  replay: {
+    lists: { 'cms.incrby': [2, 2] },
+    // A logged merge has taken effect. If it overflows, it comes from a RedisBloom that wraps its counters.
+    adapt: (name, argv) => (name === 'cms.merge' ? [...argv, 'WRAP'] : argv),
+  },
 };

@@ -23,17 +23,33 @@ function addProduct(sum: Int64, count: Int64, weight: Int64): Int64 {
   return addInt64(sum, product ?? overflow()) ?? overflow();
 }
 
-/** Returns the writes that make `target` the weighted sum of the sources, which have its dimensions. */
-export function mergePatches(target: Sketch, sources: readonly Source[], meter: Meter): RangeWrite[] {
+/** Returns the sum modulo 2^64, without a sign. */
+function addWrapping(sum: Int64, count: Int64, weight: Int64): Int64 {
+  const rough = Number(sum) + Number(count) * Number(weight);
+  if (weight >= 0 && Number.isSafeInteger(rough)) return rough;
+  return BigInt.asUintN(64, BigInt(sum) + BigInt(count) * BigInt(weight));
+}
+
+/**
+ * Returns the writes that make `target` the weighted sum of the sources, which have its dimensions. If it
+ * `wraps`, an overflow loses the high bits, and is no error.
+ */
+export function mergePatches(
+  target: Sketch,
+  sources: readonly Source[],
+  meter: Meter,
+  wraps: boolean,
+): RangeWrite[] {
   if (target.width * target.depth * sources.length > MAX_COUNTERS)
     throw new Refusal(`ERR this would read more than ${MAX_COUNTERS} counters: merge fewer sketches at once`);
-  const total = sources.reduce<Int64>((sum, [sketch, weight]) => addProduct(sum, sketch.total, weight), 0);
+  const add = wraps ? addWrapping : addProduct;
+  const total = sources.reduce<Int64>((sum, [sketch, weight]) => add(sum, sketch.total, weight), 0);
   target.total = total < 0 ? overflow() : BigInt(total);
   // The header comes first, because its chunk includes old counters.
   const patches = target.patches();
   let changed = 0;
   for (const [old, start] of slicesOf(target.payload, HEADER_BYTES, target.end)) {
-    const merged = mergedSlice(sources, start, old.length);
+    const merged = mergedSlice(sources, start, old.length, wraps);
     if (merged === old) continue;
     changed += merged.length;
     meter.expect(changed * COPIES);
@@ -42,17 +58,21 @@ export function mergePatches(target: Sketch, sources: readonly Source[], meter: 
   return patches;
 }
 
-function mergedSlice(sources: readonly Source[], start: number, length: number): string {
+function mergedSlice(sources: readonly Source[], start: number, length: number, wraps: boolean): string {
+  const add = wraps ? addWrapping : addProduct;
   const bytes = Buffer.allocUnsafe(length);
   const sums = new Array<Int64>(length / COUNTER_BYTES).fill(0);
   for (const [{ payload }, weight] of sources) {
     bytes.latin1Write(payload.slice(start, start + length));
     for (let i = 0; i < sums.length; i++) {
       const count = bytes.readUInt32LE(i * COUNTER_BYTES);
-      if (count > 0) sums[i] = addProduct(sums[i], count, weight);
+      if (count > 0) sums[i] = add(sums[i], count, weight);
     }
   }
-  for (let i = 0; i < sums.length; i++)
-    bytes.writeUInt32LE(sums[i] < 0 || sums[i] > SATURATED ? overflow() : Number(sums[i]), i * COUNTER_BYTES);
+  for (let i = 0; i < sums.length; i++) {
+    if (sums[i] < 0 || sums[i] > SATURATED)
+      sums[i] = wraps ? BigInt.asUintN(32, BigInt(sums[i])) : overflow();
+    bytes.writeUInt32LE(Number(sums[i]), i * COUNTER_BYTES);
+  }
   return bytes.latin1Slice();
 }

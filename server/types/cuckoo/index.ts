@@ -27,4 +27,6 @@ export const cuckoo: DataType = {
   needsMajority: true,
   codec: { encodings: [ENCODING], written: ENCODING, read: readFilter, write: writeFilter },
   changes: { writeEmpty: createEmptyFilter, edit: editFilter },
+  // Redis logs only the header of a filter that is loaded in chunks.
+  replay: { isInexact: (name) => name === 'cf.loadchunk' },
 };

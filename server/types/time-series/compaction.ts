@@ -15,6 +15,8 @@ export interface Destinations {
   add(rule: Rule, result: Sample): void;
 }
 
+export const NO_DESTINATIONS: Destinations = { of: () => undefined, add: () => {} };
+
 /**
  * Keeps a rule's destination equal to the aggregation of its source. The bucket of the source's newest sample
  * is open, and gathers samples as they come. Any other change computes its buckets anew from the source.

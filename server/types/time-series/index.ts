@@ -7,9 +7,8 @@ import { TIME_SERIES } from './layout.js';
 import { links } from './links.js';
 import { editSeries } from './transfer/changes.js';
 import { codec } from './transfer/codec.js';
-
-/** Two servers are compared by this many samples from each end of a series. */
-const PROBED = '100';
+import { probe } from './transfer/probe.js';
+import { indexOfOption } from './words.js';
 
 export const timeSeries: DataType = {
   kind: {
@@ -31,7 +30,13 @@ export const timeSeries: DataType = {
   codec,
   changes: { edit: editSeries },
   links,
-  replay: { lists: { 'ts.madd': [1, 3] }, acceptedOnly: ['ts.madd'] },
-  probe: async (_, key) => (ask) =>
-    ask(['TS.RANGE', key, '-', '+', 'COUNT', PROBED], ['TS.REVRANGE', key, '-', '+', 'COUNT', PROBED]),
+  replay: { lists: { 'ts.madd': [1, 3] }, acceptedOnly: ['ts.madd'], isInexact: readsClock },
+  probe,
 };
+
+/** Redis up to 8.8 logs an increment without the time that it has chosen. */
+function readsClock(name: string, argv: readonly string[]): boolean {
+  if (name !== 'ts.incrby' && name !== 'ts.decrby') return false;
+  const at = indexOfOption(argv, 'timestamp', 3);
+  return at < 0 || argv[at + 1] === '*';
+}

@@ -31,6 +31,8 @@ export interface Options {
   readonly chunkSize: number;
   readonly isCompressed: boolean;
   readonly duplicatePolicy: DuplicatePolicy;
+  /** Set on the way from a Redis 7 whose series has no policy of its own. A stored series always has one. */
+  readonly lacksPolicy?: boolean;
   /** Under the policy `last`, a sample that is this close to the newest one in time and value is dropped. */
   readonly ignoreTime: Time;
   readonly ignoreValue: number;
@@ -54,9 +56,14 @@ export interface Links {
 
 export const NO_LINKS: Links = { source: undefined, rules: [] };
 
+/** Returns the policy's number, which is Redis's too. 0 stands for none. */
+export function policyNumber({ duplicatePolicy, lacksPolicy }: Options): number {
+  return lacksPolicy ? 0 : DUPLICATE_POLICIES.indexOf(duplicatePolicy) + 1;
+}
+
 export function encodeOptions(options: Options): string {
-  const { retention, chunkSize, isCompressed, duplicatePolicy, ignoreTime, ignoreValue } = options;
-  const choices = countField(DUPLICATE_POLICIES.indexOf(duplicatePolicy) + 1) + countField(+isCompressed);
+  const { retention, chunkSize, isCompressed, ignoreTime, ignoreValue } = options;
+  const choices = countField(policyNumber(options)) + countField(+isCompressed);
   return (
     timeField(retention) + countField(chunkSize) + choices + timeField(ignoreTime) + doubleField(ignoreValue)
   );
@@ -64,10 +71,12 @@ export function encodeOptions(options: Options): string {
 
 export function decodeOptions(payload: string): Options {
   const fields = new Fields(payload);
+  const [retention, chunkSize, policy] = [fields.time(), fields.count(), fields.count()];
   return {
-    retention: fields.time(),
-    chunkSize: fields.count(),
-    duplicatePolicy: DUPLICATE_POLICIES[fields.count() - 1],
+    retention,
+    chunkSize,
+    duplicatePolicy: DUPLICATE_POLICIES[Math.max(0, policy - 1)],
+    lacksPolicy: policy === 0,
     isCompressed: fields.count() === 1,
     ignoreTime: fields.time(),
     ignoreValue: fields.double(),

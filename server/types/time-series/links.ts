@@ -1,9 +1,11 @@
-// What RENAME and COPY do to the rules of a series.
+// What RENAME, COPY, imports and exports do to the rules of a series.
 
-import type { NamedElements } from '../../../storage/values/index.js';
+import { NamedElements } from '../../../storage/values/index.js';
 import type { Call } from '../../services/table/index.js';
 import { Drafts } from './drafts.js';
-import { decodeLinks, LINKS, OPEN_BUCKETS } from './layout.js';
+import { decodeLinks, encodeLinks, LINKS, OPEN_BUCKETS } from './layout.js';
+import { fetchLinks } from './transfer/fetched-links.js';
+import { SINCE } from './transfer/versions.js';
 
 export const links = {
   of(elements: NamedElements): string[] {
@@ -31,5 +33,15 @@ export const links = {
       source.setLinks({ ...source.links, rules }, source.openBuckets);
     }
     drafts.store();
+  },
+
+  fetch: fetchLinks,
+
+  oneSidedEncodings: Array.from({ length: SINCE.chunks }, (_, version) => version),
+
+  backTo(source: string): string {
+    const elements = new NamedElements();
+    elements.set(LINKS, encodeLinks({ source, rules: [] }));
+    return elements.toPayload();
   },
 };

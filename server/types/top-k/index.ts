@@ -29,5 +29,9 @@ export const topK: DataType = {
     read: (data, _, { meter }) => readTopK(data, meter),
     write: writeTopK,
   },
-  replay: { lists: { 'topk.add': [2, 1], 'topk.incrby': [2, 2] } },
+  replay: {
+    lists: { 'topk.add': [2, 1], 'topk.incrby': [2, 2] },
+    // Each server draws its own chance.
+    isInexact: (name) => name === 'topk.add' || name === 'topk.incrby',
+  },
 };

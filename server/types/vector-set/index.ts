@@ -29,5 +29,7 @@ export const vectors: DataType = {
   needsMajority: true,
   codec,
   changes: { edit: editSet },
+  // Redis does not log a VADD that replaces a vector.
+  replay: { hasUnloggedWrites: true },
   probe,
 };

@@ -50,6 +50,8 @@ export interface RdbKey {
   readonly value: Dumped;
   readonly isFirst: boolean;
   readonly isLast: boolean;
+  /** Set for a value in one of `Links.oneSidedEncodings`. */
+  readonly hasOneSidedLinks?: true;
 }
 
 /** An item that the parser skipped. If pieces of the same key came before it, it replaces the last piece. */

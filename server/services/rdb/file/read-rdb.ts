@@ -7,7 +7,7 @@ import {
   STREAM,
 } from '../../../../storage/values/index.js';
 import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
-import { Damage, ModuleData, type Pieces } from '../../data-types/index.js';
+import { Damage, ModuleData, type Pieces, typeOfKind } from '../../data-types/index.js';
 import { collectionTypeOf, elementsOf, VALKEY_EXPIRING } from '../collection-decoder.js';
 import { crc64 } from '../crc64.js';
 import type { Dumped } from '../dump-format.js';
@@ -245,6 +245,7 @@ export class RdbParser implements Parser<RdbItem> {
       return yield this.unsupported(type.name, kind);
     }
     const data = new ModuleData([]);
+    const isOneSided = typeOfKind(kind).links?.oneSidedEncodings.includes(type.version);
     const pieces = piecesIn(data, kind, type.version, reader, this.key!);
     for (let isFirst = true, hasEnded = false; ; ) {
       const step = reader.isTooLarge ? this.tooLarge(type.name) : this.stepOf(pieces, type.name);
@@ -253,7 +254,8 @@ export class RdbParser implements Parser<RdbItem> {
         return yield step;
       }
       if (typeof step.value === 'string') {
-        yield this.piece({ kind, payload: step.value }, isFirst, step.done === true);
+        const piece = this.piece({ kind, payload: step.value }, isFirst, step.done === true);
+        yield isOneSided ? { ...piece, hasOneSidedLinks: true } : piece;
         if (step.done) return;
         isFirst = false;
       } else hasEnded ||= yield* readInto(data, reader, step.value - data.unread);

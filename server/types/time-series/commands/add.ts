@@ -105,18 +105,23 @@ export const maddCommand: ServerCommandSpec = {
       call,
       stamped.map((key) => drafts.find(key)),
     );
-    reply.array((argv.length - 1) / 3);
+    const outcomes: (Time | string)[] = [];
     for (let at = 1; at < argv.length; at += 3) {
       const sample = parseSample(argv[at + 1], argv[at + 2], now);
       const series = drafts.find(argv[at]);
-      if (typeof sample === 'string') reply.error(sample);
-      else if (series === undefined) reply.error(NO_SERIES);
+      if (typeof sample === 'string') outcomes.push(sample);
+      else if (series === undefined) outcomes.push(NO_SERIES);
       else {
         const { duplicatePolicy } = series.options;
         const destinations = drafts.destinationsOf(argv[at]);
-        writeOutcome(reply, addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
+        outcomes.push(addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
       }
     }
+    // Redis replicates only the samples that it has taken, so an importer must not go on without one.
+    const lost = call.isReplayed ? outcomes.find((outcome) => typeof outcome === 'string') : undefined;
+    if (lost !== undefined) throw new CommandError(lost);
+    reply.array(outcomes.length);
+    for (const outcome of outcomes) writeOutcome(reply, outcome);
     drafts.store();
     for (let at = 1; at < argv.length; at += 3) call.notify('d', 'ts.add', argv[at]);
   },

@@ -18,7 +18,15 @@ import {
 } from '../../../services/data-types/index.js';
 import { DUPLICATE_POLICIES } from '../choices.js';
 import { SeriesDraft } from '../draft.js';
-import { CHUNK, type Label, NO_LINKS, type Options } from '../layout.js';
+import {
+  CHUNK,
+  encodeOptions,
+  type Label,
+  NO_LINKS,
+  OPTIONS,
+  type Options,
+  policyNumber,
+} from '../layout.js';
 import { Series } from '../series.js';
 import { MAX_TIME } from '../time.js';
 import { damaged, timeIn } from './checks.js';
@@ -48,6 +56,7 @@ export const codec: Codec = {
   laterEncodings: LATER,
   read: (data, version, context) => toEnd(readSeries(data, version, context, Infinity)),
   readInPieces: readSeries,
+  withSettings,
   write: writeSeries,
 };
 
@@ -125,12 +134,24 @@ function readHead(
     data.double();
     expectRestorable(data.unsigned(), context);
   }
-  // A series without a policy followed its server's setting, whose default is the first policy.
-  const policy = (version >= SINCE.duplicatePolicy && data.unsigned()) || 1;
-  const duplicatePolicy = DUPLICATE_POLICIES[policy - 1] ?? damaged('an unknown duplicate policy');
+  const policy = version >= SINCE.duplicatePolicy ? data.unsigned() : 0;
+  const duplicatePolicy =
+    DUPLICATE_POLICIES[Math.max(0, policy - 1)] ?? damaged('an unknown duplicate policy');
   const source = hasChunks && data.unsigned() !== 0 ? data.string() : undefined;
   const [ignoreTime, ignoreValue] = version >= SINCE.ignore ? [timeIn(data), data.double()] : [0, 0];
-  return [{ retention, chunkSize, isCompressed, duplicatePolicy, ignoreTime, ignoreValue }, source];
+  const lacksPolicy = policy === 0;
+  return [
+    { retention, chunkSize, isCompressed, duplicatePolicy, lacksPolicy, ignoreTime, ignoreValue },
+    source,
+  ];
+}
+
+function withSettings(payload: string, setting: (name: string) => string | undefined): string | undefined {
+  const { elements, options } = new Series(NamedElements.in(payload));
+  if (!options.lacksPolicy) return undefined;
+  const duplicatePolicy = DUPLICATE_POLICIES.find((one) => one === setting('ts-duplicate-policy')) ?? 'block';
+  elements.set(OPTIONS, encodeOptions({ ...options, duplicatePolicy, lacksPolicy: false }));
+  return elements.toPayload();
 }
 
 function expectRestorable(count: number, { meter }: ReadContext): void {
@@ -155,7 +176,7 @@ function* writeSeries(out: ModuleOutput, payload: Payload, context: WriteContext
   out.unsigned(options.retention, options.chunkSize, options.isCompressed ? COMPRESSED : UNCOMPRESSED);
   out.unsigned(last?.time ?? 0);
   out.double(last?.value ?? 0);
-  out.unsigned(series.storedCount, DUPLICATE_POLICIES.indexOf(options.duplicatePolicy) + 1);
+  out.unsigned(series.storedCount, policyNumber(options));
   const hasSource = source !== undefined && canReach(source);
   out.unsigned(Number(hasSource));
   if (hasSource) out.string(source);

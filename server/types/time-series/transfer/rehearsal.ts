@@ -2,7 +2,7 @@
 // commands, in another order. So they are first rehearsed on copies of the source and its destinations.
 
 import type { KeyCommands, Steps } from '../../../services/data-types/index.js';
-import type { Destinations } from '../compaction.js';
+import { type Destinations, NO_DESTINATIONS } from '../compaction.js';
 import { SeriesDraft } from '../draft.js';
 import type { Rule } from '../layout.js';
 import { resultOf } from '../open-bucket.js';
@@ -158,5 +158,3 @@ class Understudies implements Destinations {
     return true;
   }
 }
-
-const NO_DESTINATIONS: Destinations = { of: () => undefined, add: () => {} };

@@ -1,6 +1,7 @@
 /** The versions of the module type `TSDB-TYPE`, by what each has added or dropped. */
 export const SINCE = {
   options: 1,
+  /** Also a destination's source. */
   chunks: 2,
   /** Also a flag in the states of `sum`, `count`, `first` and `last`. */
   duplicatePolicy: 3,

@@ -1,0 +1,33 @@
+import { type Ask, type DataType, typeOfKind } from '../../data-types/index.js';
+import { type DumpedText, loadableModuleValue } from '../dump-format.js';
+import { Reader, readAll } from '../reader.js';
+import { readModuleType } from './module-data.js';
+import { kindFor, RDB_MODULE } from './module-value.js';
+
+/** The RDB type, and the id of a module's type. */
+const HEAD_BYTES = 10;
+
+/** Returns the type of a module's value, if RingKV has it, without decoding the dump. */
+export function typeOfDump(dump: Buffer | string): DataType | undefined {
+  const head = typeof dump === 'string' ? Buffer.from(dump.slice(0, HEAD_BYTES), 'latin1') : dump;
+  if (head[0] !== RDB_MODULE || head.length < HEAD_BYTES) return undefined;
+  const kind = kindFor(readAll(readModuleType(new Reader(head))));
+  return typeof kind === 'string' ? undefined : typeOfKind(kind);
+}
+
+/** Returns a server's dump as a value with its links to other keys, or undefined if it has none there. */
+export async function withLinks(
+  key: string,
+  dump: Buffer,
+  ask: Ask,
+  warn: (what: string) => void,
+): Promise<Required<DumpedText> | undefined> {
+  const type = typeOfDump(dump);
+  const decoded = (): string => {
+    const value = loadableModuleValue(dump);
+    if (value === undefined) throw new Error('RingKV cannot read its dump');
+    return value.payload;
+  };
+  const payload = await type?.links?.fetch({ key, payload: decoded, ask, warn });
+  return payload === undefined ? undefined : { kind: type!.kind.number, payload };
+}

@@ -1,0 +1,27 @@
+import { SETTINGS, type SettingName, type SettingRow, tryParse } from '../../settings/config/index.js';
+import type { Target } from '../import/index.js';
+import type { Source } from './source.js';
+import { asking } from './source-link.js';
+
+/**
+ * Rejects if a Redis and the target have other settings for a data type. The stream has the commands, so the
+ * keys that they create would get another size, retention or policy. A Redis before 8 shows no such settings.
+ */
+export async function refuseOtherSettings(source: Source, target: Target): Promise<void> {
+  const ours = [...target.limits.typeSettings].filter(([name]) => name in SETTINGS);
+  for (const { address } of source.ring ? [] : await source.shards()) {
+    const questions = ours.map(([name]) => ['CONFIG', 'GET', name]);
+    const answers = await asking(address, ({ link }) => link.pipeline(questions));
+    const differing = ours.flatMap(([name, text], i) => {
+      const answer = answers[i];
+      if (!Array.isArray(answer) || answer.length < 2) return [];
+      const { kind }: SettingRow = SETTINGS[name as SettingName];
+      const theirs = tryParse(kind, String(answer[1] ?? ''));
+      return !(theirs instanceof Error) && kind.print(theirs) === text ? [] : [`${name} "${answer[1]}"`];
+    });
+    if (differing.length > 0)
+      throw new Error(
+        `the import was refused because the source's commands would give other values on the target. Give every node of the target the source's settings: ${differing.join(', ')}`,
+      );
+  }
+}

@@ -1,0 +1,44 @@
+import { NamedElements } from '../../../storage/values/index.js';
+import { elementsPatch } from '../../services/change-commands/index.js';
+import { type DataType, typeOfKind } from '../../services/data-types/index.js';
+import type { DumpedText } from '../../services/rdb/index.js';
+import type { Writer } from './writer.js';
+
+interface End {
+  readonly db: number;
+  readonly key: string;
+  readonly type: DataType;
+  readonly others: readonly string[];
+}
+
+/**
+ * Completes the links of old files, which have them at only one end. The other end may come earlier or later
+ * in the file, so that waits until all keys are written.
+ */
+export class OneSidedLinks {
+  private readonly ends = new Map<string, End>();
+
+  get isEmpty(): boolean {
+    return this.ends.size === 0;
+  }
+
+  /** Takes the last piece of a value with `RdbKey.hasOneSidedLinks`. */
+  note(db: number, key: string, { kind, payload }: DumpedText): void {
+    const type = typeOfKind(kind!);
+    this.ends.set(`${db} ${key}`, { db, key, type, others: type.links!.of(NamedElements.in(payload)) });
+  }
+
+  /** Calls `leaveOut` for each link whose other end has one already, since a key has only one role. */
+  async complete(writer: Writer, leaveOut: (db: number, from: string, to: string) => void): Promise<void> {
+    const { ends } = this;
+    for (const { db, key, type, others } of [...ends.values()])
+      for (const other of others) {
+        const end = ends.get(`${db} ${other}`);
+        if (end?.type !== type) continue;
+        if (end.others.length > 0) leaveOut(db, key, other);
+        else await writer.addToKey(db, other, [elementsPatch(other, type.kind, type.links!.backTo(key))]);
+        ends.set(`${db} ${other}`, { ...end, others: [key] });
+      }
+    ends.clear();
+  }
+}

@@ -1,0 +1,10 @@
+import { typeOfKind } from '../../services/data-types/index.js';
+import type { DumpedText } from '../../services/rdb/index.js';
+import type { Limits } from './target.js';
+
+/** Fills in the target's settings where a saved value followed its server's. Else returns the same object. */
+export function completed(value: DumpedText, { typeSettings }: Limits): DumpedText {
+  const codec = value.kind === undefined ? undefined : typeOfKind(value.kind).codec;
+  const payload = codec?.withSettings?.(value.payload, (name) => typeSettings.get(name));
+  return payload === undefined ? value : { ...value, payload };
+}

@@ -1,0 +1,103 @@
+// A DUMP has neither the source nor the rules of a series. TS.INFO names them, and the samples and LATEST
+// give the open buckets.
+
+import { NamedElements } from '../../../../storage/values/index.js';
+import { shownKey } from '../../../protocol/formats/index.js';
+import type { Ask, LinkedKey } from '../../../services/data-types/index.js';
+import { Totals } from '../aggregators.js';
+import { type Aggregator, parseAggregator } from '../choices.js';
+import { Compaction, NO_DESTINATIONS } from '../compaction.js';
+import { SeriesDraft } from '../draft.js';
+import type { Links, Rule } from '../layout.js';
+import { resultOf } from '../open-bucket.js';
+import { parseTime } from '../time.js';
+
+/** Results count as equal within this share, since another order of the terms rounds them otherwise. */
+const ROUNDING = 1e-9;
+
+/** For the aggregators whose result so far is all their state: the totals that give this result. */
+const TOTALS_OF: Partial<Record<Aggregator, (result: number) => Partial<Totals>>> = {
+  min: (least) => ({ count: 1, least, greatest: least }),
+  max: (greatest) => ({ count: 1, least: greatest, greatest }),
+  sum: (sum) => ({ count: 1, sum }),
+  first: (first) => ({ count: 1, first }),
+  last: (last) => ({ count: 1, last }),
+  count: (count) => ({ count }),
+  countall: (count) => ({ count }),
+  countnan: (nans) => ({ nans }),
+};
+
+interface SeriesInfo extends Links {
+  readonly lastTime: string;
+  /** LATEST came together with the alignment of rules. */
+  readonly hasLatest: boolean;
+}
+
+export async function infoOf(ask: Ask, key: string): Promise<SeriesInfo> {
+  const [words] = (await ask(['TS.INFO', key])) as [unknown[]];
+  const field = (name: string): unknown => words.find((_, i) => i % 2 === 1 && words[i - 1] === name);
+  const listed = field('rules') as unknown[];
+  // A rule has a fourth field since the release that brought alignments.
+  const width = Array.isArray(listed[0]) && listed[0].length === 3 ? 3 : 4;
+  const fields = listed.flat();
+  const rules = Array.from({ length: fields.length / width }, (_, i): Rule => {
+    const [destination, duration, name, alignment = 0] = fields.slice(i * width, (i + 1) * width);
+    const aggregator = parseAggregator(String(name));
+    if (aggregator === undefined) throw new Error(`it has a rule with the unknown aggregator ${name}`);
+    return {
+      destination: String(destination),
+      aggregator,
+      duration: parseTime(String(duration))!,
+      alignment: parseTime(String(alignment))!,
+    };
+  });
+  const source = (field('sourceKey') ?? undefined) as string | undefined;
+  return { source, rules, lastTime: String(field('lastTimestamp')), hasLatest: width === 4 };
+}
+
+/** See `Links.fetch`. */
+export async function fetchLinks(linked: LinkedKey): Promise<string | undefined> {
+  const { source, rules, hasLatest } = await infoOf(linked.ask, linked.key);
+  if (source === undefined && rules.length === 0) return undefined;
+  const draft = new SeriesDraft(NamedElements.in(linked.payload()));
+  draft.setLinks(
+    { source, rules },
+    rules.map(() => undefined),
+  );
+  const { last } = draft;
+  if (last !== undefined && rules.length > 0) {
+    for (const i of rules.keys()) new Compaction(draft, i, NO_DESTINATIONS).upserted(last.time);
+    if (hasLatest) await correctOpenBuckets(draft, linked);
+  }
+  return draft.finished().toPayload();
+}
+
+/** The samples give other buckets if the retention has taken some, or if a rule is younger than its bucket. */
+async function correctOpenBuckets(draft: SeriesDraft, { ask, key, warn }: LinkedKey): Promise<void> {
+  const { rules } = draft.links;
+  const reads = rules.map(({ destination }, i) => {
+    const start = `${draft.openBuckets[i]!.start}`;
+    return ['TS.RANGE', destination, start, '+', 'LATEST'];
+  });
+  const latest = (await ask(...reads)) as unknown[][][];
+  // The results belong to a later state of the series.
+  if ((await infoOf(ask, key)).lastTime !== `${draft.last!.time}`) return;
+  for (const [i, rule] of rules.entries()) {
+    const bucket = draft.openBuckets[i]!;
+    const ours = resultOf(rule, bucket)?.value;
+    const sample = latest[i].find(([time]) => `${time}` === `${bucket.start}`);
+    if (sample === undefined) {
+      if (ours !== undefined) draft.setOpenBucket(i, undefined);
+      continue;
+    }
+    const theirs = Number(sample[1]);
+    if (ours !== undefined && Math.abs(ours - theirs) <= ROUNDING * Math.abs(theirs)) continue;
+    const totals = TOTALS_OF[rule.aggregator]?.(theirs);
+    if (totals !== undefined)
+      draft.setOpenBucket(i, { ...bucket, totals: Object.assign(new Totals(), totals) });
+    else
+      warn(
+        `the unfinished bucket of ${shownKey(rule.destination)} goes on from ${ours} instead of ${theirs}, because no command shows which samples of ${shownKey(key)} it has`,
+      );
+  }
+}
