@@ -22,7 +22,7 @@ export function fencerOf(
   const replicas = topology.replicas(register);
   if (replicas.every((replica) => members.includes(replica))) return undefined;
   const voters = replicas.filter((replica) => members.includes(replica) && !topology.voteless.has(replica));
-  // In Dynamo mode, one side of a split flushes without some slots.
+  // In Dynamo mode a flush does without a majority of voters, if the missing replicas are none either.
   if (voters.length < topology.majorityOf(register)) return undefined;
   return voters.includes(topology.firstLive[register]) ? topology.firstLive[register] : voters[0];
 }

@@ -59,9 +59,7 @@ export class FlushCut extends Cut<null> {
       counts(member, slot) &&
       (!topology.voteless.has(member) || topology.replicas(slot).every((one) => counts(one, slot)));
     if (topology.hasSteps || topology.hasSerialWrites) return lackOfReplicas(topology, helps);
-    const all = [topology.self, ...topology.peers];
-    const count = all.filter((member) => counts(member, 0)).length;
-    return count < majority(all.length) ? `${count} of ${majority(all.length)} needed nodes` : null;
+    return lackOfNodes(topology, counts);
   }
 
   protected prepare(member: PeerId, done: (answer: string) => void): void {
@@ -163,4 +161,23 @@ export class FlushCut extends Cut<null> {
     return (member, done) =>
       this.askMember(member, kind, payload, (answer) => done(answer ? YES + answer : NO_ANSWER));
   }
+}
+
+/**
+ * In Dynamo mode the nodes outside the cut must be too few to take a write at a majority level among
+ * themselves. No fence stops such a write, and it could carry a flushed value past the mark.
+ */
+function lackOfNodes(topology: Topology, counts: Counts): string | null {
+  const all = [topology.self, ...topology.peers];
+  const count = all.filter((member) => counts(member, 0)).length;
+  const quorum = majority(Math.min(...topology.factors, all.length));
+  const needed = Math.max(majority(all.length), topology.hasSloppyMajorities ? all.length - quorum + 1 : 0);
+  if (count < needed) return `${count} of ${needed} needed nodes`;
+  for (const { slot } of topology.samples) {
+    const replicas = topology.sources(slot);
+    const reached = replicas.filter((replica) => counts(replica, slot)).length;
+    const least = replicas.length - quorum + 1;
+    if (reached < least) return `${reached} of ${least} needed replicas of slot ${slot}`;
+  }
+  return null;
 }

@@ -13,7 +13,7 @@ import { PlainSource } from './holds/plain-source.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { ReplyRoom } from './large/reply-room.js';
 import { SweepWaits } from './large/sweep-waits.js';
-import { answersAlone, mayWrite, reachLocal } from './local-copy.js';
+import { answersAlone, mayReviveFlushed, mayWrite, reachLocal } from './local-copy.js';
 import { Operation, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
@@ -474,7 +474,7 @@ export class Coordinator extends Versioning {
     const place = operation.places[index];
     const entry = this.store.pin(place.db, place.slot, place.key);
     place.entry = entry;
-    if (mayWrite(entry, topology)) return;
+    if (mayWrite(entry, topology) && !mayReviveFlushed(operation, entry, topology)) return;
     // Raise `pending` first, because the operation may resume before `wait` returns.
     operation.pending++;
     this.freshnessGates.wait(entry, operation, topology);

@@ -15,6 +15,19 @@ export function mayWrite(entry: RecordEntry, topology: Topology): boolean {
 }
 
 /**
+ * Whether a write must read the key from a quorum although it is verified. This node may have missed a flush,
+ * and would bring the flushed value back. Each quorum has a node that sends the flush ahead of its answer.
+ */
+export function mayReviveFlushed(
+  { needed, request }: Operation,
+  entry: RecordEntry,
+  topology: Topology,
+): boolean {
+  if (needed === 1 || entry.record === null || request.overwrites) return false;
+  return needed >= topology.majorityOf(entry.slot) && request.carriesValues === true;
+}
+
+/**
  * Whether the local record is enough at level ONE. On a node that is filling a new disk, it is if the node
  * has verified it for a write. Another replica might lack that write, even if the same client has made it.
  */

@@ -66,6 +66,8 @@ export interface Request extends Route {
   readonly isPlainRead?: boolean;
   /** True for a write whose effect does not depend on the old values of its keys (see `overwrite.ts`). */
   readonly overwrites?: boolean;
+  /** True for a write that may copy old data into a version that counts as new (`cluster/flush`). */
+  readonly carriesValues?: boolean;
   /**
    * True for a write by the sweeper of expired hash fields, which must not wait for a sweep (see
    * `large/sweep-waits.ts`).

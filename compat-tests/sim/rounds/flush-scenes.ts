@@ -62,6 +62,52 @@ export const unknowingLeader =
     return expectNothingOld(scene);
   };
 
+/** In Dynamo mode, a coordinator that the flush has missed gets a plain write that builds on the old value. */
+export const unknowingCoordinator =
+  (...commands: string[]): Scene =>
+  (seed) => {
+    const scene = withOldValue(seed, 'dynamo');
+    const { world, first, second } = scene;
+    scene.ask(first, `SET ${KEY} old`);
+    dropFirst(scene);
+    scene.expect('the flush', scene.ask(second, 'FLUSHDB'), 'OK');
+    if (first.instance!.node.topology.liveReplicas(0) < 3)
+      world.checker.violation('the scene has not come about');
+    scene.ask(first, ...commands);
+    return expectNothingOld(scene);
+  };
+
+/** In Dynamo mode, two of five nodes are cut off during a flush, and go on taking writes. */
+export const unknowingPair: Scene = (seed) => {
+  const scene = withOldValue(seed, 'dynamo');
+  const { world, first, second, third } = scene;
+  for (const size of [4, 5]) {
+    world.addNode().start();
+    world.runUntil(
+      () => first.instance!.node.topology.ring.current.length === size && world.settled,
+      120_000,
+    );
+  }
+  const [one, other] = world.replicasOf(KEY);
+  const rest = world.nodes.filter((node) => node !== one && node !== other);
+  for (const { address } of rest) for (const cut of [one, other]) world.network.cutBoth(address, cut.address);
+  world.runFor(3 * NOTICED_MS);
+  const flushed = scene.ask(rest[0], 'FLUSHDB');
+  world.runFor(NOTICED_MS);
+  scene.expect('the write', scene.ask(one, `APPEND ${KEY} new`), '6');
+  if (flushed === 'OK') return expectNothingOld(scene);
+  scene.expect(
+    'the flush',
+    flushed.replace(/:.*;/, ';'),
+    'NOQUORUM 3 of 4 needed nodes are reachable; nothing was flushed',
+  );
+  world.network.healAll();
+  third.crash();
+  world.runFor(3 * NOTICED_MS);
+  scene.expect('a flush without one node', scene.ask(second, 'FLUSHDB', `GET ${KEY}`), 'OK nil');
+  return scene.violations;
+};
+
 /** A leader that the flushing node cannot reach has a write chosen between the mark and the fence. */
 export const writeBeforeFence =
   (sharding: Sharding): Scene =>

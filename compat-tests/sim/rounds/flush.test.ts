@@ -7,7 +7,9 @@ import {
   markBehindPause,
   readAtFollower,
   refusedMark,
+  unknowingCoordinator,
   unknowingLeader,
+  unknowingPair,
   writeBeforeFence,
 } from './flush-scenes.js';
 
@@ -19,10 +21,17 @@ describe.each(['auto', 'consensus', 'dynamo'] as const)('with sharding %s nothin
   });
 });
 
-it.each(Object.entries({ readAtFollower, fastClock, refusedMark, longScript }))(
+it.each(Object.entries({ readAtFollower, fastClock, refusedMark, longScript, unknowingPair }))(
   'nothing goes wrong in %s',
   (_, scene) => {
     expect(scene(SEED)).toEqual([]);
+  },
+);
+
+it.each(['APPEND {06S}key new', 'SETRANGE {06S}key 3 new', 'SETBIT {06S}key 30 1'])(
+  'in Dynamo mode, %s on a node that has missed a flush brings nothing back',
+  (command) => {
+    expect(unknowingCoordinator(command)(SEED)).toEqual([]);
   },
 );
 

@@ -26,6 +26,7 @@ import {
   type Payload,
   type RemoteSettings,
 } from './call-codec.js';
+import { carriesValues } from './carried-values.js';
 import { CommandRun } from './command-run.js';
 import { restsOnExpiry } from './expired-read.js';
 import {
@@ -208,6 +209,10 @@ export class CommandCall extends Routable implements OwnCall {
     this.serial = isSerial(this.command.row, this.command.argv, this) && hasPeers(this.server);
     this.isPromoted = false;
     this.isJoint = false;
+  }
+
+  get carriesValues(): boolean {
+    return carriesValues(this.command.row);
   }
 
   get isCommand(): boolean {

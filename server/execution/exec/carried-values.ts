@@ -1,0 +1,22 @@
+import type { CommandRow } from '../../services/table/index.js';
+
+/** A command of these groups changes only the expiry or the elements of its one key. */
+const KEEPING_GROUPS: ReadonlySet<string> = new Set([
+  'generic',
+  'hash',
+  'list',
+  'set',
+  'sorted-set',
+  'geo',
+  'stream',
+]);
+/** These commands of strings write a counter, an expiry or a whole new value. */
+const KEEPING_COMMANDS: ReadonlySet<string> = new Set(['incr', 'incrby', 'decr', 'decrby', 'getex', 'set']);
+
+/**
+ * Whether the command may copy old data into a version that counts as new, as APPEND and RENAME do. The other
+ * writes keep the age of what they build on, so a flush erases that even if it arrives after them.
+ */
+export function carriesValues({ oneKey, name, spec }: CommandRow): boolean {
+  return !oneKey || !(KEEPING_GROUPS.has(spec.group) || KEEPING_COMMANDS.has(name));
+}
