@@ -2,8 +2,8 @@
 import { Effect, Failure } from '../rpc/index.js';
 
 export const TOO_LARGE = Failure.of(
-  'NOQUORUM the write is too large for a message between nodes: split it into smaller ones',
-  Effect.NotApplied,
+  'ERR the write is too large for a message between nodes: split it into smaller ones',
+  Effect.NothingApplied,
 );
 export const NO_VOTES =
   'NOQUORUM the disk of the node that coordinates the key is full or failing: check the disks of the nodes';

@@ -174,6 +174,7 @@ export class Node {
         shipments.commitRecord(entry, bytes, base);
       },
       commitSent: (seq) => shipments.commitSent(seq),
+      commitRefused: (seq, error) => this.coordinator.commitEnds(seq, error),
       commitEnds: (seq, error) => {
         if (!this.hasChore()) this.ticker.wake();
         this.coordinator.commitEnds(seq, error);

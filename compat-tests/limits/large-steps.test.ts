@@ -58,14 +58,19 @@ it('a later command of the connection does not overtake a large step', SLOW, asy
   expect(await client.pipeline([union, ['SADD', '0', 'late']])).toEqual(['*0\r\n', ':1\r\n']);
 });
 
-it('beyond max-command-memory a step is refused, and MSET and MGET run in pieces', SLOW, async () => {
+it('beyond max-command-memory a step is refused whole, also an MSET, DEL or MGET', SLOW, async () => {
   const value = 'v'.repeat(300);
-  await limit('16mb');
   expect(await client.raw(encode(mset(value)))).toBe('+OK\r\n');
+  await limit('16mb');
+  expect(await client.raw(encode(mset('x')))).toMatch(REFUSED);
+  expect(await client.raw(encode(['DEL', ...KEYS]))).toMatch(REFUSED);
   expect((await client.pipeline(multi('x'))).at(-1)).toMatch(REFUSED);
   expect(await client.command(...script('x'))).toMatch(REFUSED);
   // This is enough for the keys, but not for the values that they hold.
   await limit('40mb');
   expect((await client.pipeline(multi('x'))).at(-1)).toMatch(REFUSED);
+  expect(await client.raw(encode(['DEL', ...KEYS]))).toMatch(REFUSED);
+  expect(await client.raw(encode(['MGET', ...KEYS]))).toMatch(/^-ERR this needs at least/);
+  await limit('auto');
   expect((await client.raw(encode(['MGET', ...KEYS]))) === all(COUNT, value)).toBe(true);
 });

@@ -256,7 +256,8 @@ export class LoggedEngine implements StorageEngine {
     this.whenSound((error) => {
       if (error === null && frame.rows.length > 0) return this.append(one);
       frame.seal(this.seq);
-      frame.release();
+      // A refused batch may come again.
+      if (frame.rows.length === 0) frame.release();
       // An empty batch only asks for a sync of earlier ones, so later batches need not wait for it.
       if (error === null && sync) this.sync(done);
       else this.tell(done, error);

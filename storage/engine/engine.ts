@@ -43,7 +43,8 @@ export interface WriteBatch {
   readonly length: number;
   /**
    * Appends the batch to the log atomically. After `done(null)` the batch survives a crash of the process.
-   * With `sync`, this batch and all earlier ones also survive a power loss.
+   * With `sync`, this batch and all earlier ones also survive a power loss. A batch that the commit log has
+   * refused may be written again.
    */
   write(sync: boolean, done: Done): void;
 }

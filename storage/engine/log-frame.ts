@@ -133,6 +133,7 @@ export class LogFrame {
    */
   begin: number;
   private end: number;
+  private isSealed = false;
 
   constructor(private readonly slabs: Slabs) {
     this.slab = slabs.take();
@@ -182,8 +183,12 @@ export class LogFrame {
     const from = syncedSeq === 0 ? begin : begin - FRAME_HEADER_BYTES;
     if (syncedSeq !== 0) writeHeader(buffer, from, begin, syncedSeq);
     writeHeader(buffer, begin, end, seq);
-    this.slab.used = end;
-    this.slabs.giveBack(this.slab);
+    // Other frames may lie behind a refused one that is sealed again.
+    if (!this.isSealed) {
+      this.slab.used = end;
+      this.slabs.giveBack(this.slab);
+    }
+    this.isSealed = true;
     return buffer.subarray(from, end);
   }
 

@@ -14,8 +14,10 @@ import {
   type WriterTable,
 } from '../values/index.js';
 import type { Bodies } from './bodies.js';
+import { CommitGuard } from './commit/commit-guard.js';
 import { isProlonged, neverExpires, withOneExpiry } from './commit/expiry-rules.js';
 import { ExpressRows } from './commit/express-rows.js';
+import { FolderFormat } from './commit/folder-format.js';
 import { OwedRows } from './commit/owed-rows.js';
 import type { CommitHost, GroupCommitOptions } from './commit-host.js';
 import { type DataKey, DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
@@ -37,6 +39,8 @@ interface Commit {
   readonly onEnd: Done[];
   /** Whether this commit syncs the log regardless of `syncMode`. */
   synced: boolean;
+  /** If set, the commit fails with this error, without being written. */
+  readonly abandoned: Error | null;
 }
 
 type IndexedKey = DataKey & Partial<Pick<RecordEntry, 'indexed'>>;
@@ -95,11 +99,11 @@ export class GroupCommit {
    * commit that something else starts.
    */
   quiet = false;
-  /** The folder's format is raised to this before the next batch is written. */
-  private format = 0;
+  private readonly format: FolderFormat;
 
   readonly express: ExpressRows;
   readonly owed = new OwedRows((key, value) => this.putRow(key, value));
+  readonly guard = new CommitGuard(this);
   gathering: RecordEntry[] = [];
   private gatheringRows: Row[] = [];
   private gatheringBytes = 0;
@@ -120,7 +124,6 @@ export class GroupCommit {
   /** The error with which the next commit fails, without being written. See `failDependents`. */
   private inherited: Error | null = null;
   private unsynced = false;
-  private marked = 0;
   /** A lower bound (Unix ms) on the times of the expiry index rows whose write has not begun yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** The callbacks that wait for the latest sync, or null if none is running. */
@@ -142,6 +145,7 @@ export class GroupCommit {
     >,
   ) {
     this.scratch = new RecordScratch(writers);
+    this.format = new FolderFormat(options.markRows);
     // A commit repeats a failed batch, so that there is one way to handle a failing disk.
     this.express = new ExpressRows(engine, (error) => (error === null ? host.plan() : this.start()));
   }
@@ -248,7 +252,7 @@ export class GroupCommit {
   hurry(): void {
     if (!this.gathers) return;
     this.hurried = true;
-    this.host.plan();
+    if (!this.guard.isHeld) this.host.plan();
   }
 
   /**
@@ -298,13 +302,14 @@ export class GroupCommit {
   flush(): void {
     const { express } = this;
     if (this.writing || express.isWriting) return;
-    if (this.filling === null && !this.hurried) {
+    if (this.filling === null && (!this.hurried || this.guard.isHeld)) {
       if (!express.areWaiting) return;
       // After a failure they go with a commit, so that they do not pass the owed rows.
       if (this.writeError === null) {
         this.host.listener.expressBegins();
         return express.write();
       }
+      if (this.guard.isHeld) return;
     }
     const commit = this.filling ?? this.begin();
     this.rowsSeq = commit.seq;
@@ -351,8 +356,9 @@ export class GroupCommit {
     });
   }
 
-  /** Unless a commit is pending, starts one with a dummy row. */
+  /** Writes a refused commit again. Unless a commit is pending, starts one with a dummy row. */
   probe(): void {
+    this.guard.retry();
     if (this.idle) this.putRow(PROBE_ROW, EMPTY);
   }
 
@@ -385,6 +391,7 @@ export class GroupCommit {
       vanishing: [],
       onEnd: [],
       synced: this.gatheringSynced,
+      abandoned: this.guard.takeAbandoned(),
     };
     // A row that is owed from here on takes the next commit, with the records of its turn.
     this.owed.addTo(commit.batch, commit.onEnd);
@@ -474,7 +481,7 @@ export class GroupCommit {
   private putRows(batch: WriteBatch, entry: IndexedKey, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
-    this.format = Math.max(this.format, folderFormatOf(record));
+    this.format.need(folderFormatOf(record));
     if (!entry.indexed && !neverExpires(record))
       for (const version of record.siblings) this.putExpiry(batch, key, version);
     if (isCollectable(record)) {
@@ -494,7 +501,7 @@ export class GroupCommit {
     return this.keys.write(slot, db, hash, key);
   }
 
-  private write({ seq, batch, entries, rows, vanishing, onEnd, synced }: Commit): void {
+  private write({ seq, batch, entries, rows, vanishing, onEnd, synced, abandoned }: Commit): void {
     this.host.listener.commitSent(seq);
     this.filling = null;
     this.writing = true;
@@ -519,19 +526,19 @@ export class GroupCommit {
         for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
       this.end(seq, entries, error);
     };
-    if (this.inherited !== null) {
+    if (abandoned !== null || this.inherited !== null) {
       // It ends at once, so that no further commit gathers on top of it.
       this.rowsSeq = this.currentSeq;
-      return written(this.inherited);
+      return written(abandoned ?? this.inherited);
     }
-    const { markRows } = this.options;
-    const { format } = this;
-    if (format <= this.marked || markRows === undefined) return batch.write(sync, written);
-    markRows(format, (error) => {
-      if (error !== null) return written(error);
-      this.marked = format;
-      batch.write(sync, written);
-    });
+    const attempt = (): void =>
+      this.format.write(batch, sync, (error) => {
+        if (error === null || !this.guard.keeps(seq, attempt)) return written(error);
+        this.writeError = error;
+        this.host.listener.commitRefused(seq, error);
+        this.host.plan();
+      });
+    attempt();
   }
 
   private end(seq: number, entries: readonly RecordEntry[], error: Error | null): void {

@@ -73,6 +73,7 @@ export class RecordStore implements CommitHost {
   readonly derived: DerivedRows;
   readonly raw: RawRows;
   readonly owed: OwedRows;
+  readonly guard: GroupCommit['guard'];
   readonly loads: RecordLoads;
   private flushPlanned = false;
   /**
@@ -103,7 +104,7 @@ export class RecordStore implements CommitHost {
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
     this.derived = new DerivedRows(this, options.newBody);
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
-    this.owed = this.commits.owed;
+    ({ owed: this.owed, guard: this.guard } = this.commits);
     this.raw = new RawRows(this, this.commits, observer);
     this.loads = new RecordLoads(engine, this.bodies, {
       raw: this.raw,
@@ -485,7 +486,7 @@ export class RecordStore implements CommitHost {
    * tasks wait for a successful write, and clients may send none.
    */
   probe(): void {
-    this.commits.probe();
+    if (!this.sealed) this.commits.probe();
   }
 
   /** Asks for `flush` to be called at the end of this event-loop turn. */
@@ -504,8 +505,9 @@ export class RecordStore implements CommitHost {
     if (this.sealed) return;
     this.loads.flush();
     this.commits.flush();
-    if (this.sealing !== null && this.idle && !this.isWriting && this.loads.idle)
-      this.endSealing(this.sealing);
+    if (this.sealing === null || !this.loads.idle) return;
+    // A refused commit is left out as by a crash, with all that came after it.
+    if ((this.idle && !this.isWriting) || this.guard.isRefused) this.endSealing(this.sealing);
   }
 
   /**

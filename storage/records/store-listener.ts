@@ -20,6 +20,8 @@ export interface StoreListener {
   commitSent(seq: number): void;
   /** Called when the commit is in the log, or has failed. */
   commitEnds(seq: number, error: Error | null): void;
+  /** Called each time the disk refuses a commit that will be written again (`CommitGuard.insist`). */
+  commitRefused(seq: number, error: Error): void;
   /** Called when a batch of express rows begins. No commit begins before it has ended. */
   expressBegins(): void;
   /** Called when a pinned entry's record could not be written, just before the store drops it. */
@@ -60,6 +62,7 @@ export const NO_LISTENER: StoreListener = {
   commitRecord: ignore,
   commitSent: ignore,
   commitEnds: ignore,
+  commitRefused: ignore,
   expressBegins: ignore,
   unwritten: ignore,
   changed: null,

@@ -1,14 +1,7 @@
-import { Overlay } from '../../replication/index.js';
 import { stateOf } from '../../versions/index.js';
-import { notApplied, pinAdded, type Task } from '../task.js';
+import { pinAdded, type Task } from '../task.js';
 import { Batch, GIVEN_UP, PROPOSAL_BYTES } from './batch.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
-
-/**
- * The most bytes that a joint (multi-key) write may add to a proposal. A larger one falls back to a plain
- * write, whose records travel in pieces.
- */
-const MAX_JOINT_BYTES = 4 << 20;
 
 /**
  * A batch for one slot of a sharded cluster. Its operations may run in any order. The keys that they read are
@@ -69,27 +62,9 @@ export class SlotBatch extends Batch {
   private writes(task: Task): boolean {
     const { operation, entries } = task;
     const { request } = operation;
-    const { bytes, written } = this;
-    // A joint write gets an overlay of its own, which is discarded if the write turns out to be too large.
-    if (request.isJoint) this.written = new Overlay(written);
-    const wrote = this.runOne(task);
+    if (!this.runOne(task)) return false;
     // A later leader may adopt this proposal. It must become an orphan if a key that was only read changes.
-    if (wrote) for (const entry of entries) if (!this.written.has(entry)) this.touch(entry);
-    const isTooLarge = request.isJoint && this.bytes - bytes > MAX_JOINT_BYTES;
-    if (request.isJoint && !isTooLarge) this.written.commit();
-    this.written = written;
-    if (!wrote) return false;
-    if (isTooLarge) {
-      this.bytes = bytes;
-      this.world.end(
-        task,
-        notApplied(
-          'ERR the write is too large to replicate atomically: split it into smaller commands',
-          operation,
-        ),
-      );
-      return true;
-    }
+    for (const entry of entries) if (!this.written.has(entry)) this.touch(entry);
     this.waiting.push(task);
     if (request.step === undefined) return true;
     const replyLog = this.replyLogOf(request.step.id);

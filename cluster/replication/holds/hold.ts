@@ -13,6 +13,8 @@ export class Hold {
   readonly waiting: (() => void)[] = [];
   /** If set, operations fail with this error line instead of waiting: a script has run for too long. */
   refusal: string | null = null;
+  /** True if the command's writes are one commit, which the writes of other keys must not join. */
+  delaysAllWrites = false;
   private hasFlushKey = false;
 
   constructor(

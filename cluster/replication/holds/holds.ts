@@ -41,10 +41,9 @@ export class Holds {
 
   /**
    * Lets the running operation go on in later turns. Returns null if another long command or script is
-   * running. A piece of a long command uses the locks of that command.
+   * running.
    */
   suspend(operation: Operation): Suspension | null {
-    if (operation.request.hold !== undefined) return new Suspension(operation, this.current!, this.store);
     if (this.current !== null) return null;
     const hold = this.lock(new Hold(operation.request.now, false, operation.isWrite));
     const suspension = new Suspension(operation, hold, this.store);
@@ -93,6 +92,7 @@ export class Holds {
   blocks(operation: Operation, entry: RecordEntry | undefined): boolean {
     const hold = this.current;
     if (hold === null || hold === operation.hold) return false;
+    if (hold.delaysAllWrites && operation.isWrite) return true;
     if (entry === undefined || !hold.covers(entry)) return false;
     return operation.isWrite || hold.hides(entry, this.clock.now());
   }

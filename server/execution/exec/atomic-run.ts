@@ -12,7 +12,7 @@ import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { CommandRun } from './command-run.js';
 import type { ExecHost } from './exec-host.js';
-import { erases, expectFlushStep, runFlush } from './flush.js';
+import { erases, expectFlushStep, isSwap, runFlush, SWAP_IN_CLUSTER, swapped } from './flush.js';
 import { haveDatabases } from './key-access.js';
 import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
@@ -45,6 +45,8 @@ export interface RunInput extends ExecRequest {
   readonly call?: CommandCall | undefined;
   /** True if the queued flushes run with the commands that have keys (`flush.ts`). */
   readonly flushesInside?: boolean;
+  /** The same for SWAPDB, which only a single node allows. */
+  readonly swapsInside?: boolean;
   /** For a forwarded run: see `WholeRequest.receivedAt`. */
   readonly receivedAt?: number;
 }
@@ -58,12 +60,14 @@ export type OwnInput = RunInput & { readonly call: CommandCall };
  */
 export abstract class AtomicRun extends Routable implements Whole {
   workingSet: WorkingSet;
+  /** The stored database for each number, behind the SWAPDBs that the run has passed. */
+  physical: readonly number[];
   readonly isTried: boolean;
   /** How many of the `notices` are sent before the reply: those up to a script's last PUBLISH. */
   protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
-  /** The commands that run on the records: those with keys, and flushes. */
+  /** The commands that run on the records: those with keys, flushes and swaps. */
   readonly withKeys: Queue;
   /** True if a script has flushed database 0, whose search indexes the client's node must drop. */
   dropsIndexes = false;
@@ -80,10 +84,11 @@ export abstract class AtomicRun extends Routable implements Whole {
   constructor(
     readonly executor: ExecHost,
     readonly input: RunInput,
-    readonly physical: readonly number[],
+    protected readonly firstPhysical: readonly number[],
     readonly needs: ScriptNeeds,
   ) {
     super();
+    this.physical = firstPhysical;
     this.isTried = input.settings.stage === 'tried';
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
     this.withKeys = input.queued.every(this.takes) ? input.queued : input.queued.filter(this.takes);
@@ -91,7 +96,9 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   /** Whether the command belongs to `withKeys`. */
   readonly takes = (command: QueuedCommand): boolean =>
-    command.row.usesRecords || (this.input.flushesInside === true && erases(command));
+    command.row.usesRecords ||
+    (this.input.flushesInside === true && erases(command)) ||
+    (this.input.swapsInside === true && isSwap(command));
 
   get hasFlushed(): boolean {
     return this.dropsIndexes || this.input.flushesInside === true;
@@ -115,7 +122,7 @@ export abstract class AtomicRun extends Routable implements Whole {
    * Runs a command of `withKeys` other than a script. Throws `NotAtHand` if one of its records is not loaded.
    */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
-    if (command.row.isFlush) return this.flush(command);
+    if (command.row.isFlush) return isSwap(command) ? this.swap(command) : this.flush(command);
     const refs = command.row.keysOf(command.argv, command.db);
     if (!command.row.spec.isQuery && !haveDatabases(refs, this.physical))
       return this.startCall(command, resp).command.reply.take();
@@ -144,14 +151,22 @@ export abstract class AtomicRun extends Routable implements Whole {
     runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], this.physical, command);
     this.dropsIndexes ||=
       command.isOfScript === true && (command.db === 0 || command.row.name === 'flushall');
-    // A single node has the marks even if its disk refuses the commit.
+    // A single node keeps a flush that its disk refuses, and writes it later.
     this.doubtful ||= !operation!.mayWait;
+    return '+OK\r\n';
+  }
+
+  /** Swaps the databases for the later commands of this run. The handler runs when the run takes effect. */
+  private swap(command: QueuedCommand): ReplyBytes {
+    if (!this.executor.node.topology.alone) throw new Refusal(SWAP_IN_CLUSTER);
+    this.physical = swapped(this.physical, command);
     return '+OK\r\n';
   }
 
   /** Forgets what an earlier attempt has done. */
   protected dropEffects(): void {
     this.wanted = NO_KEYS;
+    this.physical = this.firstPhysical;
     this.keyTimes = undefined;
     this.awaitsFirstKey = this.isKeyless && this.keys.count > 0;
     this.notices = null;

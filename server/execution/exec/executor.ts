@@ -11,15 +11,7 @@ import { prepareCommand } from './prepare.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
 import { startFlush, startScript } from './transactions/start-run.js';
-import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, wayOfCommand } from './ways.js';
-
-/**
- * A command whose keys and values need more bytes than this is split into pieces if possible, because a
- * message between nodes holds at most 512 MB.
- */
-const MOST_MESSAGE_BYTES = 480 << 20;
-/** Approximate overhead of one key in a proposal, in addition to its name and value. */
-const MESSAGE_KEY_BYTES = 200;
+import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, stepRefusal, wayOfCommand } from './ways.js';
 
 /**
  * Starts a validated command in the way that `ways.ts` chooses: on this node, on its keys' coordinator, or in
@@ -80,6 +72,8 @@ export class Executor extends ExecHost {
         return route(this, call, call.lanes);
       case 'measured':
         return this.startLarge(call);
+      case 'too large':
+        return call.fail(stepRefusal(call)!.message);
       case 'at a replica':
         return this.node.forwarder.start(new ForwardedRead(this, call));
       case 'in pieces':
@@ -103,18 +97,14 @@ export class Executor extends ExecHost {
   }
 
   /**
-   * Starts a command with many keys once its memory has been estimated. An MSET, DEL or the like that is too
-   * large for one step runs in pieces, unless its level is SERIAL.
+   * Starts a command with many keys once its memory has been estimated. A step that is too large is refused.
+   * An MSET, DEL or the like that is no step runs in pieces, which are as atomic as the whole would be.
    */
   private startLarge(call: CommandCall): void {
-    const mayCut = (call.isPromoted || !call.serial) && canBeCut(call.command);
-    measure(this, call, [call.command], (failure, textBytes) => {
-      const isTooLong = textBytes + call.keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES;
-      if (failure === null && !(mayCut && isTooLong)) return route(this, call);
-      if (!mayCut) return call.finish(failure);
-      call.serial = false;
-      call.isPromoted = false;
-      this.split(call);
+    measure(this, call, [call.command], (failure) => {
+      if (failure === null) route(this, call);
+      else if (!call.serial && canBeCut(call.command)) this.split(call);
+      else call.finish(failure);
     });
   }
 

@@ -1,8 +1,9 @@
-// FLUSHDB and FLUSHALL as writes of a transaction or script. One that stands alone runs as a transaction of
-// one command. Where no register orders all keys, its handler makes a cut instead (`cluster/flush`).
+// FLUSHDB, FLUSHALL and SWAPDB as writes of a transaction or script. A flush that stands alone runs as a
+// transaction of one command. Where no register orders all keys, its handler makes a cut (`cluster/flush`).
 
 import type { Operation } from '../../../cluster/replication/index.js';
 import { flushesInStep, type Level, ONLY_SHARD, QUORUM } from '../../../cluster/ring/index.js';
+import { parseInt32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerCall, slotsToFlush } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
@@ -12,12 +13,24 @@ import type { ExecHost } from './exec-host.js';
 
 export const NO_FLUSH_STEP =
   'ERR FLUSHALL and FLUSHDB can run with other commands only in an unsharded cluster whose nodes all run 0.33 or later: send the flush separately';
+export const SWAP_IN_CLUSTER = 'ERR SWAPDB is not allowed in cluster mode';
 const STORED_AHEAD =
   'NOQUORUM a stored timestamp is more than max-clock-drift ahead of the clock: check time synchronisation; nothing was flushed';
 
 /** Whether the command is a flush with valid arguments. */
 export function erases({ row, argv }: QueuedCommand): boolean {
   return row.isFlush && row.spec.erases?.(argv) !== undefined;
+}
+
+export function isSwap({ row }: QueuedCommand): boolean {
+  return row.name === 'swapdb';
+}
+
+/** Returns the stored databases that a SWAPDB leaves. They stay the same if its arguments are wrong. */
+export function swapped(physical: readonly number[], { argv }: QueuedCommand): readonly number[] {
+  const [a, b] = argv.slice(1).map((text) => parseInt32(text) ?? -1);
+  if (physical[a] === undefined || physical[b] === undefined) return physical;
+  return physical.with(a, physical[b]).with(b, physical[a]);
 }
 
 /** Whether the flushes of a client's transaction run atomically with its other writes. */

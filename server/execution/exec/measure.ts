@@ -14,8 +14,8 @@ const KEYS_AT_ONCE = 512;
 /** The memory for the header of an argument's string. */
 const STRING_BYTES = 16;
 
-/** Gets null if the request fits. `textBytes` is the size of its arguments and stored values. */
-type Measured = (failure: Failure | null, textBytes: number) => void;
+/** Gets null if the request fits. */
+type Measured = (failure: Failure | null) => void;
 
 /**
  * Whether the request has to be measured before it starts. `isFollowed` means that later requests of its
@@ -47,7 +47,7 @@ export function measure(host: ExecHost, request: Routable, commands: Queue, done
     const refusal = (serial ? meter.keysRefusal(keys.count, needed) : null) ?? meter.valuesRefusal(stored);
     const end = (): void => {
       request.now = server.nowMs();
-      done(refusal && Failure.parse(refusal.message), sent + stored);
+      done(refusal && Failure.parse(refusal.message));
     };
     if (refusal !== null || from >= keys.count)
       return stored * COPIES.value > ledger.bytesWithoutTurn ? ledger.whenTurn(end) : end();

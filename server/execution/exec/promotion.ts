@@ -2,7 +2,6 @@
 
 import type { Node } from '../../../cluster/node/index.js';
 import { slotOf, type Topology, writesThroughRegisters } from '../../../cluster/ring/index.js';
-import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { type Routable, readsSlotsWhole } from './routable.js';
@@ -18,14 +17,13 @@ type Leveled = Pick<Routable, 'isWrite' | 'readLevel' | 'writeLevel'>;
  * - no majority votes, unless it is a read and the cluster `readsSlotsWhole`;
  * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
  *   plain writes);
- * - it has more than 20,000 keys, or would propose more than 4 MB;
  * - it is a read-only script that reaches into another slot.
  *
  * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
  */
 export function isJoint(node: Node, request: Routable, slot: number, count: number): boolean {
   const { topology } = node;
-  if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
+  if (request.serial || request.hold !== undefined || count < 2) return false;
   if (topology.allowsCrossSlot || topology.sizeOf(slot) === 1) return false;
   const above = node.coordinator.aboveMajority(request, slot);
   if (!request.isWrite && readsSlotsWhole(topology)) return above >= 0;
@@ -70,7 +68,7 @@ export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
     topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.command.isStaged);
   if (row.oneKey && !mayFallBack) return true;
   const refs = row.keysOf(argv, db);
-  if (refs.length === 0 || (row.joinsBy !== undefined && refs.length > SMALL_STEP_KEYS)) return false;
+  if (refs.length === 0) return false;
   const slot = slotOf(refs[0].key);
   return !(mayFallBack && goesToFallbacks(topology, slot)) && refs.every(({ key }) => slotOf(key) === slot);
 }

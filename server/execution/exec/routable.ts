@@ -1,5 +1,6 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import {
+  ClusterLevel,
   DEFAULT,
   type Level,
   slotRegistersMayRefuseReads,
@@ -99,11 +100,12 @@ export abstract class Routable implements Request {
 
   /**
    * Turns a failed joint request into a plain one, which needs no leader and no votes. If this returns true,
-   * the caller starts the request again.
+   * the caller starts the request again. A request that is too large to be atomic stays refused.
    */
   fallsBack(failure: Failure): boolean {
     if (!this.isJoint || failure.code === 'OVERLOADED' || (this.staysJoint && failure.lacksQuorum))
       return false;
+    if (failure.isRefusal) return false;
     this.demote();
     return true;
   }
@@ -111,7 +113,7 @@ export abstract class Routable implements Request {
   /** Returns `RemoteSettings.waitedMs`, if there is any and all nodes can read it. */
   protected waitedMs(server: ServerContext): number | undefined {
     const ms = server.nowMs() - this.receivedAt;
-    return ms > 0 && server.topology()!.clusterLevel >= 27 ? ms : undefined;
+    return ms > 0 && server.topology()!.clusterLevel >= ClusterLevel.WaitedTime ? ms : undefined;
   }
 
   protected leaveRegister(): void {

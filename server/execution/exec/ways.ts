@@ -4,12 +4,13 @@
 
 import { DEFAULT, ONE, parseLevel, SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
-import { Errors } from '../../protocol/resp/index.js';
+import { Errors, type Refusal } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
+import { LOOKS_AT_ALL } from '../../services/scripts/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { erases, NO_FLUSH_STEP } from './flush.js';
+import { erases, isSwap, NO_FLUSH_STEP, SWAP_IN_CLUSTER } from './flush.js';
 import { needsMeasuring } from './measure.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
@@ -23,17 +24,23 @@ import { WorkingSet } from './working-set.js';
  */
 const LONG_EXEC = 1024;
 
-const SWAP_WITH_KEYS = 'ERR SWAPDB is not allowed in cluster mode';
-
 /**
  * - `whole`: at once, on the node that `route` picks.
  * - `measured`: whole if its values turn out to fit into memory.
+ * - `too large`: not at all, because it has too many keys for one step.
  * - `at a replica`: as a `ForwardedRead`.
  * - `in pieces`: as several commands, each with some of its keys or a piece of its value.
  * - `as a run`: as a transaction of one command, because it may touch undeclared keys.
  * - `without keys`: its handler only reports a bad argument.
  */
-type CommandWay = 'whole' | 'measured' | 'at a replica' | 'in pieces' | 'as a run' | 'without keys';
+type CommandWay =
+  | 'whole'
+  | 'measured'
+  | 'too large'
+  | 'at a replica'
+  | 'in pieces'
+  | 'as a run'
+  | 'without keys';
 
 /** Chooses the way of a command that has passed `prepareCommand`. */
 export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
@@ -41,7 +48,8 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   const { topology } = host.node;
   if (isLongSet(call.command)) return 'in pieces';
   if (row.reaches) return 'as a run';
-  if (keys.count === 0) return hasTooManyKeys(host, call) ? 'in pieces' : 'without keys';
+  if (keys.count === 0 && hasTooManyKeys(host, call)) return call.serial ? 'too large' : 'in pieces';
+  if (keys.count === 0) return 'without keys';
   if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
   if (isForOtherLeader(host, call) || mayLackLargeValue(host, call)) return 'at a replica';
   if (!needsMeasuring(host, call)) return 'whole';
@@ -59,14 +67,18 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   // that records the importer's position.
   if (!node.ready || call.isReplayed) return 'whole';
   const { alone, unsharded } = node.topology;
-  if (!alone) return queued.length > LONG_EXEC && !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
-  // With a script or SORT the keyless commands run last, which would put them behind a flush.
-  const hasEarlyFlush =
-    queued.some(erases) &&
-    queued.some(({ row }) => row.reaches) &&
-    queued.some((command) => !command.row.usesRecords && !erases(command));
-  // The commands behind a SWAPDB have other stored databases.
-  return queued.length > LONG_EXEC || hasEarlyFlush || queued.some(isSwap) ? 'in pieces' : 'whole';
+  if (queued.length <= LONG_EXEC) return 'whole';
+  if (alone) return queued.every(suitsPiece) ? 'in pieces' : 'whole';
+  return !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
+}
+
+/**
+ * Whether the command can run while the writes of earlier pieces wait for their commit. A walk or a query
+ * reads the disk, and so may a script. A write without keys could not be undone if a later piece failed.
+ */
+function suitsPiece({ row }: QueuedCommand): boolean {
+  if (row.hasKeys) return !row.reaches;
+  return !row.isWrite && !row.usesRecords && !LOOKS_AT_ALL.has(row.name);
 }
 
 /**
@@ -87,7 +99,7 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
   const { alone, unsharded } = executor.node.topology;
   if (alone || run.isKeyless) return null;
   if (input.queued.some(isSwap) && input.queued.some(({ row }) => row.hasKeys))
-    return Failure.of(SWAP_WITH_KEYS);
+    return Failure.of(SWAP_IN_CLUSTER);
   // A cut runs on all nodes and the other commands on one, so their order could not be kept.
   if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
   if (unsharded || keys.inOneSlot) return null;
@@ -115,20 +127,18 @@ function isExec({ input }: ExecRun): boolean {
 function mayBeCut(call: CommandCall, { client, queued, watches }: RunInput): boolean {
   const isSerial = watches.length > 0 || call.readLevel === SERIAL || call.writeLevel === SERIAL;
   const isAllowed = call.server.settings.values.multiAcrossSlots || client.isImporting;
-  return isAllowed && !isSerial && !call.isReplayed && !queued.some(isFlush);
+  return isAllowed && !isSerial && !call.isReplayed && !queued.some(erases) && !queued.some(isSwap);
 }
 
-export function isSwap({ row }: QueuedCommand): boolean {
-  return row.name === 'swapdb';
-}
-
-function isFlush({ row }: QueuedCommand): boolean {
-  return row.isFlush;
-}
-
-/** Whether the command has so many keys that only its pieces collect them. */
+/** Whether the command has so many keys that it is refused, or that only its pieces collect them. */
 export function hasTooManyKeys(host: ExecHost, call: CommandCall): boolean {
-  return isLong(call) && !isLongJoint(host, call);
+  return call.serial ? stepRefusal(call) !== null : isLong(call) && !isLongJoint(host, call);
+}
+
+/** Returns a refusal if the arguments of an MSET, DEL or the like show that it cannot be one step. */
+export function stepRefusal({ command, server }: CommandCall): Refusal | null {
+  if (!canBeCut(command)) return null;
+  return new WorkingSet(server).keysRefusal((command.argv.length - 1) / command.row.spec.keys.step);
 }
 
 /**
@@ -144,15 +154,12 @@ function isLongJoint({ node }: ExecHost, call: CommandCall): boolean {
 }
 
 /** Whether the call goes through the register of a shard. This works before the call's keys are added. */
-export function mustBeStep({ node, server }: ExecHost, call: CommandCall): boolean {
+export function mustBeStep({ node }: ExecHost, call: CommandCall): boolean {
   const { row, argv, db, client } = call.command;
   if (!row.fetchesKeys || !node.ready || !node.topology.hasSteps) return false;
   if (!node.topology.allowsCrossSlot && !suitsOneSlot(node.topology, call)) return false;
   if (call.serial) return true;
   if (!call.isWrite && client.acceptsStaleReads && call.readLevel === DEFAULT) return false;
-  // A command with too many keys for one step is split into pieces instead, if it can be.
-  if (isLong(call) && new WorkingSet(server).keysRefusal((argv.length - 1) / row.spec.keys.step))
-    return false;
   // A read can become a step only if it is pipelined, is a script or SORT, or may have several keys.
   // Being pipelined counts only if the level is exactly a majority: a read at ALL must ask every replica.
   const isTogether =

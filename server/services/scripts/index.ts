@@ -4,7 +4,7 @@ export { type Drawn, Draws } from './draws.js';
 export type { RestorePolicy } from './functions.js';
 export { dumpLibraries } from './library-dump.js';
 export { isLibrary, LIBRARIES_ROW, LibraryStore, type StoredLibrary } from './library-store.js';
-export { busyLineOf, type LongScript, type LongScripts, UNKILLABLE } from './long-scripts.js';
+export { busyLineOf, type LongScript, type LongScripts } from './long-scripts.js';
 export type { PausedScript } from './lua/engine.js';
 export type { Numbers } from './lua/number-sequence.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';

@@ -10,8 +10,6 @@ const NOTICE_VALID_MS = 2000;
 const MOST_NOTICE_BYTES = 16 << 10;
 
 export const NOT_BUSY = 'NOTBUSY No scripts in execution right now.';
-export const UNKILLABLE =
-  'UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.';
 /** The error of a killed script. As in Redis, a killed function gets the same text. */
 const KILLED = 'ERR Script killed by user with SCRIPT KILL...';
 const STOPPING = 'ERR the node is stopping; nothing of the script was applied';

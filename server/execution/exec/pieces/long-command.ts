@@ -16,6 +16,8 @@ const LONG_ARGUMENTS = 2048;
 const MOST_ARGUMENTS = 512;
 /** A piece takes no further keys once its arguments have this many bytes. */
 const ENOUGH_BYTES = 512 * 1024;
+/** The number of keys that are sorted by slot before yielding. */
+const SORTED_AT_ONCE = 4000;
 
 /**
  * Whether the command has very many keys, is not linearizable, and can be split between any two keys. Such a
@@ -48,6 +50,7 @@ export function runsAlone(call: CommandCall): boolean {
  */
 export class LongCommand extends CommandPieces {
   protected override at = 1;
+  protected argv = this.whole.command.argv;
   /** The number of shorter commands started so far. */
   protected parts = 0;
   private sum = 0;
@@ -83,7 +86,8 @@ export class LongCommand extends CommandPieces {
    * never separates a key from its value.
    */
   protected endOfPiece(mostArguments = MOST_ARGUMENTS): number {
-    const { argv, row, server } = this.whole.command;
+    const { argv } = this;
+    const { row, server } = this.whole.command;
     const ofKeys = (unmeasuredKeys(server.settings.values) >> 1) * row.spec.keys.step;
     const most = Math.min(argv.length, this.at + Math.min(mostArguments, MOST_ARGUMENTS, ofKeys));
     let end = this.at;
@@ -126,8 +130,8 @@ export class LongCommand extends CommandPieces {
     const { row, argv, reply } = whole.command;
     const join = row.joinsBy;
     // With several parts, a failure of one part does not mean that the others were not applied.
-    if (failure !== null)
-      return whole.finish(this.parts > 1 && !this.isRefused ? failure.doubtedInPart() : failure);
+    const mayBeInPart = this.parts > 1 && !this.isRefused && this.hold === undefined;
+    if (failure !== null) return whole.finish(mayBeInPart ? failure.doubtedInPart() : failure);
     if (join === 'ok') reply.ok();
     else if (join === 'sum') reply.integer(this.sum);
     else {
@@ -140,7 +144,8 @@ export class LongCommand extends CommandPieces {
 
 /**
  * Runs a write of independent keys (DEL, MSET) in a cluster. Each piece is split into one part for each node
- * that coordinates some of its keys. Like any write across slots, it is not atomic.
+ * that coordinates some of its keys. Like any write across slots, it is not atomic. With shards, all keys of
+ * one slot are one step, however many they are.
  */
 export class Fanout extends LongCommand {
   private readonly width = this.whole.command.row.spec.keys.step;
@@ -148,12 +153,35 @@ export class Fanout extends LongCommand {
   private readonly keys = new Set<string>();
   private hasSeveralPieces = false;
 
+  /** Sorts the keys by slot, so that no piece need end inside a slot. A slot's keys keep their order. */
+  override start(): void {
+    if (!this.goesBySlot) return super.start();
+    const { executor, whole, argv, width } = this;
+    const bySlot = new Map<number, string[]>();
+    const add = (key: string, at: number): void => {
+      if (at === 0 || (at - 1) % width !== 0) return;
+      const slot = slotOf(key);
+      if (!bySlot.has(slot)) bySlot.set(slot, []);
+      bySlot.get(slot)!.push(...argv.slice(at, at + width));
+    };
+    executor.work.each(argv, SORTED_AT_ONCE * width, add, () => {
+      const parts = [...bySlot.values()];
+      const mostKeys = parts.reduce((most, { length }) => Math.max(most, length / width), 0);
+      const refusal = new WorkingSet(executor.server).keysRefusal(mostKeys);
+      if (refusal !== null) return whole.fail(refusal.message);
+      this.argv = [argv[0]].concat(...parts);
+      super.start();
+    });
+  }
+
   protected override begin(ran: () => void, ended: () => void): boolean {
-    const { width, at, keys } = this;
-    const { argv, server } = this.whole.command;
+    const { argv, width, at, keys } = this;
+    const { server } = this.whole.command;
     // Limit the piece by `max-pipeline`. More keys at once would queue at the replicas until the last ones
     // time out.
     let end = this.endOfPiece(Math.max(1, Math.floor(server.settings.values.maxPipeline / AT_ONCE)) * width);
+    if (this.goesBySlot)
+      while (end < argv.length && slotOf(argv[end]) === slotOf(argv[end - width])) end += width;
     // End the piece before a key that an earlier piece is still writing, so that a repeated key is written in
     // order.
     if (keys.size > 0) for (let i = at; i < end; i += width) if (keys.has(argv[i])) end = i;
@@ -197,11 +225,12 @@ export class Fanout extends LongCommand {
     for (const argv of parts) this.beginPart(argv, partEnded);
   }
 
-  private beginPart(argv: readonly string[], ended: () => void): void {
+  private beginPart(argv: readonly string[], ended: () => void, isLastTry = false): void {
     const { executor, whole, width } = this;
     const cut = (): void => this.beginParts(splitKeys(argv, width), ended);
     const part: CommandCall = executor.partOf(whole, argv, (reply) => {
-      if (argv.length > 1 + width && this.mayRepeat(part, reply)) return cut();
+      if (!isLastTry && argv.length > 1 + width && this.mayRepeat(part, reply))
+        return part.serial ? this.beginPart(argv, ended, true) : cut();
       this.take(reply);
       ended();
     });
@@ -225,8 +254,9 @@ export class Fanout extends LongCommand {
   }
 
   /**
-   * Whether a part that missed its quorum is retried, key by key, so that one slow replica does not fail a
-   * long command. The command must have several pieces, and the part must be unapplied or harmless to repeat.
+   * Whether a part that missed its quorum is retried, so that one slow replica does not fail a long command. A
+   * step is retried whole, and a plain write key by key. The command must have several pieces, and the part
+   * must be unapplied or harmless to repeat.
    */
   private mayRepeat({ repeatable }: CommandCall, reply: ReplyBytes): boolean {
     const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;

@@ -122,15 +122,19 @@ describe('a long command', () => {
 });
 
 describe('a node that stops during a long command', () => {
-  it.each(['alone', 'one of two'])('ends a long MSET after the next piece: %s', async (where) => {
+  it.each([
+    ['alone', 'the write was not applied', undefined],
+    ['one of two', 'a part of it may have been applied', 'v'],
+  ])('ends a long MSET after the next piece: %s', async (where, effect, first) => {
     if (where === 'one of two') core.topology = new Topology(membersOf(2), 0, 1, 8, true);
     betweenTurns = () => {
       if (textIn('k0') !== undefined) Object.assign(executor.node, { stopped: true });
     };
     const reply = start('MSET', ...Array.from({ length: 20_000 }, (_, i) => [`k${i}`, 'v']).flat());
     await until(() => reply() !== '');
-    expect([reply(), textIn('k19999')]).toEqual([
-      '-ERR the node has stopped; a part of it may have been applied\r\n',
+    expect([reply(), textIn('k0'), textIn('k19999')]).toEqual([
+      `-ERR the node has stopped; ${effect}\r\n`,
+      first,
       undefined,
     ]);
     expect(core.coordinator.underWay).toBe(0);
@@ -196,6 +200,15 @@ describe('a long MULTI', () => {
     };
     expect(await exec(2000)).toHaveProperty('line', expect.stringContaining('the disk is ill'));
     expect(textIn('k1999')).toBe(undefined);
+  });
+
+  it('is undone if a later piece cannot read its keys', async () => {
+    betweenTurns = () => {
+      if (textIn('k0') !== undefined) core.disk.readFailure = new Error('the disk is ill');
+    };
+    expect(await exec(20_000)).toHaveProperty('line', expect.stringContaining('the disk is ill'));
+    expect([textIn('k0'), core.store.counters.committedRecords]).toEqual([undefined, 0]);
+    expect(core.store.writeError).toBe(null);
   });
 
   it('stays in its databases if they are swapped in the middle of it', async () => {

@@ -9,8 +9,10 @@ const STOPPED = Failure.of('ERR the node has stopped', Effect.NotApplied);
 
 /**
  * Runs a request that is too long for one turn of the event loop piece by piece, and stops at the first
- * failure. Other clients are served between the pieces. On a single node the request locks its keys until it
- * ends, so it appears atomic.
+ * failure. Other clients are served between the pieces.
+ *
+ * Promise: on a single node the request is atomic. It locks its keys until it ends, and the writes of all its
+ * pieces are one commit, which a failure abandons. Other clients' writes wait for that commit.
  */
 export abstract class Pieces {
   /** The index of the argument or command at which the next piece begins. */
@@ -27,6 +29,9 @@ export abstract class Pieces {
   private begun = 0;
   protected hold: Hold | undefined;
   private underWay = 0;
+  private hasOpenCommit = false;
+  /** True if the node has gained a peer in the middle, so that the pieces so far were committed. */
+  private isInPart = false;
   /** True while a piece is scheduled, or has begun but not yet taken effect. */
   private isBusy = false;
 
@@ -49,21 +54,41 @@ export abstract class Pieces {
     if (!this.locks || !node.topology.alone) return this.goOn();
     coordinator.holds.take(this.isWrite, (hold) => {
       this.hold = hold;
+      if (this.isWrite && !this.isStaged) this.beginWrites();
+      else this.goOn();
+    });
+  }
+
+  /** Goes on once earlier writes are logged, so that the commit of the pieces has none of those. */
+  protected beginWrites(): void {
+    const { store } = this.executor.coordinator;
+    this.hold!.delaysAllWrites = true;
+    store.whenSettled(() => {
+      store.guard.hold();
+      this.hasOpenCommit = true;
       this.goOn();
     });
+  }
+
+  private closeCommit(): void {
+    const { failure } = this;
+    this.hasOpenCommit = false;
+    this.executor.coordinator.store.guard.release(failure && new Error(failure.reason));
   }
 
   private hasMore(): boolean {
     if (this.at === this.length) return false;
     // The client of a stopped node is gone, and writes to the disk must end.
-    if (this.executor.node.stopped) this.failure ??= this.isStaged ? STOPPED : STOPPED.doubtedInPart();
+    if (this.executor.node.stopped)
+      this.failure ??= this.isStaged || this.hold !== undefined ? STOPPED : STOPPED.doubtedInPart();
     return this.failure === null;
   }
 
   /** Without locks this yields only between pieces, so a request of one piece waits for no turn. */
   protected goOn(): void {
     const { executor, begun } = this;
-    if (this.isBusy || this.underWay === this.atOnce) return;
+    // No piece of an open commit can end before the last one has run.
+    if (this.isBusy || (this.underWay >= this.atOnce && !this.hasOpenCommit)) return;
     this.isBusy = true;
     const yields = this.hold !== undefined || (begun > 0 && begun % this.perTurn === 0 && this.hasMore());
     if (!yields) this.next();
@@ -75,6 +100,7 @@ export abstract class Pieces {
   protected end(): void {
     const { coordinator, work } = this.executor;
     if (this.hold !== undefined) coordinator.holds.release(this.hold, (run) => work.soon(run));
+    if (this.isInPart) this.failure &&= this.failure.doubtedInPart();
     this.answer();
   }
 
@@ -92,10 +118,16 @@ export abstract class Pieces {
       this.underWay--;
       this.goOn();
     };
+    // In a cluster a piece may have to end before the next one begins.
+    if (this.hasOpenCommit && !this.executor.node.topology.alone) {
+      this.isInPart = this.failure === null;
+      this.closeCommit();
+    }
     this.underWay++;
     if (this.hasMore() && this.begin(ran, ended)) return;
     // No piece was begun. Each piece that is still in progress calls this method again when it ends.
     this.isBusy = false;
+    if (this.hasOpenCommit) this.closeCommit();
     if (--this.underWay === 0) this.end();
   }
 }

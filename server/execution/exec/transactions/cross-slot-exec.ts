@@ -37,6 +37,8 @@ export class Parts {
    * refused.
    */
   canBeCut = true;
+  /** The slots of all keys. */
+  readonly slots = new Set<number>();
   private readonly bySlot = new Map<number, Part>();
 
   constructor(commands: Queue = []) {
@@ -48,6 +50,7 @@ export class Parts {
     const { row } = command;
     const slots = slotsOf(command);
     if (slots.length > 1 && row.isWrite && row.spec.fanout === undefined) this.canBeCut = false;
+    for (const slot of slots) this.slots.add(slot);
     const isAlone = slots.length !== 1;
     if (isAlone) this.bySlot.clear();
     const part: Part = this.bySlot.get(slots[0]) ?? { places: [], isAlone };

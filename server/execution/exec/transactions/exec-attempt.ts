@@ -8,7 +8,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { type KeyRecord, lengthOfParts } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
-import { busyLineOf, type LongScript, UNKILLABLE } from '../../../services/scripts/index.js';
+import { busyLineOf, type LongScript } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { ScriptPace } from '../scripts/script-pace.js';
 import { ScriptRun } from '../scripts/script-run.js';
@@ -156,8 +156,6 @@ export class ExecAttempt implements LongScript {
   }
 
   kill(line: string): string | null {
-    // Earlier pieces of a long transaction are applied already.
-    if (this.run.hold !== undefined && this.trial === undefined) return UNKILLABLE;
     const place = this.script?.drop() ?? '';
     this.run.needs.killed = place === '' ? line : `${line} script: ${this.name}, on @${place}.`;
     this.finish(Failure.parse(this.run.needs.killed));

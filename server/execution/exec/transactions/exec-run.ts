@@ -4,9 +4,11 @@ import {
   hasLargeValue,
   NotAtHand,
   Operation,
+  type Overlay,
 } from '../../../../cluster/replication/index.js';
 import { ONLY_SHARD, slotOf } from '../../../../cluster/ring/index.js';
-import { Failure } from '../../../../cluster/rpc/index.js';
+import { Effect, Failure } from '../../../../cluster/rpc/index.js';
+import type { KeyRecord } from '../../../../storage/values/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecOutcome, ScriptReport } from '../../../services/client/index.js';
@@ -17,6 +19,7 @@ import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload, STRAYED } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
+import { isSwap, swapped } from '../flush.js';
 import { isJoint } from '../promotion.js';
 import { argumentBytes } from '../request-memory.js';
 import { route } from '../router.js';
@@ -104,7 +107,11 @@ export class ExecRun extends AtomicRun {
       flushes || watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings));
     this.serial = this.asksForSerial && hasPeers(executor.server);
     this.addKeys(watches);
-    for (const { row, argv, db } of this.withKeys) this.addKeys(row.keysOf(argv, db));
+    for (const command of this.withKeys) {
+      if (isSwap(command)) this.physical = swapped(this.physical, command);
+      else this.addKeys(command.row.keysOf(command.argv, command.db));
+    }
+    this.physical = this.firstPhysical;
     if (flushes) this.addKeys([FLUSH_KEY]);
     this.isKeyless = this.keys.count === 0;
     if (this.isKeyless && this.mayReach && executor.server.topology()?.allowsCrossSlot === false)
@@ -215,9 +222,58 @@ export class ExecRun extends AtomicRun {
     this.uses = Array.isArray(this.outcome)
       ? this.trace?.end(this, operation, this.executor.coordinator.writers)
       : undefined;
+    if (Array.isArray(this.outcome) && this.isOnlyNode && !this.isTrial) this.joinCommit(this.outcome);
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(this.outcome === null);
     if (!this.serial && this.input.call?.command.row.reaches) this.input.call.markRun();
+  }
+
+  /** Whether the run writes straight to the store of a single node. */
+  private get isOnlyNode(): boolean {
+    return this.executor.server.topology()?.alone === true && !this.operation!.mayWait && !this.incoming;
+  }
+
+  /**
+   * Whether the run writes keys, and also something that a failed commit does not undo: a flush, a SWAPDB, a
+   * library or an index.
+   */
+  private isIrreversible(overlay?: Overlay<KeyRecord>): boolean {
+    const { queued } = this.input;
+    const flushes = overlay?.marks !== undefined;
+    if (!flushes && !queued.some(({ row }) => row.isWrite && !row.usesRecords)) return false;
+    // One of a flush's writes is that of the flush key.
+    return overlay ? overlay.size > Number(flushes) : queued.some(({ row }) => row.isWrite && row.hasKeys);
+  }
+
+  /**
+   * Called before the run's writes take effect. On a single node, an irreversible run insists on its commit.
+   * Returns a failure if the disk is refusing writes already.
+   */
+  private prepareCommit(overlay?: Overlay<KeyRecord>): Failure | null {
+    if (!this.isIrreversible(overlay) || !this.isOnlyNode) return null;
+    const { store } = this.executor.coordinator;
+    if (store.writeError !== null)
+      return Failure.of(`MISCONF Errors writing to disk: ${store.writeError.message}`, Effect.NotApplied);
+    store.guard.insist();
+    return null;
+  }
+
+  /** Starts the keyless commands in the turn of the others, so that all their writes are one commit. */
+  private joinCommit(outcome: ReplyBytes[]): void {
+    if (outcome === NO_REPLIES || !this.hasHandlersLeft(outcome)) return;
+    this.outcome = NO_REPLIES;
+    this.runRest(outcome);
+  }
+
+  private hasHandlersLeft(outcome: readonly ReplyBytes[]): boolean {
+    const { queued } = this.input;
+    if (outcome.length !== queued.length) return true;
+    return this.incoming === undefined && (this.hasFlushed || queued.some(isSwap));
+  }
+
+  private runRest(outcome: readonly ReplyBytes[]): void {
+    if (this.dropsIndexes) this.dropIndexes();
+    this.runAll(outcome);
   }
 
   /**
@@ -289,7 +345,6 @@ export class ExecRun extends AtomicRun {
    */
   override makeRoom(done: (isWanted: boolean) => void): void {
     const { executor, needs, input } = this;
-    // A piece of a long transaction has no call. It holds keys, so it must not wait.
     if (needs.hasRoom || input.call === undefined) return done(true);
     const { client, server, startedAt } = input.call.command;
     const goOn = (): void => {
@@ -331,11 +386,10 @@ export class ExecRun extends AtomicRun {
     }
     const told = this.noticesBeforeReply;
     for (let i = 0; i < told; i++) this.notices![i]();
-    if (outcome.length === this.input.queued.length && !(this.hasFlushed && this.incoming === undefined))
+    if (!this.hasHandlersLeft(outcome))
       this.done(outcome, this.remoteReports ?? this.reports, this.uses, this.dropsIndexes);
     else {
-      if (this.dropsIndexes) this.dropIndexes();
-      if (outcome !== NO_REPLIES) this.runAll(outcome);
+      if (outcome !== NO_REPLIES) this.runRest(outcome);
       this.finishOne();
     }
     for (const tell of this.notices?.slice(told) ?? []) tell();
@@ -364,8 +418,11 @@ export class ExecRun extends AtomicRun {
     const outcome = mayBeRefused && this.hold === undefined ? this.attempt(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(this.executor.server, false);
     this.trace &&= new KeyTrace();
-    if (outcome === NO_REPLIES) this.runAll();
-    return outcome;
+    if (outcome !== NO_REPLIES) return outcome;
+    const failure = this.prepareCommit();
+    this.physical = this.firstPhysical;
+    if (failure === null) this.runAll();
+    return failure ?? NO_REPLIES;
   }
 
   /**
@@ -424,6 +481,8 @@ export class ExecRun extends AtomicRun {
       this.notices = null;
       return NO_REPLIES;
     }
+    const failure = this.prepareCommit(overlay);
+    if (failure !== null) return failure;
     if (draftReads === undefined) operation.commit(overlay);
     else {
       operation.runOn(overlay, () => draftReads.beforeWrites());
@@ -435,7 +494,7 @@ export class ExecRun extends AtomicRun {
 
   /** Returns a new run of the same request, which has only the declared keys. */
   private successor(now: number): ExecRun {
-    const next = new ExecRun(this.executor, this.input, now, this.done, this.physical, this.needs);
+    const next = new ExecRun(this.executor, this.input, now, this.done, this.firstPhysical, this.needs);
     next.serial = this.serial ? this.isWrite || !this.isJoint : this.needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
     next.trial = this.trial;
@@ -448,7 +507,7 @@ export class ExecRun extends AtomicRun {
     const { keys, needs } = this;
     for (let i = 0; i < (needs.isLong ? Math.min(KEYS_TO_ROUTE, keys.count) : keys.count); i++)
       next.addKey(keys.at(i).db, keys.at(i).key);
-    next.addKeys(this.wanted);
+    for (const ref of this.wanted) next.addKey(this.storedDb(ref), ref.key);
     next.hasStrayed = this.hasStrayed;
     askAgain(next, this, this.operation);
     if (this.outgrowsStep) next.deadline = 0;
@@ -469,7 +528,7 @@ export class ExecRun extends AtomicRun {
     let taken = 0;
     for (const [i, command] of this.input.queued.entries()) {
       if (this.takes(command)) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
-      // The handler of a flush runs too, and drops the search indexes.
+      // The handler of a flush runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
       if (command.row.usesRecords) continue;
       this.unfinished++;
       this.startCall(command, this.input.settings.resp, (reply) => {

@@ -1,15 +1,11 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { parseInt32 } from '../../../protocol/formats/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import type { ExecDone } from '../../../services/client/index.js';
 import { unmeasuredKeys } from '../../../settings/config/index.js';
 import type { RunInput } from '../atomic-run.js';
-import { type Queue, replyAt } from '../call-codec.js';
+import type { Queue } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
-import { erases } from '../flush.js';
 import { Pieces } from '../pieces/pieces.js';
-import { withScriptReports } from '../scripts/script-caller.js';
-import { isSwap } from '../ways.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './exec-attempt.js';
 import { ExecRun } from './exec-run.js';
@@ -23,14 +19,13 @@ const COMMANDS_AT_ONCE = 256;
 const ARGUMENTS_AT_ONCE = 1024;
 
 /**
- * Runs a transaction in pieces on a single node, usually because it is very long. If a command might be
- * refused, all pieces first run as a trial, which writes nothing. The keys stay locked from the trial on, so
- * the real run sees the same records.
+ * Runs a very long transaction in pieces on a single node. If a command might be refused, all pieces first run
+ * as a trial, which writes nothing. The keys stay locked from the trial on, so the real run sees the same
+ * records.
  */
 export class LongExec extends Pieces {
   private trial: Trial | null;
-  /** The stored databases at the start, and those of the next piece. Only its own SWAPDB changes them. */
-  private firstPhysical: readonly number[] | undefined;
+  /** The stored databases at the start. Another client's SWAPDB must not change them for later pieces. */
   private physical: readonly number[] | undefined;
   private aborted = false;
   private readonly held = new WorkingSet(this.executor.server);
@@ -54,44 +49,41 @@ export class LongExec extends Pieces {
   protected begin(ran: () => void, ended: () => void): boolean {
     const { executor, input, trial, at } = this;
     if (this.aborted) return false;
-    this.firstPhysical ??= executor.server.physicalDatabases();
-    this.physical ??= this.firstPhysical;
+    this.physical ??= executor.server.physicalDatabases();
     const queued = pieceAt(input.queued, at);
     this.at += queued.length;
     // Only the first piece checks the watched keys. They are locked from then on.
     const watches = at === 0 ? input.watches : [];
-    let hasRun = false;
-    const piece = { ...input, queued, watches, call: undefined, flushesInside: queued.some(erases) };
-    const done = withScriptReports(executor.server, piece, (outcome) => {
-      // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
-      if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
+    const piece = { ...input, queued, watches, call: undefined };
+    const done: ExecDone = (outcome) => {
+      if (outcome instanceof Failure) this.failure ??= outcome;
       else if (outcome !== null && trial === null)
-        for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
+        for (let i = 0; i < queued.length; i++) this.replies[at + i] = outcome[i];
       const refusal = trial && this.held.valuesRefusal(this.held.valuesOf(this.hold!.entries));
       if (refusal !== null) this.failure ??= Failure.parse(refusal.message);
       ended();
-    });
+    };
     const run = new ExecRun(executor, piece, this.hold!.now, done, this.physical);
     run.hold = this.hold;
     run.trial = trial;
     run.hasRun = (aborted) => {
-      hasRun = true;
       this.aborted = aborted;
-      if (isSwap(queued[0]))
-        this.physical =
-          trial === null ? executor.server.physicalDatabases() : swapped(run.physical, queued[0].argv);
       ran();
     };
     run.start();
     return true;
   }
 
+  protected override beginWrites(): void {
+    if (this.trial === null && this.input.queued.some(({ row }) => row.isWrite)) super.beginWrites();
+    else this.goOn();
+  }
+
   protected override end(): void {
-    if (this.trial === null) return super.end();
+    if (this.trial === null || this.failure !== null) return super.end();
     this.trial = null;
-    this.physical = this.firstPhysical;
     this.at = 0;
-    this.goOn();
+    this.beginWrites();
   }
 
   protected answer(): void {
@@ -99,21 +91,10 @@ export class LongExec extends Pieces {
   }
 }
 
-/**
- * Returns the commands of the piece that begins at `at`. A flush or SWAPDB gets its own piece: see
- * `wayOfExec` in `ways.ts`.
- */
+/** Returns the commands of the piece that begins at `at`. */
 function pieceAt(queued: Queue, at: number): Queue {
-  const most = queued[at].row.isFlush ? at + 1 : Math.min(queued.length, at + COMMANDS_AT_ONCE);
+  const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);
   let [end, count] = [at + 1, queued[at].argv.length];
-  while (end < most && count < ARGUMENTS_AT_ONCE && !queued[end].row.isFlush)
-    count += queued[end++].argv.length;
+  while (end < most && count < ARGUMENTS_AT_ONCE) count += queued[end++].argv.length;
   return queued.slice(at, end);
-}
-
-/** Returns the stored databases that a SWAPDB would leave. They stay the same if its arguments are wrong. */
-function swapped(physical: readonly number[], argv: readonly string[]): readonly number[] {
-  const [a, b] = argv.slice(1).map((text) => parseInt32(text) ?? -1);
-  if (physical[a] === undefined || physical[b] === undefined) return physical;
-  return physical.with(a, physical[b]).with(b, physical[a]);
 }

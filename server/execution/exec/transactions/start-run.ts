@@ -76,7 +76,7 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
   }
   const parts = new Parts();
   const sorted = (): void => {
-    if (parts.all.length === 1 || !parts.canBeCut) startWhole(executor, input, done);
+    if (parts.slots.size === 1 || !parts.canBeCut) startWhole(executor, input, done);
     else startBySlot(executor, input, parts, done);
   };
   executor.work.each(input.queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), sorted);
@@ -179,7 +179,8 @@ export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[],
   const { client, noTouch } = call.command;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call.command, queued, remembers(client, queued));
-  return { client, settings, queued, watches, caller, call, flushesInside: flushes };
+  const swapsInside = call.server.topology()?.alone === true && !client.isOnClusterPort;
+  return { client, settings, queued, watches, caller, call, flushesInside: flushes, swapsInside };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */

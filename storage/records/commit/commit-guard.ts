@@ -1,0 +1,70 @@
+/** The part of `GroupCommit` that its guard needs. */
+interface Commits {
+  readonly currentSeq: number;
+  readonly gathering: readonly unknown[];
+  hurry(): void;
+  start(): void;
+  whenOver(seq: number, run: () => void): void;
+}
+
+/**
+ * Keeps a transaction of a single node whole where one ordinary commit would not.
+ *
+ * - A transaction that runs over several turns *holds* the gathering commit until its last write.
+ * - A failed commit normally has its records undone. A flush cannot be undone, so its transaction *insists* on
+ *   the commit, which is written again until the disk takes it.
+ */
+export class CommitGuard {
+  /** True while the gathering commit must not start. */
+  isHeld = false;
+  private abandoned: Error | null = null;
+  /** The last commit that must not fail. Earlier ones must not either, because it may build on them. */
+  private insistedSeq = 0;
+  private writeAgain: (() => void) | null = null;
+
+  constructor(private readonly commits: Commits) {}
+
+  hold(): void {
+    this.isHeld = true;
+  }
+
+  /** Lets the held commit start. With an error it fails unwritten, and its records are undone. */
+  release(error: Error | null): void {
+    const { commits } = this;
+    this.isHeld = false;
+    commits.hurry();
+    if (error === null || commits.gathering.length === 0) return;
+    this.abandoned = error;
+    // The disk has no fault, which only the next commit can show.
+    commits.whenOver(commits.currentSeq, () => commits.start());
+  }
+
+  /** Returns the error with which the commit that begins is to fail, or null. */
+  takeAbandoned(): Error | null {
+    const { abandoned } = this;
+    this.abandoned = null;
+    return abandoned;
+  }
+
+  /** Insists on the gathering commit. While the disk refuses it, nothing else is written. */
+  insist(): void {
+    this.insistedSeq = this.commits.currentSeq;
+  }
+
+  /** Called when the disk has refused commit `seq`. Returns true if it is kept until `retry`. */
+  keeps(seq: number, writeAgain: () => void): boolean {
+    if (seq <= this.insistedSeq) this.writeAgain = writeAgain;
+    return this.isRefused;
+  }
+
+  /** Whether a refused commit waits for `retry`. */
+  get isRefused(): boolean {
+    return this.writeAgain !== null;
+  }
+
+  retry(): void {
+    const { writeAgain } = this;
+    this.writeAgain = null;
+    writeAgain?.();
+  }
+}

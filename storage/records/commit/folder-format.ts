@@ -1,0 +1,24 @@
+import type { Done, WriteBatch } from '../../engine/index.js';
+import type { GroupCommitOptions } from '../commit-host.js';
+
+/** Raises the data folder's format before the first batch with a row that needs it. */
+export class FolderFormat {
+  private needed = 0;
+  private marked = 0;
+
+  constructor(private readonly mark: GroupCommitOptions['markRows']) {}
+
+  need(format: number): void {
+    if (format > this.needed) this.needed = format;
+  }
+
+  write(batch: WriteBatch, sync: boolean, done: Done): void {
+    const { needed, mark } = this;
+    if (needed <= this.marked || mark === undefined) return batch.write(sync, done);
+    mark(needed, (error) => {
+      if (error !== null) return done(error);
+      this.marked = needed;
+      batch.write(sync, done);
+    });
+  }
+}
