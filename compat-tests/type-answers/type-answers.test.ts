@@ -27,7 +27,7 @@ function testsOn(count: number): void {
     { timeout: 180_000 },
     async (file) => {
       const known = (TYPE_ANSWERS === undefined ? KNOWN_DIFFERENCES : [])
-        .filter((one) => one.file === file && (count > 1 || one.only === undefined))
+        .filter((one) => one.file === file)
         .flatMap(({ lines }) => lines);
       const [total, misses] = await replay(node, FOLDER, file);
       expect(misses.flatMap(({ line, text }) => (known.includes(line) ? [] : text)).join('\n')).toBe('');

@@ -5,6 +5,7 @@ import { unsupported } from '../../services/search/query/index.js';
 import { SEARCH_ROW } from './search-row.js';
 
 const OPTION = 'DEFAULT_DIALECT';
+const SETTING = 'search-default-dialect';
 const COMMON = { ...SEARCH_ROW, flags: ['admin', 'noscript', 'module'], complexity: 'O(1)' } as const;
 
 const get: ServerCommandSpec = {
@@ -28,13 +29,17 @@ const set: ServerCommandSpec = {
   ...COMMON,
   name: 'ft.config|set',
   arity: 4,
-  summary: 'Changes an option of search on this node',
+  summary: 'Changes an option of search',
   syntax: 'FT.CONFIG SET option value',
-  run({ argv: [, , option, value], reply, server }) {
+  run(call) {
+    const { reply, server } = call;
+    const [, , option, value] = call.argv;
     if (option.toUpperCase() !== OPTION) return reply.error(unsupported(`the option ${option}`).message);
-    const wrong = server.settings.set([['search-default-dialect', value]]);
-    if (wrong === null) reply.ok();
-    else reply.error(wrong);
+    const wrong = server.settings.set([[SETTING, value]]);
+    if (wrong !== null) return reply.error(wrong);
+    const late = call.later();
+    late.reply.ok();
+    server.sharedEvents.share([SETTING], () => late.done());
   },
 };
 

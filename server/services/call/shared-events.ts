@@ -1,31 +1,60 @@
 import { type FactWorld, SharedFact } from '../../../cluster/facts/index.js';
 import { metaKey } from '../../../storage/records/index.js';
-import type { Settings } from '../../settings/config/index.js';
+import { SETTINGS, type SettingName, type Settings } from '../../settings/config/index.js';
 
 export const EVENTS_ROW = metaKey('keyspace events');
 /** The number of the query that sends an `EventsSetting` to a peer. */
 export const TELL_EVENTS = 86;
 
-const NAME = 'notify-keyspace-events';
+const EVENTS: SettingName = 'notify-keyspace-events';
+/** A command follows these settings on whichever node it runs, so all nodes need the same values. */
+const NAMES = (Object.keys(SETTINGS) as SettingName[]).filter(
+  (name) => SETTINGS[name].shared && SETTINGS[name].mutable,
+);
+
+interface Change {
+  /** When the value was set, in Unix ms. It is higher than that of any earlier value that the node knew. */
+  readonly setAt: number;
+  readonly text: string;
+  /** The values that the configs of the setting nodes had, at this change and at earlier ones. */
+  readonly overrides: readonly string[];
+}
+type Changes = Readonly<Partial<Record<SettingName, Change>>>;
 
 export interface EventsSetting {
-  /**
-   * When the value was set, in Unix ms. It is higher than that of any earlier value that the setting node
-   * knew.
-   */
+  /** Like `Change.setAt`, for `notify-keyspace-events`. It is 0 if that setting was never changed. */
   readonly setAt: number;
   readonly classes: string;
+  /** The last change of each other setting. */
+  readonly changes?: Changes | undefined;
+}
+
+function isLater(told: Omit<Change, 'overrides'>, own: Omit<Change, 'overrides'> | undefined): boolean {
+  return own === undefined || (told.setAt === own.setAt ? told.text > own.text : told.setAt > own.setAt);
+}
+
+function merged(own: EventsSetting, told: EventsSetting): EventsSetting {
+  const later = Object.entries(told.changes ?? {}).filter(([name, change]) =>
+    isLater(change, own.changes?.[name as SettingName]),
+  );
+  const hasLaterEvents = isLater({ ...told, text: told.classes }, { ...own, text: own.classes });
+  if (!hasLaterEvents && later.length === 0) return own;
+  const { setAt, classes } = hasLaterEvents ? told : own;
+  return { setAt, classes, changes: { ...own.changes, ...Object.fromEntries(later) } };
 }
 
 /**
- * The value that `CONFIG SET` last gave `notify-keyspace-events` on any member, as a shared fact. A node that
- * starts later adds the classes of its own config. A single node forgets the value when it stops, as Redis
- * does.
+ * The values that `CONFIG SET` last gave some settings on any member, as a shared fact. A single node forgets
+ * them when it stops, as Redis does.
+ *
+ * A node that starts later adds the event classes of its own config. It takes the other values too, unless
+ * its config has been edited to a value that the change did not override.
  */
 export class SharedEvents {
   readonly fact: SharedFact<EventsSetting>;
-  private readonly configured: string;
+  private readonly configured: ReadonlyMap<SettingName, string>;
   private readonly startedMs: number;
+  private applied: EventsSetting = { setAt: 0, classes: '' };
 
   constructor(
     saved: EventsSetting | undefined,
@@ -33,46 +62,77 @@ export class SharedEvents {
     private readonly settings: Settings,
     private readonly nowMs: () => number,
   ) {
-    this.configured = settings.values.notifyKeyspaceEvents;
+    this.configured = new Map([EVENTS, ...NAMES].map((name) => [name, settings.print(name)] as const));
     this.startedMs = nowMs();
     this.fact = new SharedFact(
       world,
       {
         row: EVENTS_ROW,
-        merge: (own, told) =>
-          (told.setAt === own.setAt ? told.classes > own.classes : told.setAt > own.setAt) ? told : own,
-        isWorthTelling: ({ setAt }) => setAt > 0 && world.node.ready,
-        tell: (peer, { setAt, classes }, done) =>
-          world.node.query(peer, TELL_EVENTS, `${setAt} ${classes}`, (answer) => done(answer === '1')),
+        merge: merged,
+        isWorthTelling: (value) => isChanged(value) && world.node.ready,
+        tell: (peer, { setAt, classes, changes = {} }, done) => {
+          const payload = `${setAt} ${classes} ${JSON.stringify(changes)}`;
+          world.node.query(peer, TELL_EVENTS, payload, (answer) => done(answer === '1'));
+        },
       },
-      saved ?? { setAt: 0, classes: '' },
+      saved ?? this.applied,
     );
     this.fact.onChange = () => this.apply();
-    if (saved !== undefined) this.apply();
+    this.apply();
   }
 
   /**
-   * Call this after a `CONFIG SET` of the settings in `names`. It shares `notify-keyspace-events` if that is
-   * among them, and calls `done` once the live members have the value.
+   * Call this after a `CONFIG SET` of the settings in `names`. It shares those that all nodes need, and calls
+   * `done` once the live members have their values.
    */
   share(names: readonly string[], done: () => void): void {
-    const { fact, world } = this;
-    const isSingle = world.node.ready && world.node.topology.alone && fact.value.setAt === 0;
-    if (isSingle || !names.some((name) => name.toLowerCase() === NAME)) return done();
-    const setAt = Math.max(this.nowMs(), fact.value.setAt + 1);
-    const value = { setAt, classes: this.settings.values.notifyKeyspaceEvents };
+    const { fact, world, settings } = this;
+    const isNamed = (name: string): boolean => names.some((one) => one.toLowerCase() === name);
+    const isSingle = world.node.ready && world.node.topology.alone && !isChanged(fact.value);
+    if (isSingle || ![EVENTS, ...NAMES].some(isNamed)) return done();
+    const changes = Object.fromEntries(NAMES.filter(isNamed).map((name) => [name, this.changeOf(name)]));
+    const events = isNamed(EVENTS)
+      ? { setAt: Math.max(this.nowMs(), fact.value.setAt + 1), classes: settings.values.notifyKeyspaceEvents }
+      : fact.value;
+    const value = { ...events, changes };
     // The value applies on this node even without a majority. The other members get it when they return.
     fact.take(value, () => (world.node.ready ? fact.change(value, done) : done()));
   }
 
   answer(payload: string, reply: (answer: string) => void): void {
-    const [setAt, classes = ''] = payload.split(' ');
-    this.fact.take({ setAt: Number(setAt), classes }, (failure) => reply(failure === null ? '1' : '0'));
+    const [setAt, classes = '', ...rest] = payload.split(' ');
+    const told = { setAt: Number(setAt), classes, changes: JSON.parse(rest.join(' ') || '{}') as Changes };
+    this.fact.take(told, (failure) => reply(failure === null ? '1' : '0'));
+  }
+
+  private changeOf(name: SettingName): Change {
+    const before = this.fact.value.changes?.[name];
+    return {
+      setAt: Math.max(this.nowMs(), (before?.setAt ?? 0) + 1),
+      text: this.settings.print(name),
+      overrides: [...new Set([...(before?.overrides ?? []), this.configured.get(name)!])],
+    };
   }
 
   private apply(): void {
-    const { setAt, classes } = this.fact.value;
-    const due = setAt < this.startedMs ? classes + this.configured : classes;
-    if (due !== this.settings.values.notifyKeyspaceEvents) this.settings.set([[NAME, due]]);
+    const { applied, configured, startedMs } = this;
+    const { setAt, classes, changes } = this.fact.value;
+    this.applied = this.fact.value;
+    if (setAt !== applied.setAt || classes !== applied.classes)
+      this.put(EVENTS, setAt < startedMs ? classes + configured.get(EVENTS) : classes);
+    for (const name of NAMES) {
+      const change = changes?.[name];
+      if (change === undefined || change === applied.changes?.[name]) continue;
+      if (change.setAt >= startedMs || change.overrides.includes(configured.get(name)!))
+        this.put(name, change.text);
+    }
   }
+
+  private put(name: SettingName, text: string): void {
+    if (text !== this.settings.print(name)) this.settings.set([[name, text]]);
+  }
+}
+
+function isChanged({ setAt, changes = {} }: EventsSetting): boolean {
+  return setAt > 0 || Object.keys(changes).length > 0;
 }

@@ -7,7 +7,7 @@ export interface SettingRow<T = unknown> {
   readonly byDefault: string;
   /** True if CONFIG SET may change the setting while the node runs. */
   readonly mutable: boolean;
-  /** True if the setting must be the same on all nodes. This flag only marks it in the reference page. */
+  /** True if the setting must be the same on all nodes. CONFIG SET of such a setting changes it on all. */
   readonly shared: boolean;
   readonly unit?: string;
   /**
