@@ -51,6 +51,6 @@ export const LEVELS: readonly ReadonlyMap<string, Operator>[] = [
   new Map([
     ['*', arithmetic((a, b) => a * b)],
     ['/', arithmetic((a, b) => (b === 0 ? NaN : a / b))],
-    ['%', arithmetic((a, b) => Math.trunc(a) % Math.trunc(b))],
+    ['%', arithmetic((a, b) => a % b)],
   ]),
 ];
