@@ -25,6 +25,7 @@ import {
   busyMeter,
   clusterSettings,
   compactorOf,
+  DiskWatch,
   dumpStamp,
   EXIT_REMOVED,
   Garbage,
@@ -81,6 +82,7 @@ export class ServerAssembly {
   private readonly limitedLog: RateLimitedLog;
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
+  private readonly disk: DiskWatch;
   private readonly garbage: Garbage;
   private readonly tableFiles: TableFiles;
   private tlsTimer: NodeJS.Timeout | undefined;
@@ -101,6 +103,7 @@ export class ServerAssembly {
     this.garbage = new Garbage(memoryLimitOf(opened.settings.values));
     this.tableFiles = this.makeTableFiles();
     this.cluster = this.makeCluster();
+    this.disk = new DiskWatch(this.cluster, opened.database.engine, settings, log);
     this.frontend = this.makeFrontend();
     const { server, listener } = this.frontend;
     this.cluster.node.addPart(new Sampler(server.stats, this.garbage, () => this.frontend.sample()));
@@ -226,7 +229,7 @@ export class ServerAssembly {
     systemClock.clearTimer(this.secondTimer);
     clearInterval(this.tlsTimer);
     cluster.stop();
-    await backupsEnded;
+    await Promise.all([backupsEnded, this.disk.stop()]);
     await Promise.all([opened.bus.pulses.close(), opened.bus.transport.close()]);
     await new Promise<void>((resolve, reject) => {
       cluster.saveFacts((error) => (error ? reject(error) : resolve()));
@@ -340,6 +343,7 @@ export class ServerAssembly {
     return infoSections({
       ...cluster,
       ...{ server: this.frontend.server, engine, counts, siblings, quarantine },
+      diskFigures: () => this.disk.figures(),
       handover: cluster.followTraffic.handover,
       tls: opened.tls?.figures(),
       transport: opened.bus.transport.counters,
@@ -353,7 +357,8 @@ export class ServerAssembly {
     const { ringMeter } = this.frontend;
     const { node, gossip } = cluster;
     const { engine, health, folder } = opened.database;
-    const compactor = compactorOf(cluster, engine, opened.log);
+    this.disk.start();
+    const compactor = compactorOf(cluster, engine, this.disk.space, opened.log);
     const { settings, log } = opened;
     const rest = new Rest({
       store: cluster.store,
@@ -385,6 +390,7 @@ export class ServerAssembly {
         opened.policyWatch.warnOfMismatch(gossip.views());
       }
       compactor.tick();
+      this.disk.space.tick(compactor.isBusy || cluster.store.bodies.reclaimer.size > 0);
       rest.everySecond();
       this.frontend.server.origin.warnIfStuck(opened.log);
       if (node.ready && !this.frontend.server.origin.isLoading)

@@ -385,6 +385,7 @@ export class Frontend {
       subscribers: this.subscribers,
       keyEvents: this.keyEvents,
       memory: cluster.eviction,
+      fullDisks: cluster.fullDisks,
       hotKeys: this.hotKeys,
       hotReads: this.hotReads,
       backups: this.backups,
@@ -440,9 +441,10 @@ export class Frontend {
   private makeListener(): Listener {
     const { pause, sleep } = this;
     const { cluster, turn, firstClientId, backPressure } = this.host;
-    const { node, shardingChange, eviction } = cluster;
+    const { node, shardingChange, eviction, fullDisks } = cluster;
     const resume = (): void => this.listener.wakeAll();
     eviction.onRoom = resume;
+    fullDisks.onRoom = resume;
     shardingChange.hasCommands = () => this.listener.touchesKeys;
     return new Listener({
       server: this.server,
@@ -455,7 +457,7 @@ export class Frontend {
         this.masters.isStarting ||
         cluster.users.isAwaited ||
         sleep.holds(isWrite) ||
-        (isWrite && (backPressure.holds() || eviction.holdsWrites())),
+        (isWrite && (backPressure.holds() || eviction.holdsWrites() || fullDisks.holdsWrites)),
       holdsKeys: () => shardingChange.delays(resume),
       paused: (isWrite) => pause.holds(isWrite),
     });

@@ -6,15 +6,16 @@ import type { ClockGuard } from './clock-guard.js';
 import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
-import type {
-  CopyProgress,
-  CrossSlotUse,
-  MemberFacts,
-  MemberView,
-  RingProgress,
-  ScriptClaim,
-  SentinelFacts,
-  State,
+import {
+  type CopyProgress,
+  type CrossSlotUse,
+  DISK_FILLS,
+  type MemberFacts,
+  type MemberView,
+  type RingProgress,
+  type ScriptClaim,
+  type SentinelFacts,
+  type State,
 } from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
 import { ScriptClaims } from './script-claims.js';
@@ -292,6 +293,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(typeof policies === 'string' && { policies }),
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
+      ...(DISK_FILLS.includes(said.diskFill) && { diskFill: said.diskFill }),
       ...(said.hasLargeWork === true && { hasLargeWork: true }),
       ...(said.scriptClaim && { scriptClaim: claimOf(said.scriptClaim) }),
       ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),

@@ -10,6 +10,7 @@ export {
   type SavedGenerations,
   type Shortfall,
 } from './folder-generations.js';
+export { FullDisks } from './full-disks.js';
 export { GossipPart } from './gossip-part.js';
 export type { Greeting } from './greeting.js';
 export type { LineNews } from './line-news.js';

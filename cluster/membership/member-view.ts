@@ -4,6 +4,13 @@
  */
 export type State = 'up' | 'suspect' | 'down';
 
+/**
+ * The states of a disk that has reached its reserve. `behind`: writes should wait for a compaction. `spent`:
+ * the ballast is given up.
+ */
+export const DISK_FILLS = ['full', 'behind', 'spent'] as const;
+export type DiskFill = (typeof DISK_FILLS)[number];
+
 /** The facts that a member gossips about itself. */
 export interface MemberFacts {
   readonly id: string;
@@ -24,6 +31,8 @@ export interface MemberFacts {
   readonly sentinel?: SentinelFacts | undefined;
   /** True if the member's disk refuses writes, or did so within the last few seconds. */
   readonly diskFails?: boolean | undefined;
+  /** Set if the member's disk has reached its reserve (`full-disks.ts`). */
+  readonly diskFill?: DiskFill | undefined;
   /** True while the member runs, stores or waits for a large request, which delays its answers. */
   readonly hasLargeWork?: boolean | undefined;
   /** Set while the member runs a long script that has had to start anew (`script-claims.ts`). */

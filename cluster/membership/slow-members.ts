@@ -74,6 +74,8 @@ export interface SlowMembersOptions extends NodeContext {
    * leader would start a second such request, for which no node has room.
    */
   readonly hasLargeWork: () => boolean;
+  /** Whether this node's disk has reached its reserve, and other replicas keep sending it new data. */
+  readonly isDiskFillingUp: () => boolean;
   readonly heartbeatMs: number;
   readonly registers: () => Waiting;
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
@@ -109,7 +111,8 @@ interface Sign {
  *
  * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
  * copying table files or a huge collection, where commands would wait for minutes, and one that is unfit to
- * lead shards.
+ * lead shards. So does a node in Dynamo mode whose disk is about to refuse writes, because no other node
+ * could finish the plain writes that it is running then.
  */
 export class SlowMembers implements NodePart {
   readonly rests = true;
@@ -123,6 +126,7 @@ export class SlowMembers implements NodePart {
   private hasLargeWork = false;
   private isCopying = false;
   private isUnfit = false;
+  private isShortOfRoom = false;
   private standsBack = false;
   /**
    * Set while this node's disk counts as slow because it delayed a round or a read. `batches` counts the
@@ -156,7 +160,7 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    const declines = this.isCopying || this.isUnfit || this.standsBack;
+    const declines = this.isCopying || this.isUnfit || this.isShortOfRoom || this.standsBack;
     return this.hasDiskTrouble || declines || this.options.node.replica.isProvisional
       ? [this.options.topology().self, ...this.found]
       : this.found;
@@ -192,6 +196,7 @@ export class SlowMembers implements NodePart {
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.checkDisk(topology(), elapsedMs);
     this.countFailingDisks(topology());
+    this.checkRoom(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
     if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
@@ -239,6 +244,12 @@ export class SlowMembers implements NodePart {
         'the disk accepts writes again, and this node is back in normal service; no action is needed',
       );
     tell();
+  }
+
+  private checkRoom({ hasSteps }: Topology): void {
+    if ((!hasSteps && this.options.isDiskFillingUp()) === this.isShortOfRoom) return;
+    this.isShortOfRoom = !this.isShortOfRoom;
+    this.options.tell();
   }
 
   private countFailingDisks(topology: Topology): void {

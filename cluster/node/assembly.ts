@@ -32,6 +32,7 @@ import {
 import { ClusterKeyspace, Loads } from '../keyspace/index.js';
 import {
   ClockGuard,
+  FullDisks,
   GossipPart,
   type Membership,
   PeerLoads,
@@ -79,6 +80,7 @@ export class Assembly {
   readonly damaged: DamagedRecords;
   readonly node: Node;
   readonly gossip: GossipPart;
+  readonly fullDisks: FullDisks;
   readonly slowMembers: SlowMembers;
   private readonly peerLoads: PeerLoads = new PeerLoads(
     () => this.node.coordinator.begun + this.registers.keysRun + this.node.forwarder.counters.sent,
@@ -163,6 +165,7 @@ export class Assembly {
     this.users = this.add(ring.users);
     this.searchIndexes = this.add(ring.searchIndexes);
     this.gossip = this.add(this.makeGossip());
+    this.fullDisks = this.add(new FullDisks(this.context, this.gossip));
     this.slowMembers = this.add(this.makeSlowMembers());
     this.add(this.handoff);
     this.voteRecovery = this.add(this.makeVoteRecovery());
@@ -279,6 +282,7 @@ export class Assembly {
         copy: this.tableCopy?.progress,
         ...this.inputs.ports?.(),
         crossSlot: this.crossSlotUses.all.length > 0 ? this.crossSlotUses.all : undefined,
+        diskFill: this.fullDisks.own,
         ...this.slowMembers.facts,
       }),
       heartbeatMs: settings.heartbeatInterval,
@@ -298,6 +302,7 @@ export class Assembly {
       node: this.node,
       loads: this.peerLoads,
       hasLargeWork: () => this.node.coordinator.ledger.turn.isInUse,
+      isDiskFillingUp: () => this.fullDisks.isOwnFull && !this.fullDisks.isNeeded,
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
       brokenLinks: () => this.gossip.cutFrom(this.node.topology.self),

@@ -170,13 +170,13 @@ describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {
   });
 });
 
-describe.skipIf(!mounted)(`a full disk${note}`, () => {
+describe.skipIf(!mounted)(`a full disk without a reserve${note}`, () => {
   let filled: Filled;
   let refusedKey: string;
 
   it('makes writes fail with a clear error, and reads go on', async () => {
     const [port] = await freePorts(1);
-    node = new RingNode(port, join(folder.path, 'data'), { 'cache-size': '1mb' });
+    node = new RingNode(port, join(folder.path, 'data'), { 'cache-size': '1mb', 'disk-reserve': '0' });
     await node.start();
     const connection = await node.connect();
     filled = await fill(connection);

@@ -17,7 +17,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
     /\/data-folder\.test.* > may not be written/,
   ],
   'a container may forbid mounts and namespaces': [
-    /faults\/full-disk\.test.*may not mount/,
+    /faults\/full-(disk|cluster)\.test.*may not mount/,
     /\/table-copy\.test.*fills up/,
     /\/bgsave\.test.*would fill the disk/,
     /\/process-one\.test.*as process 1/,

@@ -43,6 +43,13 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} refuses writes"
           action: Its log says why. Free some space, or replace the disk.
+      - alert: RingKVDiskFull
+        expr: ringkv_disk_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is full"
+          action: Delete keys, or add disk space. New data is refused while too few replicas have room.
       - alert: RingKVDiskFillsUp
         expr: ringkv_disk_free_bytes / ringkv_disk_size_bytes < 0.2
         for: 10m

@@ -81,6 +81,7 @@ export class TestDesk {
       formingText: () => 'CLUSTERDOWN The cluster is forming',
       topology: () => this.topology,
       hints: () => this.hints,
+      fullDisks: { isOwnFull: false, refusedSlots: 0 },
       diskTroubles: () => ({ refuses: false, damaged: 0 }),
       repair: () => this.repair,
       ring: () => this.ring,

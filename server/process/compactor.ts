@@ -2,6 +2,8 @@ import type { Log } from '../../cluster/environment.js';
 import type { Assembly } from '../../cluster/node/index.js';
 import { Compactor } from '../../storage/engine/compactor.js';
 import type { DiskEngine } from '../../storage/engine/engine-disk.js';
+import type { DiskSpace } from '../../storage/engine/space/disk-space.js';
+import { LARGEST_COMPACTION_BYTES } from '../../storage/engine/tables/disk-room.js';
 import { bodyKey, DATABASES, dataKeyFrom } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 
@@ -9,6 +11,8 @@ import { SLOTS } from '../../storage/values/index.js';
  * A full compaction goes through ranges of slots with about so many bytes, because none can be interrupted.
  */
 const PART_BYTES = 256 << 20;
+/** A compaction is tried if there is room for this many times the live data. */
+const OUTPUT_TIMES = 1.25;
 
 /** Returns the keys at which the records, and in a large database the pages too, are split into parts. */
 function bordersFor(tableBytes: number): Buffer[] {
@@ -18,26 +22,40 @@ function bordersFor(tableBytes: number): Buffer[] {
   return [...slots.map((slot) => dataKeyFrom(slot)), ...ofPages];
 }
 
-export function compactorOf({ records, store }: Assembly, engine: DiskEngine, log: Log): Compactor {
+export function compactorOf(
+  { records, store, sweeper }: Assembly,
+  engine: DiskEngine,
+  space: DiskSpace,
+  log: Log,
+): Compactor {
   const { counts, recounter } = records;
   const keys = (): number => {
     let sum = 0;
     for (let db = 0; db < DATABASES; db++) sum += counts.total(db);
     return sum;
   };
+  const live = (): { keys: number; bytes: number } | undefined =>
+    recounter.known && counts.isMeasured
+      ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
+      : undefined;
+  const hasRoom = (): boolean => {
+    // Flushed records and freed pages are no live data, but a compaction copies them until they are deleted.
+    const isSwept = sweeper.flushes.isDone && store.bodies.reclaimer.size === 0;
+    const keptBytes = OUTPUT_TIMES * ((isSwept ? live()?.bytes : undefined) ?? Number.POSITIVE_INFINITY);
+    const outputBytes = Math.min(engine.tableBytes, LARGEST_COMPACTION_BYTES, keptBytes);
+    return space.fitsCompaction(outputBytes + engine.memtableBytes, isSwept);
+  };
   return new Compactor({
     tableBytes: () => engine.tableBytes,
-    hasRoom: () => engine.mayCompact,
+    hasRoom,
+    pressure: () => space.pressure,
     compact: () => engine.compact(bordersFor(engine.tableBytes)),
     failed: ({ message }, retryInSeconds) =>
       log.warn(
         { retryInSeconds },
         `a compaction failed (${message}), so deleted data still takes disk space; retrying by itself: check the disk if this repeats`,
       ),
-    live: () =>
-      recounter.known && counts.isMeasured
-        ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
-        : undefined,
+    live,
     freeLists: store.bodies.reclaimer.freeLists,
     removed: () => store.counters.removedRecords + records.derivedUpkeep.removedRows,
   });

@@ -1,6 +1,7 @@
 import type { Reply } from '../protocol/link/index.js';
 import {
   call,
+  diskNote,
   fieldsOf,
   isFit,
   missingCommand,
@@ -35,8 +36,14 @@ async function isReady(node: NodePort, password: string, user?: string): Promise
   const link = await NodeLink.open(withImagePassword({ ...node, user, password }));
   const members = (await link.command('KV.NODES')) as readonly Reply[];
   const info = String(await link.command('INFO', 'server', 'persistence', 'ringkv'));
+  sayIfFull(info);
   const uptime = /uptime_in_seconds:(\d+)/.exec(info);
   return !/^(loading:1|in_service:0)/m.test(info) && isFit(members.map(sightOf), Number(uptime?.[1]));
+}
+
+function sayIfFull(info: string): void {
+  const note = diskNote(/^disk_full:1/m.test(info), Number(/^disk_full_slots:(\d+)/m.exec(info)?.[1] ?? 0));
+  if (note !== null) process.stderr.write(`ringkv: ${note}\n`);
 }
 
 function sightOf(reply: Reply): SeenMember {
@@ -54,7 +61,9 @@ function sightOf(reply: Reply): SeenMember {
  */
 export async function checkHealth(node: NodePort): Promise<never> {
   // The probe sends no secrets, so the node's certificate is not verified.
-  const [answer] = await new NodeLink(call(node, false).setTimeout(REPLY_WAIT_MS)).pipeline([['PING']]);
+  const link = new NodeLink(call(node, false).setTimeout(REPLY_WAIT_MS));
+  const [answer] = await link.pipeline([['PING']]);
   const text = answer instanceof Error ? answer.message : String(answer);
+  if (text === 'PONG') sayIfFull(String((await link.pipeline([['INFO', 'persistence']]))[0]));
   process.exit(/^(PONG|NOAUTH|NOPERM|LOADING|ERR unknown command)/.test(text) ? 0 : 1);
 }

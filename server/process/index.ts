@@ -6,6 +6,7 @@ export { clusterSettings } from './cluster-settings.js';
 export { compactorOf } from './compactor.js';
 export { crashOnBugs } from './crash.js';
 export { wayOut } from './disk-health.js';
+export { DiskWatch } from './disk-space.js';
 export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
 export { dumpStamp, unloadedNote } from './files-to-load.js';
 export { allocateYoung, Garbage, keepHeapSmall, setHeapGrowth, shrinkHeap } from './heap.js';

@@ -2,10 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { forgetFacts } from '../../cluster/node/index.js';
+import { commitLogOptionsFor } from '../../storage/engine/commit-log.js';
 import { NOT_REACHED } from '../../storage/engine/engine.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { isLoss } from '../../storage/engine/recovery/dropped-log.js';
+import { bufferBytesFor } from '../../storage/engine/space/reserve.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
 import { killProcess } from '../../storage/kill-process.js';
 import { FENCE_ROWS } from '../../storage/records/index.js';
@@ -13,6 +15,7 @@ import { LOADING, openLoadingPort } from '../connections/net/index.js';
 import { memoryLimitOf, type Settings, type SettingValues } from '../settings/config/index.js';
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
+import { capacityOf, makeRoomToStart } from './disk-space.js';
 import { belongsToServer, loadFolder, redisFilesIn } from './files-to-load.js';
 import { noteAddress } from './note-address.js';
 
@@ -43,6 +46,7 @@ export function isBroken(message: string): boolean {
  */
 export async function openDatabase(settings: Settings, log: Logger): Promise<OpenDatabase> {
   const { values } = settings;
+  makeRoomToStart(values.dir, log);
   const folder = await openDataFolder(values.dir, {
     nodeId: values.nodeId === '' ? undefined : values.nodeId,
     randomId: () => randomBytes(16).toString('hex'),
@@ -166,7 +170,16 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     },
     end: killProcess,
   });
-  const options = { ...rocksOptionsFor(memoryLimitOf(values)), isAfterCleanStop };
+  const byMemory = rocksOptionsFor(memoryLimitOf(values));
+  const bufferBytes = bufferBytesFor(capacityOf(values.dir));
+  const memtableBytes = Math.min(byMemory.memtableBytes, bufferBytes);
+  const options = {
+    ...byMemory,
+    memtableBytes,
+    commitLog: commitLogOptionsFor(bufferBytes),
+    burstBytes: bufferBytes,
+    isAfterCleanStop,
+  };
   const engine = new DiskEngine(databasePath, options, health);
   try {
     await engine.open(() => takesWrites(engine, databasePath));

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFile } from './log-file.js';
 import { syncFolderNow } from './sync-folder.js';
@@ -28,6 +28,13 @@ export function openLogFiles(databasePath: string): readonly [DiskFile, DiskFile
 /** Whether commit log files exist. If so, they may hold writes that the database lacks. */
 export function hasCommitLog(databasePath: string): boolean {
   return absentLogFiles(databasePath).length < NAMES.length;
+}
+
+export function commitLogBytes(databasePath: string): number {
+  return NAMES.reduce(
+    (sum, name) => sum + (statSync(join(databasePath, name), { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
 }
 
 /** Returns the names of the commit log's files that do not exist. */

@@ -15,6 +15,16 @@ export interface CommitLogOptions {
 }
 
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
+/** A busy node logs up to about so many bytes between two switches. */
+const BUSY_FILE_BYTES = 32 << 20;
+
+/** Returns the options for files of about `bytes` at most. A small disk cannot hold a second of writes. */
+export function commitLogOptionsFor(bytes: number): CommitLogOptions {
+  return bytes >= BUSY_FILE_BYTES
+    ? DEFAULTS
+    : { longBytes: Math.min(bytes, DEFAULTS.longBytes), turnEveryMs: 0 };
+}
+
 /**
  * Frames of more bytes than this are always appended asynchronously, so that they do not block the event
  * loop.

@@ -29,6 +29,7 @@ it.each([
     removed: () => removed,
     freeLists: { queued: 0, ended: 0 },
     hasRoom: () => true,
+    pressure: () => 'none',
   });
   compactor.tick();
   await new Promise(setImmediate);
@@ -58,6 +59,7 @@ function database(liveBytes: number, tableBytes: number) {
     removed: () => 0,
     freeLists: state,
     hasRoom: () => state.hasRoom,
+    pressure: () => 'none',
   });
   compactor.tick();
   return async (changes: Partial<typeof state>) => {
@@ -101,6 +103,7 @@ it('reports a failed merge, and repeats it after growing pauses until it succeed
     removed: () => 600,
     freeLists: { queued: 0, ended: 0 },
     hasRoom: () => true,
+    pressure: () => 'none',
   });
   for (; tick < 1000; tick++) {
     compactor.tick();
@@ -132,4 +135,33 @@ it('a merge frees the room of deleted rows in every part, and a close may come a
   expect(await engine.compact([Buffer.from('m')])).toBeNull();
   expect(engine.tableBytes).toBeLessThan(MB / 10);
   await Promise.all([engine.compact([Buffer.from('m')]), engine.close()]);
+});
+
+it('on a full disk, merges once, and then after each sign of a delete', async () => {
+  const state = { bytes: 100 * MB, removed: 0, merges: 0 };
+  const compactor = new Compactor({
+    tableBytes: () => 50 * MB,
+    compact: async () => {
+      state.merges++;
+      return null;
+    },
+    failed: () => {},
+    live: () => ({ keys: 1000, bytes: state.bytes }),
+    removed: () => state.removed,
+    freeLists: { queued: 0, ended: 0 },
+    hasRoom: () => true,
+    pressure: () => 'full',
+  });
+  const mergesAfter = async (changes: Partial<typeof state>): Promise<number> => {
+    Object.assign(state, changes);
+    for (let i = 0; i < 20; i++) {
+      compactor.tick();
+      await new Promise(setImmediate);
+    }
+    return state.merges;
+  };
+  const merges = [];
+  for (const changes of [{}, {}, { bytes: 99 * MB }, { removed: 1 }, {}])
+    merges.push(await mergesAfter(changes));
+  expect(merges).toEqual([1, 1, 2, 3, 3]);
 });

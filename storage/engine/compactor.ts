@@ -1,3 +1,5 @@
+import type { Pressure } from './space/disk-space.js';
+
 /**
  * A compaction starts only if RocksDB's table files are larger than this many times the live data, plus
  * `SLACK_BYTES`.
@@ -24,6 +26,12 @@ const MOST_TIMES_AT_START = 4;
 /** A failed compaction is repeated after so many ticks. The pause doubles with each failure, up to a day. */
 const FIRST_PAUSE_TICKS = 60;
 const LONGEST_PAUSE_TICKS = 24 * 3600;
+/** Near the disk's reserve, tables of this many times the live data are worth a compaction. */
+const MOST_TIMES_NEAR_RESERVE = 1.25;
+/** When room is short, a change by this share of the tables counts. */
+const NOTABLE_SHARE = 1 / 64;
+/** After a compaction that made no room, the next one waits this many times as long as that one took. */
+const REST_TIMES = 4;
 
 export interface CompactorWorld {
   readonly tableBytes: () => number;
@@ -37,6 +45,7 @@ export interface CompactorWorld {
   /** The counts of the free lists of freed pages (`Reclaimer`). */
   readonly freeLists: { readonly queued: number; readonly ended: number };
   readonly hasRoom: () => boolean;
+  readonly pressure: () => Pressure;
 }
 
 /**
@@ -45,7 +54,7 @@ export interface CompactorWorld {
  * scans would have to skip the dead rows. The deletions of pages are too short to start any compaction.
  */
 export class Compactor {
-  private isBusy = false;
+  isBusy = false;
   private removedBefore = 0;
   /** The number of free lists whose pages the last compaction has covered. */
   private listsBefore = 0;
@@ -64,15 +73,22 @@ export class Compactor {
   private ticks = 0;
   private retryAtTick = 0;
   private pauseTicks = FIRST_PAUSE_TICKS;
+  /** The most live bytes since the last compaction began. */
+  private recentPeakBytes = 0;
+  private hasCompacted = false;
+  private restsUntilTick = 0;
 
   constructor(private readonly world: CompactorWorld) {}
 
   /** Starts a compaction if dead rows take too much space. Must be called about once a second. */
   tick(): void {
     const { tableBytes, live, removed, freeLists, hasRoom } = this.world;
-    if (++this.ticks < this.retryAtTick) return;
+    this.ticks++;
     const now = live();
-    if (this.isBusy || now === undefined) return;
+    this.recentPeakBytes = Math.max(this.recentPeakBytes, now?.bytes ?? 0);
+    if (this.isBusy) return;
+    if (this.mayMakeRoom(now?.bytes) && hasRoom()) return this.compact(tableBytes());
+    if (this.ticks < this.retryAtTick || now === undefined) return;
     if (this.compactedBytes === undefined) {
       this.compactedBytes = tableBytes();
       if (this.compactedBytes > MOST_TIMES_AT_START * now.bytes + SLACK_BYTES) this.dueAtLists = 0;
@@ -91,6 +107,23 @@ export class Compactor {
     this.compact(bytes);
   }
 
+  /**
+   * Whether room is short, and a compaction may make some. Compression hides how much of the tables is dead,
+   * so on a full disk any sign of a delete is enough.
+   */
+  private mayMakeRoom(liveBytes: number | undefined): boolean {
+    const { tableBytes, removed, freeLists } = this.world;
+    const pressure = this.world.pressure();
+    if (pressure === 'none') return false;
+    const bytes = tableBytes();
+    if (pressure === 'near' && bytes <= MOST_TIMES_NEAR_RESERVE * (liveBytes ?? bytes)) return false;
+    const shrunkBytes = this.recentPeakBytes - (liveBytes ?? this.recentPeakBytes);
+    if (!this.hasCompacted || shrunkBytes > NOTABLE_SHARE * bytes) return true;
+    if (this.ticks < this.restsUntilTick && pressure !== 'behind') return false;
+    const hasDeleted = removed() > this.removedBefore || freeLists.ended > this.listsBefore;
+    return shrunkBytes > 0 || hasDeleted || bytes > (1 + NOTABLE_SHARE) * (this.compactedBytes ?? 0);
+  }
+
   private planForPages(tableBytes: number, liveBytes: number): void {
     const hasCause =
       this.peakBytes - liveBytes > SHRUNK_SHARE * tableBytes || tableBytes > 2 * this.compactedBytes!;
@@ -105,8 +138,13 @@ export class Compactor {
     this.isBusy = true;
     this.removedBefore = removed();
     this.listsBefore = freeLists.ended;
+    this.hasCompacted = true;
+    this.recentPeakBytes = this.world.live()?.bytes ?? 0;
+    const beganAtTick = this.ticks;
     void compact().then((error) => {
       this.isBusy = false;
+      const hasMadeRoom = tableBytes() < (1 - NOTABLE_SHARE) * bytesBefore;
+      this.restsUntilTick = this.ticks + (hasMadeRoom ? 0 : REST_TIMES * (1 + this.ticks - beganAtTick));
       if (error !== null) return this.planRetry(error);
       this.pauseTicks = FIRST_PAUSE_TICKS;
       this.compactedBytes = tableBytes();
@@ -117,6 +155,8 @@ export class Compactor {
   private planRetry(error: Error): void {
     this.world.failed(error, this.pauseTicks);
     this.dueAtLists ??= 0;
+    // What this compaction should have freed is still there, also for `mayMakeRoom`.
+    this.compactedBytes = 0;
     this.retryAtTick = this.ticks + this.pauseTicks;
     this.pauseTicks = Math.min(LONGEST_PAUSE_TICKS, 2 * this.pauseTicks);
   }

@@ -1,11 +1,15 @@
 import { CommitLog, type CommitLogOptions } from './commit-log.js';
-import { absentLogFiles, hasCommitLog, openLogFiles } from './commit-log-files.js';
+import { absentLogFiles, commitLogBytes, hasCommitLog, openLogFiles } from './commit-log-files.js';
+import type { Done } from './engine.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
+import type { LogFrame } from './log-frame.js';
 import { cutAtHole } from './recovery/cut-at-hole.js';
 import type { DroppedLog } from './recovery/dropped-log.js';
+import type { DiskUse } from './space/reserve.js';
 import { SplittingEngine } from './split/engine-split.js';
+import { folderBytes, roomBytes } from './tables/disk-room.js';
 import { LOGGED_ROW } from './write-behind.js';
 
 /**
@@ -13,9 +17,12 @@ import { LOGGED_ROW } from './write-behind.js';
  * close the database anyway.
  */
 const MERGES_WITHIN_MS = 20_000;
+/** No row has this key, and all rows come after it. */
+const BEFORE_ALL_ROWS = Buffer.alloc(1);
 
 export interface DiskOptions extends Partial<RocksOptions> {
   readonly commitLog?: CommitLogOptions;
+  readonly burstBytes?: number;
   /** True if the last run synced everything, so that no hole in its files comes from a power loss. */
   readonly isAfterCleanStop?: boolean;
   /** Set by a program that does not raise the folder's format, which may be too low for rows in parts. */
@@ -24,6 +31,8 @@ export interface DiskOptions extends Partial<RocksOptions> {
 
 /** The storage engine of a real node: RocksDB with a commit log in front of it. */
 export class DiskEngine extends LoggedEngine {
+  /** Called with the size of each batch, before it is logged. */
+  onWrite: (bytes: number) => void = () => {};
   private readonly rocks: RocksEngine;
   private merging: Promise<Error | null> | null = null;
   private isClosing = false;
@@ -80,8 +89,29 @@ export class DiskEngine extends LoggedEngine {
     return this.rocks.findLostTable();
   }
 
-  get mayCompact(): boolean {
-    return this.rocks.mayCompact;
+  override write(frame: LogFrame, sync: boolean, done: Done): void {
+    this.onWrite(frame.length);
+    super.write(frame, sync, done);
+  }
+
+  get memtableBytes(): number {
+    return this.rocks.options.memtableBytes;
+  }
+
+  get burstBytes(): number | undefined {
+    return this.options.burstBytes;
+  }
+
+  get freeBytes(): number {
+    return roomBytes(this.location);
+  }
+
+  diskUse(): DiskUse {
+    const { location, tableBytes: allBytes, freeBytes } = this;
+    const tableBytes = Math.min(allBytes, this.rocks.finishedTableBytes ?? allBytes);
+    const ownLogs = folderBytes(location, '.log');
+    const logBytes = ownLogs === null ? 0 : ownLogs + commitLogBytes(location);
+    return { freeBytes, tableBytes, draftBytes: allBytes - tableBytes, logBytes };
   }
 
   get tableBytes(): number {
@@ -93,8 +123,12 @@ export class DiskEngine extends LoggedEngine {
    * range that failed, or null. `close` waits for the current range and cancels the others.
    */
   async compact(borders: readonly Buffer[]): Promise<Error | null> {
+    // The commit log empties a long file only after an append, and a full node may get none.
+    const batch = this.batch();
+    batch.del(BEFORE_ALL_ROWS);
+    await new Promise((resolve) => batch.write(false, resolve));
     await this.handOver();
-    const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];
+    const ends = [BEFORE_ALL_ROWS, ...borders, LOGGED_ROW];
     let failure: Error | null = null;
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
       this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });

@@ -9,13 +9,7 @@ import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js
 import { type Replied, rocksThread } from './rocks-thread.js';
 import { loadRocksdb } from './rocksdb-binding.js';
 import { syncFolder } from './sync-folder.js';
-import {
-  folderBytes,
-  hasRoomToOpen,
-  isCheapToOpen,
-  ROOM_TO_OPEN_BYTES,
-  roomBytes,
-} from './tables/disk-room.js';
+import { folderBytes, hasRoomToOpen, isCheapToOpen, roomBytes } from './tables/disk-room.js';
 import { figuresIn } from './tables/figures.js';
 import { findLostTable } from './tables/lost-tables.js';
 import { OpenTables, openTableBytesFor } from './tables/open-tables.js';
@@ -111,7 +105,7 @@ export class RocksEngine implements StorageEngine {
   private mendAfterMs = 0;
   private readonly gate = new WriteGate((done) => this.mend(done));
 
-  private readonly options: RocksOptions;
+  readonly options: RocksOptions;
   private readonly tables: OpenTables;
   private compactions = 0;
 
@@ -247,9 +241,10 @@ export class RocksEngine implements StorageEngine {
     return findLostTable(this.location, () => this.properties(['sstables'])[0]);
   }
 
-  /** Whether the disk has room for a second copy of the tables. */
-  get mayCompact(): boolean {
-    return this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
+  /** The size of the tables, without those being written. Undefined while the database is not open. */
+  get finishedTableBytes(): number | undefined {
+    if (!this.isOpen || this.held !== null || this.down !== null) return undefined;
+    return Number(this.properties(['total-sst-files-size'])[0]);
   }
 
   get tableBytes(): number {
@@ -263,7 +258,6 @@ export class RocksEngine implements StorageEngine {
   compact({ from, to }: Range): Promise<Error | null> {
     return new Promise((resolve) => {
       if (this.held !== null) return void this.held.push(() => resolve(this.compact({ from, to })));
-      if (!this.mayCompact) return resolve(this.down ?? new Error('the disk has too little free space'));
       if (!this.enter(resolve)) return;
       this.compactions++;
       this.call({ op: 'compact', range: pack([from, to], false) }, (error) => {

@@ -113,6 +113,8 @@ export interface EngineStats {
 export interface StorageEngine {
   /** True while megabytes of acknowledged rows wait in memory. Only an engine with a commit log has any. */
   readonly beginsToLag?: boolean;
+  /** The most bytes that background work should write in one burst. Only a small disk sets a low limit. */
+  readonly burstBytes?: number | undefined;
   /** Opens the engine. On failure it rejects with a message that names the folder and the cause. */
   open(): Promise<void>;
   /** Waits for running operations, syncs the log and releases the folder. */

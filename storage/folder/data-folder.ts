@@ -3,6 +3,7 @@ import { access, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises
 import { dirname, join } from 'node:path';
 import { isOpenElsewhere } from '../engine/database-lock.js';
 import { makeFolderDurably, renameDurably } from '../engine/durable-names.js';
+import { BALLAST_FILE } from '../engine/space/ballast.js';
 import { COPY_FOLDER, settleCopyFolders } from './copy-folders.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
 import { processExists } from './whole-file.js';
@@ -21,7 +22,12 @@ const BROKEN = /^db\.broken-(\d+)$/;
 /** A run that crashes within this many ms after opening the database counts as a quick crash. */
 const SHORT_MS = 15_000;
 /** The names that a folder may contain and still count as empty. A new ext4 volume has `lost+found`. */
-const IGNORED_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
+const IGNORED_NAMES: ReadonlySet<string> = new Set([
+  LOCK_FILE,
+  BALLAST_FILE,
+  `${IDENTITY_FILE}.new`,
+  'lost+found',
+]);
 /** A writer id has 16 bits for the incarnation, but the highest of them is `SERIAL_FLAG`. */
 const MAX_INCARNATION = 0x7fff;
 
@@ -344,6 +350,10 @@ async function makeFolder(dir: string): Promise<void> {
   } catch (error) {
     throw new Error(`the data folder ${dir} cannot be used: ${reason(error)}`);
   }
+}
+
+export function databasePathOf(dir: string): string {
+  return join(dir, DATABASE);
 }
 
 /** Whether the node reserves this file name in its data folder. Case is ignored, as on some file systems. */

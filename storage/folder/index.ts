@@ -4,6 +4,13 @@ export { holdLock } from '../engine/database-lock.js';
 export { makeFolderDurably, renameDurablyNow, syncNameOf } from '../engine/durable-names.js';
 export { syncFolder } from '../engine/sync-folder.js';
 export { copyPathOf, isReplaceable, linksPathOf, replaceWithCopy } from './copy-folders.js';
-export { type DataFolder, isOpenToAll, isOwnName, isStoppedCleanly, openDataFolder } from './data-folder.js';
+export {
+  type DataFolder,
+  databasePathOf,
+  isOpenToAll,
+  isOwnName,
+  isStoppedCleanly,
+  openDataFolder,
+} from './data-folder.js';
 export { redisFilesNote } from './redis-files.js';
 export { WholeFile } from './whole-file.js';

@@ -44,6 +44,7 @@ const OVERBOOKING = 1.8;
 
 /** The part of the record store that `BodyUpkeep` needs. */
 interface UpkeepHost {
+  readonly engine: { readonly burstBytes?: number | undefined };
   readonly committedSeq: number;
   readonly writeError: Error | null;
   load(entry: RecordEntry, waiter: LoadWaiter): void;
@@ -81,7 +82,9 @@ export class BodyUpkeep implements BodyHost {
   mostUnsaved(owner: BodyOwner): number {
     if (this.due.delete(owner)) return 0;
     const share = this.allowed * Math.min(1, OVERBOOKING / Math.max(1, this.unsaved.size));
-    return Math.max(UNSAVED.leastBytes, Math.min(UNSAVED.mostBytes, share));
+    // A checkpoint takes its size on the disk once more, until the journal is deleted.
+    const { burstBytes = UNSAVED.mostBytes } = this.store.engine;
+    return Math.max(UNSAVED.leastBytes, Math.min(UNSAVED.mostBytes, burstBytes, share));
   }
 
   damaged(owner: BodyOwner): void {

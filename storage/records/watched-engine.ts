@@ -17,6 +17,10 @@ export class WatchedEngine implements StorageEngine {
     return this.reads.length === 0 ? 0 : this.ticks - this.reads[0];
   }
 
+  get burstBytes(): number | undefined {
+    return this.engine.burstBytes;
+  }
+
   get beginsToLag(): boolean {
     return this.engine.beginsToLag === true;
   }

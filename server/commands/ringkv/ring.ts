@@ -87,7 +87,7 @@ function ringFields(
 }
 
 function voteFields(
-  { settings }: ServerCall['server'],
+  { settings, fullDisks }: ServerCall['server'],
   topology: Topology,
   views: readonly MemberView[],
   inRing: readonly number[],
@@ -106,6 +106,7 @@ function voteFields(
     'shards-to-be': shardsToBe(topology),
     'shards-led': Object.fromEntries(inRing.map((one) => [members[one].busAddress, led[one]])),
     'slots-without-majority': slotsWithoutMajority(topology),
+    ...(fullDisks.refusedSlots > 0 && { 'slots-without-room': fullDisks.refusedSlots }),
     ...(dynamo !== null && { 'dynamo-warning': toWire(dynamo) }),
     ...(rack !== null && { 'rack-warning': toWire(rack) }),
   };
@@ -156,6 +157,7 @@ function memberFields(
     state: view.state,
     'clock-off-by': view.clockOffBy,
     filling: view.facts?.filling === true ? 1 : 0,
+    ...(view.facts?.diskFill && { 'disk-full': 1 }),
     role,
     self: number === topology.self ? 1 : 0,
     slots,

@@ -4,7 +4,10 @@ import { Errors } from '../../protocol/resp/index.js';
 import { denialLine } from '../../services/acl/index.js';
 import {
   asksForReplicas,
+  DISK_FULL,
+  diskLackOf,
   haveTooFewReplicas,
+  isRefusedBy,
   LOADING_FILES,
   NO_REPLICAS,
   type ServerContext,
@@ -24,8 +27,9 @@ export function objectionTo(command: CommandRun): string | null {
   // Inside MULTI, a denied SORT pattern is reported only at EXEC.
   if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
     return denialLine(denial, user.name);
-  // Check memory here only for a command that is being queued. Other commands are checked when they start.
-  if (client.transaction.takes(row) && isOutOfMemory(command)) return Errors.outOfMemory;
+  // Check for room here only if the command is being queued. Other commands are checked when they start.
+  const lack = client.transaction.takes(row) ? lackOfRoom(command) : null;
+  if (lack !== null) return lack;
   if (client.subscribed && client.resp === 2 && !row.subscribes && !row.spec.whileSubscribed)
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
@@ -42,11 +46,28 @@ export function isWebBrowser(command: string): boolean {
   return /^(post|host:)$/i.test(command);
 }
 
+/** Returns the error line if `maxmemory` or full disks refuse the command, and otherwise null. */
+export function lackOfRoom(command: CommandRun): string | null {
+  if (isOutOfMemory(command)) return Errors.outOfMemory;
+  return isOutOfDisk(command) ? DISK_FULL : null;
+}
+
+function isOutOfDisk(command: CommandRun): boolean {
+  const { client, server } = command;
+  if (server.fullDisks.refusedSlots === 0 || client.isLoader) return false;
+  return carriedBy(command).some((one) => {
+    const { row, argv } = one;
+    if (!row.isWrite) return false;
+    const lack = diskLackOf(row.hasKeys ? row.keysOf(argv, client.db) : [], server);
+    return row.isScript ? lack !== undefined && needsMemory(flagsOf(one, server)) : isRefusedBy(lack, row);
+  });
+}
+
 /**
  * Whether `maxmemory` refuses the command. It does so as soon as any one node of the cluster is full, because
  * a script or a cross-slot transaction may write to any node.
  */
-export function isOutOfMemory(command: CommandRun): boolean {
+function isOutOfMemory(command: CommandRun): boolean {
   if (!command.server.memory.isOverBound || command.client.isLoader) return false;
   return carriedBy(command).some((one) =>
     one.row.isScript ? needsMemory(flagsOf(one, command.server)) : one.row.spec.flags.includes('denyoom'),

@@ -2,7 +2,6 @@ import { slotOf } from '../../../cluster/ring/index.js';
 import { type CommandCall, type CommandRun, type Executor, runsAlone } from '../../execution/exec/index.js';
 import {
   type Decoded,
-  Errors,
   ProtocolError,
   type ReplyBytes,
   ReplyWriter,
@@ -16,7 +15,7 @@ import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { ArrivalTimes } from './arrival-times.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
-import { hasWrites, isOutOfMemory, isWebBrowser, mayReplicate, objectionTo } from './command-checks.js';
+import { hasWrites, isWebBrowser, lackOfRoom, mayReplicate, objectionTo } from './command-checks.js';
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
@@ -476,7 +475,7 @@ export class Session implements Pipeline, Applicant, Reader {
       );
     if (this.alone !== null || this.isHeldUp(command)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
-    if (runsAlone(call) || isOutOfMemory(command)) return this.underWay === 1;
+    if (runsAlone(call) || lackOfRoom(command) !== null) return this.underWay === 1;
     if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
     const { executor } = this.host;
     call.isPipelined = (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, executor);
@@ -512,8 +511,8 @@ export class Session implements Pipeline, Applicant, Reader {
     const { command } = call;
     this.hasLaunched = true;
     if (this.underWay === 1) this.sharedWait = this.sharedWaitOf(command);
-    if (entry.refusal !== null) return reject(call, entry.refusal);
-    if (isOutOfMemory(command)) return reject(call, Errors.outOfMemory);
+    const refusal = entry.refusal ?? lackOfRoom(command);
+    if (refusal !== null) return reject(call, refusal);
     if (runsAlone(call)) this.alone = entry;
     else endCaching(command);
     const { executor, admission } = this.host;

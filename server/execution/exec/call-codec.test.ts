@@ -105,6 +105,7 @@ describe('an EXEC', () => {
         ['get', 'fetch'],
       ],
       isOutOfMemory: true,
+      diskLack: 'spent',
       lacksReplicas: true,
       isMonitored: true,
       reads: 'ignored',

@@ -11,6 +11,7 @@ import {
 } from '../../../storage/values/index.js';
 import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../services/acl/index.js';
+import type { DiskLack } from '../../services/call/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../services/client/index.js';
 import type { Drawn } from '../../services/scripts/index.js';
 import type { CommandTable, KeyRef } from '../../services/table/index.js';
@@ -67,6 +68,8 @@ export interface ScriptCaller {
    * True if a script of the request may write, and the request began above `maxmemory` with nothing to evict.
    */
   readonly isOutOfMemory: boolean;
+  /** Set if a script of the request may write, and too few disks had room when the request began. */
+  readonly diskLack?: DiskLack | undefined;
   /** True if `min-replicas-to-write` refuses every write of the scripts. */
   readonly lacksReplicas: boolean;
   /** True if a client is running MONITOR on the caller's node. */
@@ -204,8 +207,9 @@ function takeFirstKey(parts: string[]): KeyRef {
 }
 
 function encodeCaller(caller: ScriptCaller): string {
-  const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored } = caller;
-  const flags = (isOutOfMemory ? 'o' : '') + (isMonitored ? 'm' : '') + (lacksReplicas ? 'r' : '');
+  const { userName, rights, renames, isOutOfMemory, diskLack, lacksReplicas, isMonitored } = caller;
+  const room = (isOutOfMemory ? 'o' : '') + (diskLack === 'spent' ? 's' : diskLack === 'full' ? 'f' : '');
+  const flags = room + (isMonitored ? 'm' : '') + (lacksReplicas ? 'r' : '');
   return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
@@ -215,9 +219,19 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const [flags, userName, rules, ...names] = parts;
   const renames = pairsOf(names);
   const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
+  const diskLack = flags.includes('s') ? 'spent' : flags.includes('f') ? 'full' : undefined;
   try {
     const rights = rules === '' ? ALL_RIGHTS : rightsFrom(rules);
-    return { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads: 'ignored' };
+    return {
+      userName,
+      rights,
+      renames,
+      isOutOfMemory,
+      diskLack,
+      lacksReplicas,
+      isMonitored,
+      reads: 'ignored',
+    };
   } catch {
     // This node cannot parse the ACL rules, so it must not run the request.
     return undefined;

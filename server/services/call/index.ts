@@ -9,6 +9,7 @@ export {
 } from './collection-bounds.js';
 export { container, helpRow, otherArguments } from './container.js';
 export { CopiesWait } from './copies-wait.js';
+export { DISK_FULL, type DiskLack, diskLackOf, isRefusedBy } from './disk-room.js';
 export {
   FollowedImport,
   HIDDEN_DB,

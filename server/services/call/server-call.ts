@@ -3,7 +3,7 @@ import type { Random } from '../../../cluster/environment.js';
 import type { Eviction } from '../../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../../cluster/healing/index.js';
 import type { Loads } from '../../../cluster/keyspace/index.js';
-import type { MemberView } from '../../../cluster/membership/index.js';
+import type { FullDisks, MemberView } from '../../../cluster/membership/index.js';
 import type { Availability } from '../../../cluster/node/index.js';
 import type { RingControl, RingFigures } from '../../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../../cluster/ring/index.js';
@@ -170,6 +170,7 @@ export interface ServerContext {
   readonly blocking: BlockingCalls;
   /** Enforces `maxmemory`. */
   readonly memory: Eviction;
+  readonly fullDisks: Pick<FullDisks, 'isOwnFull' | 'refusedSlots' | 'refuses' | 'isSpent'>;
   readonly hotKeys: HotKeys;
   readonly hotReads: HotReads;
   readonly scripts: Scripts;

@@ -31,7 +31,12 @@ const NO_REWRITES = {
  * Returns the persistence section of INFO. It reports AOF as enabled, because every write is logged before it
  * is acknowledged, as with Redis's `appendonly yes`.
  */
-export function persistence(server: ServerContext, engine: StorageEngine, store: RecordStore): InfoFields {
+export function persistence(
+  server: ServerContext,
+  engine: StorageEngine,
+  store: RecordStore,
+  diskFigures: InfoFields,
+): InfoFields {
   const { diskBytes, details } = engine.stats();
   return {
     loading: server.origin.isLoading ? 1 : 0,
@@ -48,6 +53,9 @@ export function persistence(server: ServerContext, engine: StorageEngine, store:
         ? 'always'
         : server.settings.values.appendfsync,
     disk_bytes: diskBytes,
+    ...diskFigures,
+    disk_full: Number(server.fullDisks.isOwnFull),
+    disk_full_slots: server.fullDisks.refusedSlots,
     ...Object.fromEntries(
       Object.entries(details).map(([name, value]) => [`rocksdb_${name.replaceAll('-', '_')}`, value]),
     ),

@@ -33,6 +33,7 @@ export interface InfoSources {
   readonly node: Node;
   readonly store: RecordStore;
   readonly engine: StorageEngine;
+  readonly diskFigures: () => InfoFields;
   readonly counts: LiveCounts;
   readonly siblings: SiblingWatch;
   readonly sweeper: Sweeper;
@@ -65,7 +66,7 @@ export function infoSections(sources: InfoSources): InfoSections {
     Server: () => serverSection(sources),
     Clients: () => clients(sources),
     Memory: () => memory(sources.server, sources.store, sources.sweeper, sources.node.coordinator.ledger),
-    Persistence: () => persistence(sources.server, sources.engine, sources.store),
+    Persistence: () => persistence(sources.server, sources.engine, sources.store, sources.diskFigures()),
     Stats: () => stats(sources),
     Replication: () => replication(sources.server),
     CPU: cpu,

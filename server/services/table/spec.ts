@@ -366,6 +366,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly magnifies?: (argv: readonly string[]) => boolean;
   /** Set if the command can create a long string from short arguments, by padding it. */
   readonly pads?: true;
+  /** Set if the command adds only the element that it takes from another key. A full disk allows it. */
+  readonly movesElement?: true;
   /** Set if the command runs others: those in its transaction's queue, or the one in its arguments. */
   readonly carries?: 'queue' | 'arguments';
   /** Set if the command runs at once inside MULTI. */

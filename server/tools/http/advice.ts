@@ -1,4 +1,4 @@
-import { canChangeRing, failingText } from '../operator/index.js';
+import { canChangeRing, failingText, fullDisksText } from '../operator/index.js';
 import type { Advice, ClusterView, MemberView } from '../page/index.js';
 
 /** A disk with less than this fraction free gets a warning, because the database needs room to compact. */
@@ -115,10 +115,21 @@ const refusing: Rule = ({ members }) => {
   };
 };
 
+const diskFull: Rule = ({ members, ring: { withoutRoom } }) => {
+  const full = members.filter(({ state, diskFull }) => state === 'up' && diskFull);
+  if (full.length === 0) return undefined;
+  return {
+    gravity: withoutRoom ? 'critical' : 'warning',
+    title: `The disk of ${names(full)} is full`,
+    text: fullDisksText(withoutRoom),
+    commands: ['df -h'],
+  };
+};
+
 const filledUp: Rule = (facts) => {
   const free = ({ report }: MemberView): number =>
     report === null || report.diskSize === 0 ? 1 : report.diskFree / report.diskSize;
-  const full = facts.members.filter((member) => free(member) < LITTLE_FREE);
+  const full = facts.members.filter((member) => !member.diskFull && free(member) < LITTLE_FREE);
   if (full.length === 0) return undefined;
   const least = Math.min(...full.map(free));
   return {
@@ -143,11 +154,13 @@ const suspect: Rule = (facts) => {
 };
 
 /**
- * Reports slow members. A node whose disk refuses writes also marks itself as slow, but the rule `refusing`
- * reports that.
+ * Reports slow members. A node whose disk is full or refuses writes also marks itself as slow, but other
+ * rules report that.
  */
 const slow: Rule = ({ members }) => {
-  const some = members.filter(({ slow, state, report }) => slow && state === 'up' && !report?.writeError);
+  const some = members.filter(
+    ({ slow, state, diskFull, report }) => slow && state === 'up' && !diskFull && !report?.writeError,
+  );
   if (some.length === 0) return undefined;
   return {
     gravity: 'warning',
@@ -275,6 +288,7 @@ const RULES: readonly Rule[] = [
   ...[
     voteless,
     down,
+    diskFull,
     refusing,
     clocks,
     stuck,

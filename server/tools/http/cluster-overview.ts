@@ -101,9 +101,10 @@ export class ClusterOverview {
   private memberOf(row: MemberRow, reports: Reports): MemberView {
     const topology = this.server.topology()!;
     const number = topology.numberOf(row.bus);
-    const { id, address, bus, rack, state, filling, role, clockOffBy, version } = row;
+    const { id, address, bus, rack, state, filling, diskFull, role, clockOffBy, version } = row;
     return {
       ...{ id, address, bus, rack, state, filling, role, clockOffBy, version },
+      ...(diskFull && { diskFull }),
       slow: number !== undefined && topology.slow[number] === 1,
       weight: Number(row.weight),
       shardsLed: row.shardsLed ?? 0,

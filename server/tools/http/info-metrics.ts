@@ -56,6 +56,27 @@ const FROM_INFO: readonly Source[] = [
   ['ringkv_row_cache_hits_total', 'counter', 'Memory', 'row_cache_hits', 'Records found in the row cache.'],
   ['ringkv_database_bytes', 'gauge', 'Persistence', 'disk_bytes', 'Size of the database on the disk.'],
   [
+    'ringkv_disk_reserve_bytes',
+    'gauge',
+    'Persistence',
+    'disk_reserve_bytes',
+    'Free space below which the disk counts as full.',
+  ],
+  [
+    'ringkv_disk_full',
+    'gauge',
+    'Persistence',
+    'disk_full',
+    '1 if the disk of this node has reached its reserve, else 0.',
+  ],
+  [
+    'ringkv_disk_full_slots',
+    'gauge',
+    'Persistence',
+    'disk_full_slots',
+    'Slots that refuse new data, because too few of their replicas have disk space.',
+  ],
+  [
     'ringkv_backups_running',
     'gauge',
     'Persistence',

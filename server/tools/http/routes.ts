@@ -3,7 +3,7 @@ import { etag } from 'hono/etag';
 import { HTTPException } from 'hono/http-exception';
 import { votingTrouble } from '../../../cluster/ring/index.js';
 import { LOADING_FILES } from '../../services/call/index.js';
-import { isFit } from '../operator/index.js';
+import { diskNote, isFit } from '../operator/index.js';
 import { answer, ErrorReply, errorAnswer, json, plain, refuse } from './answer.js';
 import { ClusterOverview } from './cluster-overview.js';
 import { EXPOSITION_TYPE, exposition } from './exposition.js';
@@ -58,7 +58,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
 
   const app = new Hono<HttpEnv>()
     // This reports only that the process is alive, even if it cannot serve keys.
-    .get('/health', () => plain(200, 'ok'))
+    .get('/health', () => plain(200, withDiskNote('ok', host)))
     .get('/ready', () => readiness(host))
     .get('/metrics', known, as('INFO'), async () =>
       answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())),
@@ -97,7 +97,13 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
     });
 }
 
-function readiness({ server, missing }: HttpHost): Response {
+function withDiskNote(verdict: string, { server: { fullDisks } }: HttpHost): string {
+  const note = diskNote(fullDisks.isOwnFull, fullDisks.refusedSlots);
+  return note === null ? verdict : `${verdict}\n${note}`;
+}
+
+function readiness(host: HttpHost): Response {
+  const { server, missing } = host;
   const why = missing();
   if (why !== null) return plain(503, why);
   if (server.origin.isLoading) return plain(503, LOADING_FILES);
@@ -114,7 +120,7 @@ function readiness({ server, missing }: HttpHost): Response {
     .map(({ state, facts }, i) => ({ state, filling: facts?.filling === true, self: i === self }));
   const uptimeS = (server.nowMs() - server.startedMs) / 1000;
   return isFit(sights, uptimeS)
-    ? plain(200, 'ready')
+    ? plain(200, withDiskNote('ready', host))
     : plain(
         503,
         'this node is not ready yet: it is still connecting to other nodes or catching up with them',

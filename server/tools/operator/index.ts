@@ -3,6 +3,7 @@
 
 export { call, type NodePort } from './call.js';
 export { addOperatorCommands } from './commands.js';
+export { diskNote, fullDisksText } from './full-disks.js';
 export { ADDRESS_FILE, addressFile, addressVariables, type LocalNode, localNode } from './local-node.js';
 export { canChangeRing, failingText } from './lost-majority.js';
 export { missingCommand } from './missing-command.js';

@@ -71,6 +71,7 @@ export function ringView(reply: Reply): RingView {
     ...(fields.has('slots-without-majority') && {
       withoutMajority: number('slots-without-majority') / SLOTS,
     }),
+    ...(fields.has('slots-without-room') && { withoutRoom: number('slots-without-room') / SLOTS }),
     ...(fields.has('shards') && { shards: number('shards'), shardsToBe: number('shards-to-be') }),
     members: ((fields.get('members') as readonly Reply[]) ?? []).map((row) => memberRow(row, voteless, led)),
   };
@@ -98,6 +99,7 @@ function memberRow(reply: Reply, voteless: readonly string[], led: ReadonlyMap<s
     state: text('state'),
     clockOffBy: Number(fields.get('clock-off-by') ?? 0),
     filling: number('filling') === 1,
+    ...(fields.has('disk-full') && { diskFull: true }),
     ...(fields.has('copy-total') && {
       copy: {
         bytes: number('copy-bytes'),

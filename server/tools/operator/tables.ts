@@ -1,4 +1,5 @@
 import { size, time } from '../../protocol/formats/index.js';
+import { fullDisksText } from './full-disks.js';
 import { canChangeRing, failingText } from './lost-majority.js';
 import { hasShards, isDynamo, type MemberRow, type RingView, SLOTS } from './ring-view.js';
 
@@ -40,6 +41,7 @@ export function statusText(view: RingView): string {
   ];
   return [
     `${up} of ${view.members.length} nodes up, ring ${view.epoch} (${view.phase}), ${view.mode}`,
+    ...fullDiskLines(view),
     ...changeLines(view),
     ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
     ...copiesLines(view),
@@ -60,6 +62,14 @@ function copiesLines({ replicas, members }: RingView): string[] {
   if (replicas === undefined) return [];
   const copies = Math.min(replicas, members.filter(({ slots }) => slots > 0).length);
   return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
+}
+
+function fullDiskLines({ members, withoutRoom }: RingView): string[] {
+  const full = members
+    .filter(({ state, diskFull }) => state === 'up' && diskFull)
+    .map(({ address }) => address);
+  if (full.length === 0) return [];
+  return [`WARNING: disk full on ${full.join(', ')}. ${fullDisksText(withoutRoom)}`];
 }
 
 function tableCopyLines(members: readonly MemberRow[]): string[] {
@@ -115,9 +125,9 @@ function shardAdvice({ shards, shardsToBe, serialWrites }: RingView): string[] {
     : [];
 }
 
-function stateOf({ state, clockOffBy, filling, votes = true, self }: MemberRow): string {
+function stateOf({ state, clockOffBy, filling, diskFull, votes = true, self }: MemberRow): string {
   const clock = clockOffBy === 0 ? '' : `, clock off by ${clockOffBy} ms`;
-  return `${state}${clock}${filling ? ', filling' : ''}${votes ? '' : ', cannot vote'}${self ? ' (asked)' : ''}`;
+  return `${state}${clock}${diskFull ? ', disk full' : ''}${filling ? ', filling' : ''}${votes ? '' : ', cannot vote'}${self ? ' (asked)' : ''}`;
 }
 
 /**

@@ -78,6 +78,8 @@ export interface RingStatus {
   readonly votingTrouble?: string;
   /** The fraction of slots, from 0 to 1, that have no majority of replicas that are up and can vote. */
   readonly withoutMajority?: number;
+  /** The fraction of slots that refuse new data because of full disks. Undefined if there are none. */
+  readonly withoutRoom?: number;
   /** The number of shards: 1 if the cluster is unsharded, and 0 if each slot has its own leader. */
   readonly shards?: number;
 }
@@ -108,6 +110,8 @@ export interface MemberStatus {
   readonly state: string;
   /** True if the member has a new disk and is still copying its data from other nodes. */
   readonly filling: boolean;
+  /** Set if the member's disk has reached its reserve. */
+  readonly diskFull?: boolean | undefined;
   /** The member's role in the ring change in progress. It is `member` if the node has no special role. */
   readonly role: string;
   /** The offset of the member's clock in ms, if it exceeds the allowed drift. Otherwise 0. */

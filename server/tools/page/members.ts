@@ -81,15 +81,16 @@ function cellsOf(
   ];
 }
 
-function stateOf({ state, filling, role, slow, clockOffBy }: MemberView): string {
+function stateOf({ state, filling, diskFull, role, slow, clockOffBy }: MemberView): string {
   if (clockOffBy !== 0) return 'wrong clock';
   if (state !== 'up') return state;
+  if (diskFull) return 'disk full';
   if (filling) return 'filling';
   return role === 'member' ? (slow ? 'slow' : 'up') : role;
 }
 
-function toneOf({ state, filling, slow, clockOffBy }: MemberView): string {
-  if (state === 'down' || clockOffBy !== 0) return 'critical';
+function toneOf({ state, filling, diskFull, slow, clockOffBy }: MemberView): string {
+  if (state === 'down' || clockOffBy !== 0 || diskFull) return 'critical';
   if (state === 'suspect' || slow) return 'warning';
   return filling ? 'info' : 'ok';
 }

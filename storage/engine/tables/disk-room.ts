@@ -5,7 +5,9 @@ import { join } from 'node:path';
  * The free bytes that RocksDB needs to open, in addition to the size of its logs: for a new log, manifest and
  * options file, and for rounding.
  */
-export const ROOM_TO_OPEN_BYTES = 8 << 20;
+export const ROOM_TO_OPEN_BYTES = 4 << 20;
+/** RocksDB limits a compaction to 25 tables of 64 MB, unless its first level alone has more. */
+export const LARGEST_COMPACTION_BYTES = 2 ** 31;
 /**
  * The largest size of RocksDB's logs at which a reopen counts as quick. Blocking reads wait about 50 ms per
  * MB replayed. The logs are this short after a flush.

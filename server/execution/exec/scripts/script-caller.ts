@@ -7,6 +7,7 @@ import { isError } from '../../../protocol/resp/index.js';
 import type { Denial } from '../../../services/acl/index.js';
 import {
   asksForReplicas,
+  diskLackOf,
   hasPeers,
   haveTooFewReplicas,
   type ServerCall,
@@ -45,12 +46,18 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
     queued.every(({ row }) => row.isScript || !row.isWrite) &&
     queued.some(({ row }) => row.isWrite) &&
     haveTooFewReplicas(keysOf(queued), server);
-  const isFree = rights.isAll && !lacksReplicas && renames.length === 0 && !isOverBound;
+  const mayLackDisk = server.fullDisks.refusedSlots > 0 && queued.some(isWritingScript);
+  const diskLack = mayLackDisk ? diskLackOf(keysOf(queued), server) : undefined;
+  const isFree = rights.isAll && !lacksReplicas && renames.length === 0 && !isOverBound && !diskLack;
   if (isFree && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
   const reads = !remembers ? 'ignored' : hasPeers(server) ? 'traced' : 'remembered';
-  const isOutOfMemory = isOverBound && queued.some(({ row }) => row.isScript && row.isWrite);
-  return { userName: name, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
+  const isOutOfMemory = isOverBound && queued.some(isWritingScript);
+  return { userName: name, rights, renames, isOutOfMemory, diskLack, lacksReplicas, isMonitored, reads };
+}
+
+function isWritingScript({ row }: Queue[number]): boolean {
+  return row.isScript && row.isWrite;
 }
 
 /**
@@ -59,8 +66,8 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
  */
 export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript || row.spec.isQuery)) return undefined;
-  const isLimited =
-    !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
+  const lacksRoom = caller.isOutOfMemory || caller.diskLack !== undefined;
+  const isLimited = !caller.rights.isAll || caller.lacksReplicas || lacksRoom || caller.renames.length > 0;
   return isLimited || caller.isMonitored ? caller : undefined;
 }
 

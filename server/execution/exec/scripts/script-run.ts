@@ -6,7 +6,13 @@ import { parseInt64 } from '../../../protocol/formats/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { CommandError, Errors, joined, Refusal, ReplyWriter } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
-import { hasPeers, NO_REPLICAS, type ServerContext } from '../../../services/call/index.js';
+import {
+  DISK_FULL,
+  hasPeers,
+  isRefusedBy,
+  NO_REPLICAS,
+  type ServerContext,
+} from '../../../services/call/index.js';
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
 import {
   ALLOWED,
@@ -80,7 +86,9 @@ function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Progra
   if (row.spec.script === 'reads' && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
   // The client's node has already made this check, unless it did not know the script's flags.
-  return atomic.input.caller?.isOutOfMemory && needsMemory(flags) ? Errors.outOfMemory : program;
+  const { caller } = atomic.input;
+  if (caller === undefined || !needsMemory(flags)) return program;
+  return caller.isOutOfMemory ? Errors.outOfMemory : caller.diskLack ? DISK_FULL : program;
 }
 
 /** `name` is the first argument of the `command`: a function's name, a script's text, or its SHA-1. */
@@ -123,10 +131,10 @@ export class ScriptRun implements ScriptCalls {
   private paused: PausedScript | undefined;
   private isReader = false;
   /**
-   * True while commands that need memory are refused with OOM. The script's first write clears it, so that
-   * the script is not stopped half-way.
+   * True while `maxmemory` and full disks may refuse a command with OOM. The script's first write clears it,
+   * so that the script is not stopped half-way.
    */
-  private lacksMemory = false;
+  private checksRoom = false;
   /** The count of calls into JavaScript at the last look at the time. */
   private hostCalls = -1;
 
@@ -183,7 +191,7 @@ export class ScriptRun implements ScriptCalls {
     const { flags, source } = program;
     this.name = 'sha' in source ? source.sha : source.name;
     this.isReader = request.row.spec.script === 'reads' || flags?.has('no-writes') === true;
-    this.lacksMemory = atomic.input.caller?.isOutOfMemory === true && flags === null;
+    this.checksRoom = atomic.input.caller !== undefined && flags === null;
     const keys = countedKeys(2, request.argv);
     const input = { keys, args: request.argv.slice(3 + keys.length) };
     atomic.readAhead = new ReadAhead(input.args);
@@ -229,7 +237,7 @@ export class ScriptRun implements ScriptCalls {
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
     this.atomic.workingSet.expectValues(reply.length, reply.length * COPIES.intoLua);
     if (row!.isWrite) {
-      this.lacksMemory = false;
+      this.checksRoom = false;
       this.atomic.workingSet.scripted(argv, true, this.atomic.operation!);
     }
     this.atomic.expectRoom(reply.length * COPIES.intoLua);
@@ -287,7 +295,26 @@ export class ScriptRun implements ScriptCalls {
     if (!row.isWrite && !row.spec.publishes) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
     if (row.isWrite && this.atomic.input.caller?.lacksReplicas) return NO_REPLICAS;
-    return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
+    // A script that has begun to write may add any amount, but not from the room that is left for deletes.
+    if (this.atomic.input.caller?.diskLack === 'spent' && isRefusedBy('spent', row))
+      throw new Refusal(DISK_FULL);
+    return this.checksRoom ? this.lackOfRoom(row, argv) : null;
+  }
+
+  private lackOfRoom(row: CommandRow, argv: readonly string[]): string | null {
+    const { isOutOfMemory, diskLack } = this.atomic.input.caller!;
+    if (isOutOfMemory && row.spec.flags.includes('denyoom')) return Errors.outOfMemory;
+    return isRefusedBy(diskLack, row) && !this.rewritesValue(row, argv) ? DISK_FULL : null;
+  }
+
+  /** Whether the command sets a key to the value that it has. Workers renew the lock of a job that way. */
+  private rewritesValue(row: CommandRow, [, key, value]: readonly string[]): boolean {
+    if (row.spec.name !== 'set') return false;
+    const read = (...argv: string[]): string => this.run(argv, this.server.table.named(argv[0])!);
+    return (
+      read('strlen', key) === `:${value.length}\r\n` &&
+      read('get', key) === `$${value.length}\r\n${value}\r\n`
+    );
   }
 
   /** Whether a master of a Redis Cluster would run the command: its keys share a slot of this node. */

@@ -1,6 +1,6 @@
-import { integer, oneOf, text, yesNo } from '../kinds.js';
+import { integer, memoryOrAuto, oneOf, text, yesNo } from '../kinds.js';
 import { locateSocket } from '../paths.js';
-import { mutable, row } from '../setting-row.js';
+import { mutable, mutableBytes, row } from '../setting-row.js';
 
 /** The default bus port is the client port plus this offset, as in Redis Cluster. */
 export const BUS_PORT_OFFSET = 10_000;
@@ -72,6 +72,12 @@ export const NODE = {
     text('a folder', /./),
     './data',
     'Data folder. If it is set, [relative paths](from-redis.md#relative-paths) start there.',
+  ),
+  'disk-reserve': row(
+    memoryOrAuto(0, Number.MAX_SAFE_INTEGER),
+    'auto',
+    "With less free space than this, the disk counts as [full](monitoring.md#full-disks). auto = room for the node's logs and its largest compaction, at most about 2.4 GB; 0 = no reserve and no ballast.",
+    mutableBytes,
   ),
   rebuild: row(
     yesNo(),

@@ -1,0 +1,113 @@
+import type { NodeContext, NodePart } from '../node-part.js';
+import type { PeerId } from '../rpc/index.js';
+import type { GossipPart } from './gossip-part.js';
+import type { DiskFill } from './member-view.js';
+
+/**
+ * Knows which members have reached the reserve of their disks, and so which slots take no new data.
+ *
+ * A full member is *needed* if one of its slots has no majority without it. Deletes in that slot depend on
+ * its reserve, so none of its slots takes new data. Any other full member costs no request: it stores writes
+ * until its disk refuses them, and the other replicas go on.
+ */
+export class FullDisks implements NodePart {
+  /** The number of slots that take no new data. */
+  refusedSlots = 0;
+  /** True while writes must wait, because a needed member frees space more slowly than they take it. */
+  holdsWrites = false;
+  /** Called when the writes that were waiting may continue. */
+  onRoom: () => void = () => {};
+  /** How full this node's disk is; undefined if it has room. */
+  own: DiskFill | undefined;
+  private needed: readonly PeerId[] = [];
+  /** The needed members that have given up their ballast. */
+  private spent: readonly PeerId[] = [];
+  private isFormed = false;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'topology' | 'log'>,
+    private readonly gossip: Pick<GossipPart, 'factsOf' | 'spread'>,
+  ) {}
+
+  get isOwnFull(): boolean {
+    return this.own !== undefined;
+  }
+
+  /** True if this node is full, and gets no new data because deletes need its reserve. */
+  get isNeeded(): boolean {
+    return this.isFormed && this.needed.includes(this.context.topology().self);
+  }
+
+  setOwn(fill: DiskFill | undefined): void {
+    this.own = fill;
+    if (!this.isFormed) return;
+    this.count();
+    this.gossip.spread();
+  }
+
+  /** Whether commands that add data to this slot are refused. Without a slot, whether that is so for any. */
+  refuses(slot?: number): boolean {
+    return this.concerns(this.needed, slot);
+  }
+
+  /** Like `refuses`, but true only if the room that is left must go to deletes alone. */
+  isSpent(slot?: number): boolean {
+    return this.concerns(this.spent, slot);
+  }
+
+  formed(): void {
+    this.isFormed = true;
+    this.count();
+  }
+
+  ringChanged(): void {
+    this.count();
+  }
+
+  tick(): void {
+    this.count();
+  }
+
+  private concerns(members: readonly PeerId[], slot: number | undefined): boolean {
+    if (members.length === 0 || slot === undefined) return members.length > 0;
+    const replicas = this.context.topology().replicas(slot);
+    return members.some((member) => replicas.includes(member));
+  }
+
+  private fillOf(member: PeerId): DiskFill | undefined {
+    const { self, alive } = this.context.topology();
+    if (member === self) return this.own;
+    return alive[member] === 1 ? this.gossip.factsOf(member)?.diskFill : undefined;
+  }
+
+  private count(): void {
+    const topology = this.context.topology();
+    const full = [topology.self, ...topology.peers].filter((member) => this.fillOf(member) !== undefined);
+    if (full.length === 0 && this.needed.length === 0) return;
+    const [hasRefused, hasHeld] = [this.refusedSlots > 0, this.holdsWrites];
+    const needed = new Set<PeerId>();
+    for (const { slot } of topology.samples) {
+      const ofSlot = full.filter((member) => topology.replicas(slot).includes(member));
+      if (topology.liveReplicas(slot) - ofSlot.length < topology.majorityOf(slot))
+        for (const member of ofSlot) needed.add(member);
+    }
+    this.needed = [...needed];
+    this.spent = this.needed.filter((member) => this.fillOf(member) === 'spent');
+    this.holdsWrites = this.needed.some((member) => this.fillOf(member) === 'behind');
+    this.refusedSlots = 0;
+    for (const { slot, count } of topology.samples) if (this.refuses(slot)) this.refusedSlots += count;
+    if (hasRefused !== this.refusedSlots > 0) this.report();
+    if (hasHeld && !this.holdsWrites) this.onRoom();
+  }
+
+  private report(): void {
+    const { log } = this.context;
+    if (this.refusedSlots === 0)
+      log.info({}, 'enough disks have room again for new data; no action is needed');
+    else
+      log.warn(
+        { slots: this.refusedSlots },
+        'too few disks have room, so commands that add data are refused; reads and deletes work: delete keys, or add disk space',
+      );
+  }
+}

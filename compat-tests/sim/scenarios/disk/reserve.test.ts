@@ -1,0 +1,179 @@
+import { describe, expect, it } from 'vitest';
+import type { DiskFill } from '../../../../cluster/membership/member-view.js';
+import { DISK_FULL } from '../../../../server/services/call/index.js';
+import { ClientLink, type Command, type Reply } from '../../commands/client-link.js';
+import type { SimSettings } from '../../world/sim-instance.js';
+import type { SimNode } from '../../world/sim-node.js';
+import { SimWorld } from '../../world/sim-world.js';
+
+const REFUSED = expect.objectContaining({ message: DISK_FULL });
+/** Gossip of a full disk reaches every node in this time. */
+const NEWS_MS = 1000;
+const LOAD_MS = 200;
+const [A, B] = ['{t}a', '{t}b'];
+
+const KINDS: Record<string, [nodes: number, Partial<SimSettings>]> = {
+  'one node': [1, {}],
+  'three nodes': [3, { sharding: 'no' }],
+  shards: [6, { sharding: 'consensus' }],
+  'Dynamo mode': [5, { sharding: 'dynamo' }],
+};
+
+function formed(kind: string, seed = 1): SimWorld {
+  const [nodes, settings] = KINDS[kind];
+  const world = new SimWorld(seed, nodes, { servesCommands: true, cacheBytes: 64 << 20, ...settings });
+  world.form();
+  world.runFor(3000);
+  return world;
+}
+
+function setFull(world: SimWorld, nodes: readonly SimNode[], fill: DiskFill | null = 'full'): void {
+  for (const { instance } of nodes) instance!.assembly.fullDisks.setOwn(fill ?? undefined);
+  world.runFor(NEWS_MS);
+}
+
+function ask(world: SimWorld, node: SimNode, ...commands: Command[]): readonly Reply[] {
+  let replies: readonly Reply[] | undefined;
+  new ClientLink(node).send(commands, (all) => {
+    replies = all;
+  });
+  expect(world.runUntil(() => replies !== undefined)).toBe(true);
+  return replies!;
+}
+
+const script = (body: string): Command => ['EVAL', body, '2', A, B];
+
+describe.each(Object.keys(KINDS))('with %s, a majority of full disks', (kind) => {
+  /** Runs the check through each node, so that some forward their commands. */
+  function onFullDisks(
+    before: Command[],
+    check: (send: (...commands: Command[]) => readonly Reply[]) => void,
+    fill: DiskFill = 'full',
+  ): void {
+    const world = formed(kind);
+    const full = world.replicasOf(A).slice(-2);
+    for (const node of world.nodes) {
+      ask(world, node, ['DEL', A, B], ...before);
+      setFull(world, full, fill);
+      check((...commands) => ask(world, node, ...commands));
+      setFull(world, full, null);
+      expect(ask(world, node, ['SET', A, 'again'])).toEqual(['OK']);
+    }
+    expect(world.checker.violations).toEqual([]);
+  }
+
+  it('refuses new data, and lets reads, deletes and expiry pass', () => {
+    onFullDisks([['MSET', A, '1', B, '2']], (send) => {
+      expect(send(['SET', A, 'x'], ['INCR', B], ['MGET', A, B])).toEqual([REFUSED, REFUSED, ['1', '2']]);
+      expect(send(['DEL', A], ['PEXPIREAT', B, '1'], ['EXISTS', A, B])).toEqual([1, 1, 0]);
+      expect(send(['FLUSHDB'])).toEqual(['OK']);
+    });
+  });
+
+  it('leaves no half of a transaction or script', () => {
+    onFullDisks([['SET', A, '1']], (send) => {
+      const [, , queued, outcome] = send(['MULTI'], ['DEL', A], ['SET', B, '2'], ['EXEC']);
+      expect([queued, String(outcome)]).toEqual([REFUSED, expect.stringContaining('EXECABORT')]);
+      const [add, remove] = ["redis.call('set', KEYS[2], '2')", "redis.call('del', KEYS[1])"];
+      for (const body of [`${add} ${remove}`, `#!lua\n${remove} ${add}`])
+        expect(String(send(script(body)))).toContain(DISK_FULL);
+      expect(send(['MGET', A, B])).toEqual([['1', null]]);
+      expect(send(script(`${remove} ${add}`), ['MGET', A, B])).toEqual([null, [null, '2']]);
+    });
+  });
+
+  it('keeps the last of its room for deletes', () => {
+    onFullDisks(
+      [['RPUSH', A, 'x', 'y']],
+      (send) => {
+        expect(send(['RPOPLPUSH', A, B])).toEqual([REFUSED]);
+        const move = script("redis.call('lpush', KEYS[2], redis.call('rpop', KEYS[1]))");
+        expect(String(send(move))).toContain(DISK_FULL);
+        expect(send(['LLEN', A], ['RPOP', A], script("return redis.call('del', KEYS[1])"))).toEqual([
+          2,
+          'y',
+          1,
+        ]);
+      },
+      'spent',
+    );
+  });
+
+  it('holds writes, but no reads, while a compaction is behind', () => {
+    const world = formed(kind);
+    const [client, full] = [world.nodes[0], world.replicasOf(A).slice(-2)];
+    ask(world, client, ['SET', A, '1']);
+    setFull(world, full, 'behind');
+    const deleted: Reply[] = [];
+    new ClientLink(client).send([['DEL', A]], ([reply]) => deleted.push(reply));
+    world.runFor(5000);
+    expect([deleted, ask(world, client, ['GET', A])]).toEqual([[], ['1']]);
+    setFull(world, full);
+    expect(deleted).toEqual([1]);
+  });
+
+  it('lets a worker take a job, and renew its lock', () => {
+    onFullDisks(
+      [
+        ['RPUSH', A, 'w', 'x', 'y', 'z'],
+        ['SET', '{t}lock', 'mine'],
+      ],
+      (send) => {
+        expect(send(['LPUSH', A, 'new'], ['RPOPLPUSH', A, B])).toEqual([REFUSED, 'z']);
+        expect(send(['BLMOVE', A, B, 'RIGHT', 'LEFT', '0'])).toEqual(['y']);
+        expect(send(script("return redis.call('rpoplpush', KEYS[1], KEYS[2])"))).toEqual(['x']);
+        const lock = (value: string): readonly Reply[] =>
+          send(['EVAL', "return redis.call('set', KEYS[1], ARGV[1], 'px', 900000)", '1', '{t}lock', value]);
+        expect(String(lock('ours'))).toContain(DISK_FULL);
+        expect(lock('mine')).toEqual(['OK']);
+      },
+    );
+  });
+});
+
+it.each(['shards', 'Dynamo mode'])('with %s, slots without a needed full disk take new data', (kind) => {
+  const world = formed(kind);
+  const full = world.replicasOf(A).slice(0, 2);
+  setFull(world, full);
+  const keys = Array.from({ length: 100 }, (_, i) => `key:${i}`);
+  const expected = keys.map((key) =>
+    full.some((one) => world.replicasOf(key).includes(one)) ? REFUSED : 'OK',
+  );
+  expect(new Set(expected).size).toBe(2);
+  for (const node of world.nodes)
+    expect(ask(world, node, ...keys.map((key) => ['SET', key, 'v']))).toEqual(expected);
+});
+
+it('the reserve of a full disk is kept while a majority needs that disk', () => {
+  const world = formed('three nodes');
+  const [client, full, other] = world.nodes;
+  ask(world, client, ['SET', A, '1']);
+  setFull(world, [full]);
+  expect(ask(world, client, ['SET', B, '2'])).toEqual(['OK']);
+  other.crash();
+  world.runFor(5000);
+  expect(ask(world, client, ['SET', B, '3'], ['DEL', A])).toEqual([REFUSED, 1]);
+});
+
+describe.each(['three nodes', 'shards', 'Dynamo mode'])('with %s', (kind) => {
+  it.each([1, 2, 3])('one disk that fills up under load costs no request (seed %i)', (seed) => {
+    const world = formed(kind, seed);
+    const replies: Reply[] = [];
+    const load = (ms: number): void => {
+      for (let i = 0; i < ms; i += 2) {
+        const write = ['SET', `key:${replies.length % 50}`, String(i)];
+        new ClientLink(world.random.pick(world.nodes)).send([write], ([reply]) => replies.push(reply));
+        world.runFor(2);
+      }
+    };
+    const [full] = world.nodes;
+    load(50);
+    full.instance!.assembly.fullDisks.setOwn('full');
+    load(LOAD_MS);
+    full.disk.full = true;
+    load(LOAD_MS);
+    world.runFor(5000);
+    expect(replies).toEqual(Array(25 + LOAD_MS).fill('OK'));
+    expect(world.checker.violations).toEqual([]);
+  });
+});

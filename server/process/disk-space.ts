@@ -1,0 +1,90 @@
+import type { Log } from '../../cluster/environment.js';
+import type { Assembly } from '../../cluster/node/index.js';
+import { commitLogBytes } from '../../storage/engine/commit-log-files.js';
+import type { DiskEngine } from '../../storage/engine/engine-disk.js';
+import { Ballast } from '../../storage/engine/space/ballast.js';
+import { DiskSpace } from '../../storage/engine/space/disk-space.js';
+import { folderBytes, ROOM_TO_OPEN_BYTES, roomBytes } from '../../storage/engine/tables/disk-room.js';
+import { databasePathOf } from '../../storage/folder/index.js';
+import type { Settings } from '../settings/config/index.js';
+
+const GAVE_UP =
+  'the disk has no room left, so the node has deleted its ballast file, and can still delete keys: find out what fills the disk';
+
+/** Returns the bytes of its disk that the node of this data folder has, or can get. */
+export function capacityOf(dir: string): number {
+  return roomBytes(dir) + (folderBytes(databasePathOf(dir)) ?? 0) + new Ballast(dir).bytes;
+}
+
+/** Gives up the ballast if the disk lacks the room to turn the logs of the last run into tables. */
+export function makeRoomToStart(dir: string, log: Log): void {
+  const [ballast, database] = [new Ballast(dir), databasePathOf(dir)];
+  const { bytes } = ballast;
+  const ownLogs = bytes === 0 ? null : folderBytes(database, '.log');
+  if (ownLogs === null || roomBytes(dir) > ownLogs + commitLogBytes(database) + ROOM_TO_OPEN_BYTES) return;
+  ballast.giveUp();
+  log.warn({ bytes }, GAVE_UP);
+}
+
+/** Connects the watch over the disk's free space to the engine's writes, the cluster and the log. */
+export class DiskWatch {
+  readonly space: DiskSpace;
+  private readonly ballast: Ballast;
+  private isRunning = false;
+
+  constructor(
+    { fullDisks, sweeper }: Assembly,
+    private readonly engine: DiskEngine,
+    private readonly settings: Settings,
+    log: Log,
+  ) {
+    this.ballast = new Ballast(settings.values.dir);
+    this.space = new DiskSpace({
+      freeBytes: () => engine.freeBytes,
+      use: () => engine.diskUse(),
+      memtableBytes: engine.memtableBytes,
+      ballast: this.ballast,
+      reserve: () => settings.values.diskReserve,
+      isFlushed: () => !sweeper.flushes.isDone,
+      isNeeded: () => fullDisks.isNeeded,
+      changed: (pressure, wasFull) => {
+        const { isFull, reserveBytes } = this.space;
+        const facts = { free: engine.freeBytes, reserve: reserveBytes };
+        if (isFull && !wasFull)
+          log.warn(facts, 'the disk is full, except for its reserve: delete keys, or add disk space');
+        if (wasFull && !isFull) log.info(facts, 'the disk has room again; no action is needed');
+        if (isFull || wasFull)
+          fullDisks.setOwn(pressure === 'none' || pressure === 'near' ? undefined : pressure);
+      },
+      gaveUpBallast: (bytes) => log.warn({ bytes }, GAVE_UP),
+    });
+  }
+
+  start(): void {
+    this.isRunning = true;
+    this.engine.onWrite = (bytes) => {
+      if (this.space.logged(bytes)) setImmediate(this.measure);
+    };
+    this.settings.onChange('disk-reserve', this.measure);
+    this.measure();
+  }
+
+  stop(): Promise<void> {
+    this.isRunning = false;
+    return this.ballast.stop();
+  }
+
+  /** The fields for the persistence section of INFO. */
+  figures(): Record<string, number> {
+    this.measure();
+    return {
+      disk_free_bytes: this.engine.freeBytes,
+      disk_reserve_bytes: this.space.reserveBytes,
+      disk_ballast_bytes: this.ballast.bytes,
+    };
+  }
+
+  private readonly measure = (): void => {
+    if (this.isRunning) this.space.measure();
+  };
+}

@@ -1,0 +1,94 @@
+import { expect, it } from 'vitest';
+import { DiskSpace } from './disk-space.js';
+import { ballastFor, type DiskUse, reserveFor } from './reserve.js';
+
+const [MB, GB] = [2 ** 20, 2 ** 30];
+const MEMTABLE = 32 * MB;
+
+function disk(sizeBytes: number, tableBytes: number) {
+  const state = { tableBytes, draftBytes: 0, logBytes: 0, otherBytes: 0, isNeeded: true, isFlushed: false };
+  const ballast = {
+    bytes: 0,
+    growTo: (bytes: number) => void Object.assign(ballast, { bytes }),
+    giveUp: () => void Object.assign(ballast, { bytes: 0 }),
+  };
+  const freeBytes = (): number =>
+    sizeBytes - state.tableBytes - state.draftBytes - state.logBytes - state.otherBytes - ballast.bytes;
+  const space = new DiskSpace({
+    freeBytes,
+    use: () => ({ ...state, freeBytes: freeBytes() }),
+    memtableBytes: MEMTABLE,
+    ballast,
+    reserve: () => 'auto',
+    isFlushed: () => state.isFlushed,
+    isNeeded: () => state.isNeeded,
+    changed: () => {},
+    gaveUpBallast: () => {},
+  });
+  // The first measurement makes the ballast.
+  space.measure();
+  space.measure();
+  const pressureAfter = (changes: Partial<typeof state>, isFreeing = false): string => {
+    Object.assign(state, changes);
+    space.tick(isFreeing);
+    return space.pressure;
+  };
+  /** Lets another program take all but so many bytes. */
+  const leave = (bytes: number, isFreeing = false): string =>
+    pressureAfter({ otherBytes: state.otherBytes + freeBytes() - bytes }, isFreeing);
+  return { space, ballast, pressureAfter, leave };
+}
+
+it('the reserve and the ballast follow the data, and not the size of the disk', () => {
+  const use = (tableBytes: number): DiskUse => ({
+    freeBytes: 5 * GB,
+    tableBytes,
+    draftBytes: 0,
+    logBytes: 0,
+  });
+  expect(reserveFor(use(0), MEMTABLE)).toBeLessThan(400 * MB);
+  expect(reserveFor(use(GB), MEMTABLE)).toBeGreaterThan(GB);
+  expect(reserveFor(use(1000 * GB), MEMTABLE)).toBeLessThan(2.5 * GB);
+  expect(ballastFor(use(10 * MB), MEMTABLE)).toBe(0);
+  expect(ballastFor(use(1000 * GB), MEMTABLE)).toBeLessThan(1.2 * GB);
+});
+
+it('a running compaction and long logs do not make a disk full', () => {
+  const { pressureAfter } = disk(2.7 * GB, GB);
+  expect(pressureAfter({ draftBytes: GB, logBytes: 4 * MEMTABLE })).toBe('near');
+  expect(pressureAfter({ draftBytes: 0, tableBytes: 1.1 * GB })).toBe('full');
+});
+
+it('a full disk takes data again only with some room to spare', () => {
+  const { space, leave } = disk(100 * GB, 10 * GB);
+  const { reserveBytes } = space;
+  expect([-MB, MB, GB].map((spare) => leave(reserveBytes + spare))).toEqual(['full', 'full', 'near']);
+});
+
+it('the ballast goes when the disk has no room, lets no data in, and comes back', () => {
+  const { ballast, leave } = disk(100 * GB, 10 * GB);
+  const { bytes } = ballast;
+  expect([leave(GB), ballast.bytes]).toEqual(['full', bytes]);
+  leave(0);
+  expect([ballast.bytes, leave(bytes)]).toEqual([0, 'spent']);
+  expect([leave(50 * GB), ballast.bytes]).toEqual(['none', bytes]);
+});
+
+it('a node that still gets new data keeps its ballast until a flush', () => {
+  const { ballast, leave, pressureAfter } = disk(100 * GB, 10 * GB);
+  pressureAfter({ isNeeded: false });
+  leave(0);
+  expect(ballast.bytes).toBeGreaterThan(0);
+  pressureAfter({ isFlushed: true });
+  expect(ballast.bytes).toBe(0);
+});
+
+it('writes that use up the reserve wait while space is being freed, but not for ever', () => {
+  const { space, leave, pressureAfter } = disk(100 * GB, 10 * GB);
+  expect(leave(GB, true)).toBe('full');
+  space.logged(MEMTABLE);
+  const pressures = Array.from({ length: 22 }, () => pressureAfter({}, true));
+  expect(pressures).toEqual([...Array(20).fill('behind'), 'full', 'full']);
+  space.logged(MEMTABLE);
+  expect([pressureAfter({}, true), pressureAfter({}, false)]).toEqual(['behind', 'full']);
+});

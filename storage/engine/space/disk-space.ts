@@ -1,0 +1,141 @@
+import { ROOM_TO_OPEN_BYTES } from '../tables/disk-room.js';
+import type { Ballast } from './ballast.js';
+import { ballastFor, type DiskUse, reserveFor } from './reserve.js';
+
+/** With more free bytes than this, twice the largest reserve and ballast, a tick measures no more. */
+const AMPLE_BYTES = 8 * 2 ** 30;
+/**
+ * The disk is measured again when the commit log has taken this share of the bytes above the reserve. A byte
+ * is written about four times before it is in a table and covered by the reserve.
+ */
+const MEASURE_SHARE = 1 / 16;
+const MEASURE_MIN_BYTES = 256 * 1024;
+const MEASURE_MAX_BYTES = 32 << 20;
+/** A full disk takes data again when this share of the reserve is free above it, so that it does not flap. */
+const RELIEF_SHARE = 1 / 16;
+/** The ballast grows when it lacks this share of its size. */
+const BALLAST_STEP_SHARE = 1 / 8;
+
+/** Writes that still pass may take so many memtables from the reserve before they wait. */
+const LOAN_MEMTABLES = 3;
+/** Writes wait at most so many ticks at a time: the grace period of freed pages, and a compaction. */
+const HOLD_MAX_TICKS = 20;
+
+/**
+ * - `near`: less than twice the reserve is free.
+ * - `full`: the reserve is reached.
+ * - `behind`: the writes that still pass are using up the reserve, and must wait until space is freed.
+ * - `spent`: the reserve is used up, and the ballast is gone.
+ */
+export type Pressure = 'none' | 'near' | 'full' | 'behind' | 'spent';
+
+export interface DiskSpaceWorld {
+  readonly freeBytes: () => number;
+  readonly use: () => DiskUse;
+  readonly memtableBytes: number;
+  readonly ballast: Pick<Ballast, 'bytes' | 'growTo' | 'giveUp'>;
+  /** The setting `disk-reserve`. */
+  readonly reserve: () => number | 'auto';
+  /** Whether the records of a flush wait for their deletion. */
+  readonly isFlushed: () => boolean;
+  /** Whether the cluster refuses new data for this node's sake. Otherwise the node goes on storing it. */
+  readonly isNeeded: () => boolean;
+  readonly changed: (pressure: Pressure, wasFull: boolean) => void;
+  readonly gaveUpBallast: (bytes: number) => void;
+}
+
+/**
+ * Watches the free space of the node's disk, says when the reserve is reached, and keeps the ballast.
+ *
+ * Promise: the ballast is given up only for deletes and compactions, never for new data.
+ */
+export class DiskSpace {
+  pressure: Pressure = 'none';
+  /** The free bytes below which the disk counts as full, as of the last measurement. */
+  reserveBytes = 0;
+  /** The bytes that may be logged before the next measurement. */
+  private unmeasuredBytes = 0;
+  private isMeasured = false;
+  private holdTicksLeft = 0;
+  /** Between two holds a memtable of writes may pass, because only deletes can end the shortage. */
+  private bytesSinceHold = 0;
+
+  constructor(private readonly world: DiskSpaceWorld) {}
+
+  get isFull(): boolean {
+    return this.pressure !== 'none' && this.pressure !== 'near';
+  }
+
+  /** Counts bytes that were logged. Returns true if `measure` is due, and then false until it has run. */
+  logged(bytes: number): boolean {
+    this.bytesSinceHold += bytes;
+    this.unmeasuredBytes -= bytes;
+    if (this.unmeasuredBytes > 0) return false;
+    this.unmeasuredBytes = Number.POSITIVE_INFINITY;
+    return true;
+  }
+
+  /**
+   * Notices what other programs do to the disk. Must be called about once a second. `isFreeing` says whether
+   * a compaction runs, or freed pages wait for their deletion.
+   */
+  tick(isFreeing: boolean): void {
+    this.holdTicksLeft = isFreeing ? Math.max(0, this.holdTicksLeft - 1) : 0;
+    const isAmple = this.isMeasured && this.pressure === 'none' && this.world.reserve() === 'auto';
+    if (!isAmple || this.world.freeBytes() < AMPLE_BYTES) this.measure();
+  }
+
+  measure(): void {
+    const { ballast, memtableBytes, reserve, changed } = this.world;
+    const use = this.world.use();
+    const [setting, held] = [reserve(), ballast.bytes];
+    const wanted = setting === 0 ? 0 : ballastFor(use, memtableBytes);
+    const lacking = Math.max(0, wanted - held);
+    // A lacking ballast counts, so that giving it up does not let new data in.
+    const neededBytes = reserveFor(use, memtableBytes) + lacking;
+    this.reserveBytes = setting === 'auto' ? neededBytes : setting;
+    const spare = use.freeBytes - this.reserveBytes;
+    const [before, wasFull] = [this.pressure, this.isFull];
+    const isFull = spare < (wasFull ? RELIEF_SHARE * this.reserveBytes : 0);
+    const isOverdrawn = neededBytes - use.freeBytes > LOAN_MEMTABLES * memtableBytes;
+    if (!wasFull || before === 'behind') this.bytesSinceHold = 0;
+    if (!isFull) this.pressure = spare < this.reserveBytes ? 'near' : 'none';
+    else if (!isOverdrawn) this.pressure = 'full';
+    else if (held === 0) this.pressure = 'spent';
+    else this.pressure = this.holdsWrites() ? 'behind' : 'full';
+    if (this.pressure !== 'behind') this.holdTicksLeft = 0;
+    this.isMeasured = true;
+    const step = MEASURE_SHARE * (isFull ? use.freeBytes : spare);
+    this.unmeasuredBytes = Math.min(MEASURE_MAX_BYTES, Math.max(MEASURE_MIN_BYTES, step));
+    if (this.pressure !== before) changed(this.pressure, wasFull);
+    if (isOverdrawn)
+      this.makeRoomFor(
+        ROOM_TO_OPEN_BYTES + Math.min(use.logBytes, memtableBytes),
+        use.freeBytes + use.draftBytes,
+      );
+    else if (lacking > BALLAST_STEP_SHARE * wanted) ballast.growTo(wanted);
+  }
+
+  /** Whether a compaction that writes so many bytes fits. With `mayTakeBallast`, the ballast counts too. */
+  fitsCompaction(bytes: number, mayTakeBallast: boolean): boolean {
+    const { freeBytes, ballast } = this.world;
+    const free = freeBytes();
+    if (mayTakeBallast && free + ballast.bytes > bytes) this.makeRoomFor(bytes, free);
+    return freeBytes() > bytes;
+  }
+
+  private holdsWrites(): boolean {
+    const { isNeeded, memtableBytes } = this.world;
+    if (isNeeded() && this.bytesSinceHold >= memtableBytes) this.holdTicksLeft = HOLD_MAX_TICKS;
+    return this.holdTicksLeft > 0;
+  }
+
+  private makeRoomFor(bytes: number, freeBytes: number): void {
+    const { ballast, isNeeded, isFlushed, gaveUpBallast } = this.world;
+    const held = ballast.bytes;
+    if (!this.isFull || freeBytes > bytes || held === 0) return;
+    if (!isNeeded() && !isFlushed()) return;
+    ballast.giveUp();
+    gaveUpBallast(held);
+  }
+}
