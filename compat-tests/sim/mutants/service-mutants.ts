@@ -21,6 +21,7 @@ import {
   majorityLostDuring,
   senderGivesUp,
 } from '../service/service-scenes.js';
+import { popsInDoubt } from '../shards/pop-scenes.js';
 import { type Plan, simulate } from '../simulation.js';
 import { SimNode } from '../world/sim-node.js';
 import { SimTransport } from '../world/sim-transport.js';
@@ -42,6 +43,17 @@ function served(faults: readonly string[], own: Partial<Plan> = {}): Mutant['sce
     return simulate({ ...plan, ...own, troubles: { faults, everyMs: 500, length: 0.5 } }).violations;
   };
 }
+
+const giveUpPops: Mutant['make'] = () =>
+  replace<Forwarder, Parameters<Forwarder['start']>, void>(
+    Forwarder.prototype,
+    'start',
+    (original) =>
+      function (request, lanes) {
+        request.awaitsOutcome = false;
+        original.call(this, request, lanes);
+      },
+  );
 
 /**
  * Mistakes in telling busy from dead. The simulator models the pulse thread, so two of them patch that model.
@@ -85,16 +97,13 @@ export const serviceMutants: readonly Mutant[] = [
     'pop in doubt given up',
     'a pop fails like any other step when the majority is lost',
     served(['all are cut off'], POPS_ALONE),
-    () =>
-      replace<Forwarder, Parameters<Forwarder['start']>, void>(
-        Forwarder.prototype,
-        'start',
-        (original) =>
-          function (request, lanes) {
-            request.awaitsOutcome = false;
-            original.call(this, request, lanes);
-          },
-      ),
+    giveUpPops,
+  ),
+  inScene(
+    'pop in doubt given up on shards',
+    'a pop fails like any other step when its shard loses the majority',
+    (seed) => popsInDoubt(seed, ['BLPOP across slots'], 'its shard loses the majority', true),
+    giveUpPops,
   ),
   inScene('endless duel', 'two leaders of a heavy proposal never make way', heavyProposalLeft, () =>
     replaceGetter(Duel.prototype, 'yields', () => false),
