@@ -12,7 +12,7 @@ import {
 import type { ChangeFeed } from '../change-feed/index.js';
 import type { Clock } from '../environment.js';
 import type { NodePart } from '../node-part.js';
-import { ifReadable } from '../replication/index.js';
+import { type Coordinator, ifReadable } from '../replication/index.js';
 import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, SELF, type Transport } from '../rpc/index.js';
 import type { Turn } from '../turn.js';
@@ -46,7 +46,11 @@ function stockOf(record: KeyRecord | null, now: number, writers: WriterTable): S
 
 /** The parts of the node that `Blocking` depends on. */
 export interface BlockingHost {
-  readonly node: { readonly topology: Topology; addPart(part: NodePart): void };
+  readonly node: {
+    readonly topology: Topology;
+    readonly coordinator: Pick<Coordinator, 'afterPlainWrite'>;
+    addPart(part: NodePart): void;
+  };
   readonly store: RecordStore;
   readonly changes: ChangeFeed;
   readonly shardingChange: { delays(resume: () => void): boolean };
@@ -88,12 +92,19 @@ export class Blocking implements NodePart {
       now: () => store.writers.timeScale.hybridMs(clock.now()),
       // Flush with the turn's commands, so that a woken client's pop starts in the same turn.
       plan: turn.addOnDemand('commands', () => this.queues.flush()),
-      watch: (isNeeded) =>
-        changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null),
+      watch: (isNeeded) => {
+        changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null);
+        node.coordinator.afterPlainWrite = isNeeded ? this.serveAtOnce : null;
+      },
     });
     changes.onFlushed.push((dbs) => this.queues.flushed(dbs));
     node.addPart(this);
   }
+
+  /** On a single node a woken client pops at once, so it gets its element before the next command runs. */
+  private readonly serveAtOnce = (): void => {
+    if (this.host.node.topology.alone) this.queues.flush();
+  };
 
   /**
    * Queues all clients again after `SWAPDB` on a single node, because their database numbers refer to other

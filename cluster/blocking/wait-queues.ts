@@ -172,6 +172,7 @@ export class WaitQueues {
   private calls: { readonly place: Place; readonly at: number }[] = [];
   private lastTicket = 0;
   private ticks = 1;
+  private isFlushing = false;
 
   constructor(private readonly host: WaitQueuesHost) {}
 
@@ -280,12 +281,18 @@ export class WaitQueues {
     return this.size < before;
   }
 
-  /** Wakes the clients whose turn has come in any changed queue. Called at the end of an event-loop turn. */
+  /** Wakes the clients whose turn has come in any changed queue. Called at the latest when a turn ends. */
   flush(): void {
-    if (this.changedQueues.size === 0) return;
-    const queues = [...this.changedQueues];
-    this.changedQueues.clear();
-    for (const queue of queues) this.callNext(queue);
+    if (this.isFlushing) return;
+    this.isFlushing = true;
+    // A woken client may be served at once, and its `BLMOVE` may bring an element for the next one.
+    for (let before = Infinity; this.changedQueues.size > 0 && this.size < before; ) {
+      before = this.size;
+      const queues = [...this.changedQueues];
+      this.changedQueues.clear();
+      for (const queue of queues) this.callNext(queue);
+    }
+    this.isFlushing = false;
   }
 
   /** Moves woken clients that have not popped in time to the end of their queues. */
@@ -310,9 +317,7 @@ export class WaitQueues {
   }
 
   private callNext(queue: Queue): void {
-    if (queue.news !== null) queue.stock = this.host.stockOf(queue.news.record);
-    queue.news = null;
-    const { type, count, available } = queue.stock;
+    const { type, count, available } = this.stockOf(queue);
     if (available && queue.hasReaders) this.callReaders(queue, available);
     queue.isInDoubt = false;
     if (type === STREAM || count <= queue.called) return;
@@ -321,9 +326,16 @@ export class WaitQueues {
       if (place.type !== type) continue;
       if (++underWay > CALLED_AT_ONCE) return;
       if (place.calledAt > 0) continue;
-      if (!isEnough(count, queue.called, place.most)) return;
+      // The clients before it may have popped already.
+      if (!isEnough(this.stockOf(queue).count, queue.called, place.most)) return;
       this.callPlace(place);
     }
+  }
+
+  private stockOf(queue: Queue): Stock {
+    if (queue.news !== null) queue.stock = this.host.stockOf(queue.news.record);
+    queue.news = null;
+    return queue.stock;
   }
 
   /**

@@ -63,6 +63,8 @@ export class Coordinator extends Versioning {
   readLeased: (request: Request) => boolean = () => false;
   /** Called before a plain write runs. It may begin a `pause`, which then holds that write too. */
   beforePlainWrite: (() => void) | null = null;
+  /** Called after a plain write has run. It may begin further operations. */
+  afterPlainWrite: (() => void) | null = null;
   /** Called before a write is sent that so many replicas must confirm. */
   needsReplicas: (needed: number) => void = () => {};
   readonly shipments: Shipments;
@@ -320,6 +322,7 @@ export class Coordinator extends Versioning {
     } else if (operation.isWrite && !this.topology().sloppy) return this.confirmSeen(operation);
     else this.commitWaiters.finish(operation);
     this.release(operation);
+    if (operation.wrote) this.afterPlainWrite?.();
   }
 
   /**
