@@ -44,8 +44,7 @@ export interface ClusterSettings {
   readonly cacheSize: () => number;
   /** The size of the cache of short records in their disk format, in bytes. */
   readonly rowCacheSize: () => number;
-  /** `usual` applies unless the setting was given. */
-  readonly appendfsync: (usual: SyncMode) => SyncMode;
+  readonly appendfsync: () => SyncMode;
   /**
    * The limit on the bytes of writes that wait for the disk. Above it, clients are throttled. Above it plus a
    * margin, this replica also asks coordinators to send their writes later.

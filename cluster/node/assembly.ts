@@ -132,7 +132,6 @@ export class Assembly {
       expires: (expireAt) => this.expectExpiry(expireAt),
       unreadable: (error) => this.filling.unreadable(error),
       hasFoundDamage: () => this.damaged.counters.found > 0,
-      hasSerialWrites: () => this.node.ready && this.node.topology.hasSerialWrites,
       isWatched: (key) => this.node.watched.has(key),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
       isOnlyReplica: (slot) => this.isOnlyReplica(slot),

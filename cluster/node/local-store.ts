@@ -35,7 +35,6 @@ interface StoreEvents {
   readonly isAlone: () => boolean;
   readonly isOnlyReplica: (slot: number) => boolean;
   readonly hasFoundDamage: () => boolean;
-  readonly hasSerialWrites: () => boolean;
   readonly isWatched: (key: string) => boolean;
 }
 
@@ -94,7 +93,7 @@ export class LocalStore {
       Entry: ReplicaEntry,
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,
-      syncMode: () => settings.appendfsync(events.hasSerialWrites() ? 'always' : 'everysec'),
+      syncMode: settings.appendfsync,
       turnBytes: settings.turnWriteBytes,
       plan: () => turn.plan('disk'),
       newBody: newNumber,

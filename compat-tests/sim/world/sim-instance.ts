@@ -54,6 +54,7 @@ export interface SimSettings {
   readonly replicas: number;
   readonly readQuorum: Level;
   readonly writeQuorum: Level;
+  /** With shards, `everysec` counts as `always`, their real default; `no` tries them without syncs. */
   readonly syncMode: SyncMode;
   readonly vnodes: number;
   readonly sloppy: boolean | 'default';
@@ -209,7 +210,7 @@ export class SimInstance {
         gossipInterval: () => settings.gossipIntervalMs,
         cacheSize: () => settings.cacheBytes,
         rowCacheSize: () => settings.rowCacheBytes,
-        appendfsync: (usual) => (settings.syncMode === 'everysec' ? usual : settings.syncMode),
+        appendfsync: () => this.syncMode,
         maxPendingWriteBytes: () => PENDING_BYTES,
         turnWriteBytes: () => settings.turnWriteBytes,
         gcGrace: () => (settings.gcGraceMs === AUTO_GRACE ? 'auto' : settings.gcGraceMs),
@@ -307,6 +308,13 @@ export class SimInstance {
     // The node may forget its promises for slots that it no longer keeps. If a slot returns, the node asks
     // the interim replicas.
     votes.keepsOnly(transport.nodeId, keeps);
+  }
+
+  private get syncMode(): SyncMode {
+    const { syncMode } = this.parts.settings;
+    return syncMode === 'everysec' && this.node.ready && this.node.topology.hasSerialWrites
+      ? 'always'
+      : syncMode;
   }
 
   get node(): Node {
