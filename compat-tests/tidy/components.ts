@@ -63,7 +63,10 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^server\/tools\/operator\//, /^cluster\/transport\/host-names\.ts$/],
   // The table of settings has those of the data types, and loads nothing else of them.
   [/^server\/settings\/config\/table\.ts$/, /^server\/types\/settings\.ts$/],
-  [/^server\/types\/[\w-]+\/settings\.ts$/, /^server\/settings\/config\/(kinds|setting-row)\.ts$/],
+  [
+    /^server\/types\/([\w-]+\/settings|range-setting)\.ts$/,
+    /^server\/settings\/config\/(kinds|setting-row)\.ts$/,
+  ],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],

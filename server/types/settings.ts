@@ -15,7 +15,7 @@ export const TYPE_TOPICS = {
 export const TYPE_SETTINGS = { ...TIME_SERIES_SETTINGS, ...BLOOM_SETTINGS, ...CUCKOO_SETTINGS } as const;
 
 /** For each module, the setting that each argument of its `loadmodule` line stands for. */
-export const MODULE_ARGUMENTS = {
+export const TYPE_ARGUMENTS = {
   timeseries: {
     RETENTION_POLICY: 'ts-retention-policy',
     DUPLICATE_POLICY: 'ts-duplicate-policy',
@@ -31,4 +31,4 @@ export const MODULE_ARGUMENTS = {
     INITIAL_SIZE: 'bf-initial-size',
     CF_MAX_EXPANSIONS: 'cf-max-expansions',
   },
-} as const satisfies Record<string, Record<string, keyof typeof TYPE_SETTINGS>>;
+} as const;

@@ -125,7 +125,7 @@ const DRAWN = 'd';
 const HOLDING = 'h';
 const WATCH = 'w';
 const VISIT = 'b';
-/** `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage, `waitedMs`. */
+/** `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage, wait. */
 const SETTINGS =
   /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?$/;
 

@@ -3,13 +3,14 @@ import type { ConfigLine } from './config-line.js';
 import { hasNoEffect, IDLE_SETTINGS } from './idle-settings.js';
 import { tryParse } from './kinds.js';
 import { noteOn } from './line-notes.js';
-import { readModuleLine } from './module-lines.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import type { SettingRow } from './setting-row.js';
-import { SETTINGS } from './table.js';
+import { MODULE_ARGUMENTS, SETTINGS } from './table.js';
 import { printWords, wordsOf } from './words.js';
 
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
+/** Matches the files of the modules, of Redis and of Valkey, whose commands RingKV has. */
+const BUILT_IN_MODULE = /(?:^|\/)(?:lib)?(?:re|redis?|valkey)?[-_]?(json|search|bloom|timeseries)\b[^/]*$/i;
 
 /** A setting's unparsed value, and a description of where it was given. */
 export interface GivenSetting {
@@ -108,6 +109,41 @@ export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSe
     if (one === tlsPort) return { ...one, name: 'tls', value: 'yes' };
     return one.name === 'tls-port' ? [] : one;
   });
+}
+
+interface ModuleLine {
+  /** The lines of settings that the arguments stand for. */
+  readonly lines: readonly ConfigLine[];
+  /** A warning about whatever has no effect. */
+  readonly note: string | undefined;
+}
+
+/** RingKV loads no modules. But the arguments of a `loadmodule` line are settings of the built-in ones. */
+function readModuleLine({ words: [path = '', ...words], source }: ConfigLine): ModuleLine {
+  const module = BUILT_IN_MODULE.exec(path)?.[1].toLowerCase();
+  if (module === undefined)
+    return {
+      lines: [],
+      // Only the path is shown, because any argument of an unknown module may be a password.
+      note: `the module ${path} in ${source} is not loaded, so its commands are missing: RingKV has only those of RedisJSON, RediSearch, RedisBloom and RedisTimeSeries`,
+    };
+  const known = Object.entries(MODULE_ARGUMENTS[module] ?? {});
+  const lines: ConfigLine[] = [];
+  const ignored: string[] = [];
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at];
+    const name = known.find(([old, own]) => old === word.toUpperCase() || own === word.toLowerCase())?.[1];
+    if (name !== undefined) {
+      const whole = words[++at] ?? '';
+      const where = `${source} (argument ${word} of loadmodule)`;
+      lines.push({ name, words: [whole], whole, wasReadOtherwise: false, source: where });
+    } else {
+      ignored.push(word);
+      if (/password$/i.test(word)) at++;
+    }
+  }
+  const note = `these arguments of the module ${path} in ${source} have no effect in RingKV: ${ignored.join(' ')}`;
+  return { lines, note: ignored.length === 0 ? undefined : note };
 }
 
 function linesOf({ name, value, source }: GivenSetting, reader: ConfigReader): ConfigLine[] {

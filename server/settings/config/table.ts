@@ -1,4 +1,4 @@
-import { TYPE_SETTINGS, TYPE_TOPICS } from '../../types/settings.js';
+import { TYPE_ARGUMENTS, TYPE_SETTINGS, TYPE_TOPICS } from '../../types/settings.js';
 import type { SettingRow } from './setting-row.js';
 import { BACKUPS } from './topics/backups.js';
 import { CLIENTS } from './topics/clients.js';
@@ -65,3 +65,9 @@ export type SettingValues = {
 export const SHARED_TYPE_SETTINGS = (Object.keys(TYPE_SETTINGS) as SettingName[]).filter(
   (name) => SETTINGS[name].shared,
 );
+
+/** For each built-in module, the setting that each argument of its `loadmodule` line stands for. */
+export const MODULE_ARGUMENTS: Readonly<Record<string, Readonly<Record<string, SettingName>>>> = {
+  ...TYPE_ARGUMENTS,
+  search: { DEFAULT_DIALECT: 'search-default-dialect' },
+};
