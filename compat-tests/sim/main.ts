@@ -47,6 +47,7 @@ interface Options {
   readonly waiting?: true;
   readonly handovers?: true;
   readonly walks?: true;
+  readonly listings?: true;
   readonly cache?: true;
   readonly backups?: true;
   readonly pages?: true;
@@ -108,6 +109,7 @@ const options = new Command('simulate')
   .option('--chunks', 'with any clients: every string has several chunks')
   .option('--flushes', 'with plain clients or those of steps: databases are flushed, and the judges know it')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
+  .option('--listings', 'only walks that must see every acknowledged write: also with --growth or --shards')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
   .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')

@@ -10,6 +10,7 @@ import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
+import { listingPlan } from './walks/listing-plan.js';
 
 /** The result of running one seed. It can be serialized as JSON. */
 export interface SeedResult {
@@ -41,6 +42,8 @@ export interface RunOptions extends SwarmOptions {
   readonly growth?: true;
   /** The same for `swingingPlan`. Together with `service` it chooses `shardServicePlan`. */
   readonly shards?: true;
+  /** The same for `listingPlan`, which reads `growth` and `shards`. */
+  readonly listings?: true;
   /** The same for `powerPlan`. */
   readonly power?: true;
   /** The same for `Growth`. */
@@ -95,7 +98,7 @@ export function runSeed(options: RunOptions): SeedResult {
     acknowledged: report.acknowledged,
     reads: report.reads,
     freshReads: report.world.checker.freshReads,
-    steps: report.steps,
+    steps: report.steps + (options.listings ? report.walked : 0),
     served: report.world.service.judged,
     popped: report.popped,
     finalReads: report.finalReads,
@@ -141,6 +144,7 @@ function runWaves(seed: number): SeedResult {
 }
 
 export function planOf(options: RunOptions): Plan {
+  if (options.listings) return listingPlan(options);
   if (options.flushes) return withFlushes(planOf({ ...options, flushes: undefined }));
   if (options.power) return powerPlan(options.seed);
   if (options.shards) return options.service ? shardServicePlan(options) : swingingPlan(options.seed);

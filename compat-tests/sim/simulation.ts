@@ -21,6 +21,7 @@ import { type PopPlan, PopWorkload } from './service/pop-workload.js';
 import { type ServicePlan, ServiceWorkload } from './service/service-workload.js';
 import { type BackupPlan, BackupWorkload } from './snapshots/backup-workload.js';
 import { type StepPlan, StepWorkload } from './unsharded/step-workload.js';
+import { type ListingPlan, ListingWorkload } from './walks/listing-workload.js';
 import { SimChaos, type Troubles } from './world/sim-chaos.js';
 import { type SimSettings, USUAL } from './world/sim-instance.js';
 import { SimWorld } from './world/sim-world.js';
@@ -59,6 +60,8 @@ export interface Plan {
   readonly waiting?: QueueHabits;
   /** Adds clients that scan the keyspace. */
   readonly walks?: WalkHabits & { readonly clients: number };
+  /** Adds clients whose walks must see every acknowledged write. Such a plan must have no other clients. */
+  readonly listings?: ListingPlan;
   /** Adds clients that send pipelines to the real server code. */
   readonly pipelines?: PipelineHabits & { readonly clients: number };
   /** Adds clients whose steps span slots and databases. */
@@ -118,7 +121,7 @@ export interface Report {
    * Number of operations checked for linearizability, plus snapshots and searches checked for consistency.
    */
   readonly steps: number;
-  /** Number of keys that completed scans had to find. */
+  /** Number of keys that completed scans had to find, or of the walks that were judged. */
   readonly walked: number;
   /** Number of pipeline reads that had to show all earlier writes in order. */
   readonly ordered: number;
@@ -209,7 +212,9 @@ function play(world: SimWorld, plan: Plan): Report {
   const backups = plan.backups && new BackupWorkload(world, plan.backups);
   const pops = plan.pops && new PopWorkload(world, plan.pops);
   const service = plan.service && new ServiceWorkload(world, plan.service);
+  const listings = plan.listings && new ListingWorkload(world, plan.listings);
   const busy: readonly BusyClient[] = [
+    ...(listings?.clients ?? []),
     ...clients,
     ...(serial?.clients ?? []),
     ...walkers,
@@ -259,7 +264,7 @@ function play(world: SimWorld, plan: Plan): Report {
   spanning?.judge();
   const steps =
     (serial?.steps ?? 0) + (spanning?.steps ?? 0) + (backups?.judged ?? 0) + (search?.judged ?? 0);
-  const walked = walkers.reduce((sum, { looked }) => sum + looked, 0);
+  const walked = walkers.reduce((sum, { looked }) => sum + looked, listings?.judged ?? 0);
   const ordered = pipeliners.reduce((sum, { judged }) => sum + judged, 0);
   const finalReads = service?.finality.outcomes.size ?? 0;
   return reportOf(world, busy, { steps, walked, ordered, popped: pops?.popped ?? 0, finalReads });
@@ -279,20 +284,10 @@ function makeWorld(plan: Plan): SimWorld {
   });
 }
 
-function sendsCommands({
-  backups,
-  cache,
-  pipelines,
-  pops,
-  search,
-  service,
-  steps,
-  tourEveryMs,
-  users,
-}: Plan): boolean {
-  return (
-    (backups ?? cache ?? pipelines ?? pops ?? search ?? service ?? steps ?? tourEveryMs ?? users) !==
-    undefined
+function sendsCommands(plan: Plan): boolean {
+  const { backups, cache, listings, pipelines, pops, search, service, steps, tourEveryMs, users } = plan;
+  return [backups, cache, listings, pipelines, pops, search, service, steps, tourEveryMs, users].some(
+    (part) => part !== undefined,
   );
 }
 

@@ -17,7 +17,10 @@ const FURTHER_CHANGES_CHANCE = 0.15;
  * between four and six. The judge and the faults are those of three nodes, with `SLOT_CUTS` in addition. The
  * keys of each history share a slot.
  */
-export function grownPlan(seed: number, isAlwaysBySlot = false): Plan {
+export function grownPlan(
+  seed: number,
+  isBySlot = new SimRandom(`by slot ${seed}`).chance(BY_SLOT_CHANCE),
+): Plan {
   const random = new SimRandom(`grown ${seed}`);
   const plan = swarmPlan({ seed, nodes: 3, minutes: SECONDS / 60, steps: true, replicas: false });
   const { replyWithinMs: _, kinds = [], ...steps } = plan.steps!;
@@ -29,7 +32,6 @@ export function grownPlan(seed: number, isAlwaysBySlot = false): Plan {
   const changes = random.chance(FURTHER_CHANGES_CHANCE)
     ? [...RING_CHANGES.keys(), 'shards cut anew', 'shards cut anew']
     : ['node joins'];
-  const isBySlot = isAlwaysBySlot || new SimRandom(`by slot ${seed}`).chance(BY_SLOT_CHANCE);
   const { everyMs, length } = plan.troubles!;
   return {
     ...plan,

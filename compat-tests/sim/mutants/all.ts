@@ -13,6 +13,7 @@ import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { shortReadMutants } from '../short-reads/mutants.js';
 import { tableCopyMutants } from '../table-copy/mutants.js';
+import { walkMutants } from '../walks/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -85,6 +86,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     userMutants,
     queryMutants,
     searchMutants,
+    walkMutants,
     snapshotMutants,
   ]
     .flat()

@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { hunt } from '../mutants/hunt.js';
+import { simulate } from '../simulation.js';
+import { listingPlan } from './listing-plan.js';
+import { walkMutants } from './mutants.js';
+import { leaderBehind } from './scenes.js';
+
+describe('walks see every acknowledged write', () => {
+  it.each([
+    ['on one node', { nodes: 1 }],
+    ['on three nodes', { nodes: 3 }],
+    ['with shards', { nodes: 3, growth: true }],
+  ] as const)('%s, under faults', (_, kind) => {
+    const { violations, walked } = simulate(listingPlan({ seed: 1, minutes: 0.1, ...kind }));
+    expect(violations).toEqual([]);
+    expect(walked).toBeGreaterThan(20);
+  });
+
+  it.each(['auto', 'consensus'] as const)('under a leader that was behind, with sharding %s', (sharding) => {
+    expect(leaderBehind(sharding)(1)).toEqual([]);
+  });
+});
+
+it.each(walkMutants)('the mistake $name is found, in a run that passes without it', ({ name }) => {
+  const { seed, without } = hunt(name, 10);
+  expect([seed === undefined, without]).toEqual([false, '']);
+});
