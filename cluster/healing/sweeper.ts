@@ -65,6 +65,8 @@ export class Sweeper {
    * have renewed them, or because writes are paused.
    */
   isHeld: () => boolean = () => false;
+  /** Whether a long script that has not touched the key holds it, because it holds all keys. */
+  isCovered: (entry: RecordEntry) => boolean = () => false;
   /** Called before an expired version is swept. */
   beforeExpiry: () => void = () => {};
   private timer: unknown;
@@ -244,7 +246,7 @@ export class Sweeper {
    */
   private expire(entry: RecordEntry, expireAt: number, row: Buffer): void {
     const { record } = entry;
-    if (stateOf(entry).held) return this.expects(expireAt);
+    if (stateOf(entry).held || this.isCovered(entry)) return this.expects(expireAt);
     if (record?.siblings.some((version) => firstFieldExpiry(version) === expireAt)) {
       // The index row is removed later, by the write that removes the expired fields.
       if (this.sweepFields(entry)) this.retryLater(expireAt);

@@ -64,6 +64,7 @@ export function makeSweeper(
     isOfReplyLog(entry) && ownClock.mayHaveJumpedWithin(replyLogLifeMs(settings.requestTimeout()));
   const spares = (entry: RecordEntry): boolean => isLiveReplyLog(entry) || renews(context, writes, entry);
   const sweeper = new Sweeper(context.store, context.clock, isClockRight, fieldSweeper.sweep, spares);
+  sweeper.isCovered = (entry): boolean => node.coordinator.holds.current?.covers(entry) === true;
   sweeper.flushes.resume(saved.flushing, saved.flushedSlots);
   const early = new EarlySweeps(context, writes, isClockRight, saved.sweptAtMs);
   sweeper.beforeExpiry = (): void => early.noteSweep();

@@ -3,8 +3,8 @@ import { ONLY_SHARD, tagOf } from '../../ring/index.js';
 import type { StoredKey } from '../request-keys.js';
 
 /**
- * The internal key that stands for all keys in a request that flushes. The request is routed, locked and
- * confirmed by this key, as any other write is by its own.
+ * The internal key that stands for all keys in a request that flushes, walks or searches. The request is
+ * routed, locked and confirmed by this key, as any other is by its own.
  */
 export const FLUSH_KEY: StoredKey = { db: INTERNAL_DB, slot: ONLY_SHARD, key: `${tagOf(ONLY_SHARD)}flush` };
 

@@ -12,7 +12,7 @@ const LET_GO_AT_ONCE = 2000;
  * Locks for long scripts, and for long commands on a single node, which run in pieces. Each locks the keys
  * that it touches until it ends (two-phase locking). Only one runs at a time, so they cannot deadlock.
  *
- * Promise: other commands on these keys see the long command as atomic. Scans of the keyspace, and a
+ * Promise: other commands on these keys see the long command as atomic. A page of SCAN, and a
  * flush that is no step, may run between its pieces.
  */
 export class Holds {

@@ -73,12 +73,19 @@ it.each(SEARCHES)('%s may take much longer than request-timeout, and runs once',
   expect([reply(), runs]).toEqual([due, 1]);
 });
 
-it('a script that waits for its search holds up no other write', () => {
+it('a script that waits for its search holds up no reader, and no writer fails behind it', () => {
   const scene = new SearchScene(1).indexed();
-  scene.first.instance!.assembly.leaderReads.jobs.run = () => {};
-  scene.send(scene.second, SCRIPT);
+  const { jobs } = scene.first.instance!.assembly.leaderReads;
+  const { run } = jobs;
+  jobs.run = (job) => scene.first.clock!.setTimer(15_000, () => run(job));
+  const { queue } = scene.world;
+  const since = queue.now;
+  const searched = scene.send(scene.second, SCRIPT);
   scene.world.runFor(100);
-  expect(scene.ask(scene.third, 'INCR other')).toBe('1');
+  const written = scene.send(scene.third, 'HSET doc:2 color red');
+  expect(scene.ask(scene.third, 'HGET doc:1 color')).toBe('red');
+  expect(queue.now - since).toBeLessThan(1000);
+  expect([searched(), written()]).toEqual(['[1 doc:1]', '1']);
 });
 
 it.each(SEARCHES)('%s goes to the next leader if its leader dies', (command, due) => {

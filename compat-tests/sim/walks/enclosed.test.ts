@@ -1,34 +1,49 @@
 import { describe, expect, it } from 'vitest';
 import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
-import { textOf, ThreeNodes } from '../unsharded/three-nodes.js';
+import { ThreeNodes, textOf } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { SimWorld } from '../world/sim-world.js';
 
-function oneNode(): SimNode {
-  const world = new SimWorld(1, 1, { sharding: 'auto', servesCommands: true });
-  world.form();
-  return world.nodes[0];
+/** A node, and its world. */
+interface Place {
+  readonly world: SimWorld;
+  readonly node: SimNode;
 }
 
-function ask(node: SimNode, ...commands: Command[]): string {
+function follower(): Place {
+  const { world, second } = new ThreeNodes(1);
+  return { world, node: second };
+}
+
+function oneNode(): Place {
+  const world = new SimWorld(1, 1, { sharding: 'auto', servesCommands: true });
+  world.form();
+  return { world, node: world.nodes[0] };
+}
+
+function ask({ world, node }: Place, ...commands: Command[]): string {
   let replies: readonly Reply[] | undefined;
   new ClientLink(node).send([['SELECT', '0'], ...commands], (all) => {
     replies = all;
   });
-  node.world.runUntil(() => replies !== undefined, 20_000);
+  world.runUntil(() => replies !== undefined, 20_000);
   return textOf(replies?.at(-1) ?? 'no answer');
 }
 
 /** Keeps a client creating hashes and changing `shared`, until the returned function is called. */
-function keepWriting(node: SimNode): () => number {
+function keepWriting({ world, node }: Place): () => number {
   const link = new ClientLink(node);
   let [count, isOn] = [0, true];
   const write = (): void => {
-    const commands = [['SELECT', '0'], ['HSET', `doc:${count++}`, 'color', 'red'], ['INCR', 'shared']];
-    if (isOn) link.send(commands, () => node.world.queue.after(0.1, write));
+    const commands = [
+      ['SELECT', '0'],
+      ['HSET', `doc:${count++}`, 'color', 'red'],
+      ['INCR', 'shared'],
+    ];
+    if (isOn) link.send(commands, () => world.queue.after(0.1, write));
   };
   write();
-  node.world.runFor(30);
+  world.runFor(30);
   return () => {
     isOn = false;
     return count;
@@ -37,13 +52,15 @@ function keepWriting(node: SimNode): () => number {
 
 describe.each([
   ['one node', oneNode],
-  ['a follower', () => new ThreeNodes(1).second],
+  ['a follower', follower],
 ] as const)('on %s', (_, start) => {
-  it.each(['EVAL', 'EVAL_RO'])("other clients' writes change no walk or search of an %s, and go on behind it", (name) => {
-    const node = start();
-    ask(node, 'FT.CREATE idx PREFIX 1 doc: SCHEMA color TAG'.split(' '));
-    const stop = keepWriting(node);
-    const script = `
+  it.each(['EVAL', 'EVAL_RO'])(
+    "other clients' writes change no walk or search of an %s, and go on behind it",
+    (name) => {
+      const place = start();
+      ask(place, 'FT.CREATE idx PREFIX 1 doc: SCHEMA color TAG'.split(' '));
+      const stop = keepWriting(place);
+      const script = `
       local counts = {}
       for i = 1, 5 do
         counts[redis.call('dbsize') - 1] = true
@@ -54,35 +71,36 @@ describe.each([
       end
       local first = next(counts)
       return next(counts, first) and 'several counts' or first`;
-    const count = Number(ask(node, [name, script, '0']));
-    node.world.runFor(50);
-    expect(count).toBeGreaterThan(0);
-    expect(stop()).toBeGreaterThan(count + 1);
-  });
+      const count = Number(ask(place, [name, script, '0']));
+      place.world.runFor(50);
+      expect(count).toBeGreaterThan(0);
+      expect(stop()).toBeGreaterThan(count + 1);
+    },
+  );
 
   it('no key that a script has listed expires under it', () => {
-    const node = start();
-    ask(node, ['SET', 'brief', 'v', 'PX', '100']);
-    for (const { disk } of node.world.nodes) disk.delay = () => 5;
+    const place = start();
+    ask(place, ['SET', 'brief', 'v', 'PX', '100']);
+    for (const { disk } of place.world.nodes) disk.delay = () => 5;
     const script = `
       local keys = redis.call('keys', '*')
-      for i = 1, 1500 do redis.call('keys', '*') end
+      for i = 1, 150 do redis.call('keys', '*') end
       return {#keys, redis.call('dbsize'), redis.call('get', keys[1])}`;
-    const since = node.world.queue.now;
-    expect(ask(node, ['EVAL', script, '0'])).toBe('[1 1 v]');
-    expect(node.world.queue.now - since).toBeGreaterThan(1500);
-    expect(ask(node, ['DBSIZE'])).toBe('0');
+    const since = place.world.queue.now;
+    expect(ask(place, ['EVAL', script, '0'])).toBe('[1 1 v]');
+    expect(place.world.queue.now - since).toBeGreaterThan(1500);
+    expect(ask(place, ['DBSIZE'])).toBe('0');
   });
 
   it('RANDOMKEY finds the keys that the script has left, and SCAN the type that it has given one', () => {
-    const node = start();
-    ask(node, ['MSET', ...Array.from({ length: 20 }, (_, i) => [`key${i}`, 'v']).flat()]);
+    const place = start();
+    ask(place, ['MSET', ...Array.from({ length: 20 }, (_, i) => [`key${i}`, 'v']).flat()]);
     const script = `
       redis.call('del', 'key0') redis.call('lpush', 'key0', 'v')
       local lists, count = redis.call('scan', 0, 'count', 100, 'type', 'list')[2], 0
       for key in function() return redis.call('randomkey') or nil end do count = count + redis.call('del', key) end
       return {lists, count, redis.call('dbsize')}`;
-    expect(ask(node, ['EVAL', script, '0'])).toBe('[[key0] 20 0]');
+    expect(ask(place, ['EVAL', script, '0'])).toBe('[[key0] 20 0]');
   });
 });
 

@@ -1,11 +1,11 @@
 import { FLUSH_KEY, NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
-import { expiriesOf, type KeyRecord, visible } from '../../../storage/values/index.js';
+import { expiriesOf, type KeyRecord, presence } from '../../../storage/values/index.js';
 import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../protocol/resp/index.js';
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
 import type { Query } from '../../services/queries/index.js';
-import type { OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
+import type { Answers, OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
@@ -76,6 +76,9 @@ export abstract class AtomicRun extends Routable implements Whole {
   operation: Operation | null = null;
   /** Set while a script runs or is paused. */
   readAhead: ReadAhead | undefined;
+  /** Set once the attempt holds all keys (`enclosed-reads.ts`). Its time then stands still. */
+  heldAnswers: Answers | undefined;
+  readonly carriesValues = true;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   private keyTimes: number[] | undefined;
   /** True until an attempt uses a key, if an earlier attempt has found the first key of a keyless request. */
@@ -167,7 +170,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   protected dropEffects(): void {
     this.wanted = NO_KEYS;
     this.physical = this.firstPhysical;
-    this.keyTimes = undefined;
+    this.keyTimes = this.heldAnswers = undefined;
     this.awaitsFirstKey = this.isKeyless && this.keys.count > 0;
     this.notices = null;
     this.noticesBeforeReply = 0;
@@ -181,7 +184,7 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   advanceTime(): void {
     this.keyTimes ??= Array<number>(this.keys.count).fill(this.now);
-    this.now = this.executor.server.nowMs();
+    if (this.heldAnswers === undefined) this.now = this.executor.server.nowMs();
   }
 
   /**
@@ -274,13 +277,13 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   /**
-   * Returns the keys of `db` that this run has created or deleted so far. If `among` is not null, only those
-   * keys are checked.
+   * Returns the keys of `db` that this run sees otherwise than a walk of the stored keys does. If `among` is
+   * not null, only those keys are checked.
    */
   ownWrites(db: number, among: readonly string[] | null): OwnWrite[] {
     const { coordinator, server } = this.executor;
-    const isThere = (record: KeyRecord | null): boolean =>
-      visible(record, this.now, coordinator.writers) !== undefined;
+    const typeOf = (record: KeyRecord | null, now: number): number | undefined =>
+      presence(record, now, coordinator.writers)?.type;
     const writes: OwnWrite[] = [];
     const places =
       among?.map((key) => this.keys.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
@@ -288,11 +291,13 @@ export abstract class AtomicRun extends Routable implements Whole {
     const isFlushed = this.hasEmptied(db);
     for (const i of places) {
       const [before, now] = [isFlushed ? null : this.operation!.places[i].record, this.operation!.record(i)];
-      if (before === now || this.keys.at(i).db !== this.physical[db]) continue;
-      if (isThere(before) === isThere(now)) continue;
+      if (this.keys.at(i).db !== this.physical[db]) continue;
+      const [stored, own] = [typeOf(before, this.now), typeOf(now, this.keyTimes?.[i] ?? this.now)];
+      if (stored === own) continue;
       const { key } = this.keys.at(i);
       const command = { argv: ['type', key], row: server.table.named('type')!, db };
-      writes.push({ key, type: isThere(now) ? String(this.runCommand(command, 2)).slice(1, -2) : null });
+      const type = own === undefined ? null : String(this.runCommand(command, 2)).slice(1, -2);
+      writes.push({ key, type, isStored: stored !== undefined });
     }
     return writes;
   }

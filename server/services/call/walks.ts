@@ -20,10 +20,12 @@ function asksLeaders({ server, client, whole }: ServerCall): boolean {
   return topology.needed(ONLY_SHARD, whole.readLevel, byDefault) >= topology.majorityOf(ONLY_SHARD);
 }
 
-function leaderWalks({ server, client, isInner }: ServerCall): Walks {
+function leaderWalks({ server, client, isInner, now }: ServerCall): Walks {
   // A client that has only closed its sending side still reads its replies.
   const isWanted = (): boolean => !client.hasLeft || server.clients.has(client.id);
-  return server.keyspace.walks({ isEnclosed: isInner, isWanted });
+  // No key expires while a script or transaction holds all keys.
+  const holdsAll = isInner && server.topology()!.allowsCrossSlot;
+  return server.keyspace.walks({ isEnclosed: isInner, now: holdsAll ? now : undefined, isWanted });
 }
 
 /**

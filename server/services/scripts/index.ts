@@ -1,5 +1,6 @@
 // Stores and runs Lua scripts and function libraries. The caller supplies the implementation of `redis.call`.
 
+export { Answers } from './answers.js';
 export { type Drawn, Draws } from './draws.js';
 export type { RestorePolicy } from './functions.js';
 export { dumpLibraries } from './library-dump.js';
@@ -8,7 +9,7 @@ export { busyLineOf, type LongScript, type LongScripts } from './long-scripts.js
 export type { PausedScript } from './lua/engine.js';
 export type { Numbers } from './lua/number-sequence.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
-export { emptied, LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
+export { emptied, keyReply, LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
 export { bulksOf } from './reply-bulks.js';
 export { ScriptNeeds } from './script-needs.js';
 export { needsMemory } from './script-text.js';

@@ -1,19 +1,21 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import { bulksOf } from './reply-bulks.js';
 
-/** A key that the running script or transaction has created or deleted so far. */
+/** A key that the running script or transaction has created, deleted or given another type. */
 export interface OwnWrite {
   readonly key: string;
   /** The key's type as TYPE reports it, or null if the key was deleted. */
   readonly type: string | null;
+  /** Whether a walk of the stored keys finds it. */
+  readonly isStored: boolean;
 }
 
 /** Commands that read the whole stored keyspace, and so miss the writes that a script has not yet applied. */
 export const LOOKS_AT_ALL: ReadonlySet<string> = new Set(['keys', 'scan', 'dbsize', 'randomkey']);
 
 /**
- * Adjusts the reply of KEYS, SCAN, DBSIZE or RANDOMKEY for the keys that the running script or transaction
- * has created or deleted. `ownWrites` returns those among the given keys, or all of them for null.
+ * Adjusts the reply of KEYS, SCAN or DBSIZE for the running script or transaction. `ownWrites` returns its
+ * writes among the given keys, or all of them for null.
  */
 export function withOwnWrites(
   name: string,
@@ -29,22 +31,25 @@ export function withOwnWrites(
   if (writes.length === 0) return reply;
   const made = writes.filter(({ type }) => type !== null);
   if (name === 'dbsize')
-    return `:${Math.max(0, Number(reply.slice(1)) + made.length - (writes.length - made.length))}\r\n`;
+    return `:${Math.max(0, Number(reply.slice(1)) + made.length - writes.filter(({ isStored }) => isStored).length)}\r\n`;
   const own = new Set(writes.map(({ key }) => key));
   const keys = found.filter((key) => !own.has(key));
   const pattern = (name === 'keys' ? argv[1] : optionOf(argv, 'match')) ?? '*';
   const wanted = optionOf(argv, 'type')?.toLowerCase();
   for (const { key, type } of made) if (globMatch(pattern, key) && (wanted ?? type) === type) keys.push(key);
-  if (name === 'randomkey') return keys.length === 0 ? '$-1\r\n' : bulk(keys[0]);
   return name === 'scan' ? scanReply(cursor, keys) : bulks(keys);
 }
 
 /** Returns the reply that one of those commands gives in an empty database, unless it has failed. */
 export function emptied(name: string, reply: string, resp: 2 | 3): string {
   if (reply.startsWith('-')) return reply;
-  if (name === 'randomkey') return resp === 3 ? '_\r\n' : '$-1\r\n';
+  if (name === 'randomkey') return keyReply(undefined, resp);
   if (name === 'dbsize') return ':0\r\n';
   return name === 'scan' ? scanReply('0', []) : bulks([]);
+}
+
+export function keyReply(key: string | undefined, resp: 2 | 3): string {
+  return key !== undefined ? bulk(key) : resp === 3 ? '_\r\n' : '$-1\r\n';
 }
 
 export function scanReply(cursor: string, keys: readonly string[]): string {

@@ -1,10 +1,9 @@
+import { Answers } from './answers.js';
 import type { Draws } from './draws.js';
-import { ScanPages } from './scan-pages.js';
 
 /** What a request's scripts have turned out to need. It is kept when the scripts run anew. */
 export class ScriptNeeds {
-  private replies: Map<string, string> | undefined;
-  private pages: ScanPages | undefined;
+  private kept: Answers | undefined;
   /** The number of runs that were dropped for a missing key or reply, and the time that they took. */
   misses = 0;
   spentMs = 0;
@@ -21,14 +20,8 @@ export class ScriptNeeds {
   /** How often such a request has begun anew, because time had moved its first key to another slot. */
   strays = 0;
 
-  /** Cached answers from other nodes or the disk, keyed by the request. */
-  get answers(): Map<string, string> {
-    this.replies ??= new Map();
-    return this.replies;
-  }
-
-  get scans(): ScanPages {
-    this.pages ??= new ScanPages();
-    return this.pages;
+  get answers(): Answers {
+    this.kept ??= new Answers();
+    return this.kept;
   }
 }

@@ -16,7 +16,6 @@ import {
 import { Kind, type QueuedCommand } from '../../../services/client/index.js';
 import {
   ALLOWED,
-  emptied,
   LOOKS_AT_ALL,
   type Numbers,
   needsMemory,
@@ -24,12 +23,12 @@ import {
   type Program,
   type ScriptCalls,
   SHA_LENGTH,
-  withOwnWrites,
 } from '../../../services/scripts/index.js';
 import { type CommandRow, countedKeys } from '../../../services/table/index.js';
 import { COPIES, luaBytes, MOST_LUA_BYTES, memoryLimitOf } from '../../../settings/config/index.js';
 import { type AtomicRun, NOT_LOCAL } from '../atomic-run.js';
 import { replyingTo } from '../command-call.js';
+import { answersOf, LacksAnswer, prepareRead, runWalk } from '../enclosed-reads.js';
 import { erases } from '../flush.js';
 import { ReadAhead } from './read-ahead.js';
 import { ScriptTrace } from './script-caller.js';
@@ -44,11 +43,8 @@ const SWAPS = 'ERR SWAPDB is not allowed from script';
 const CATCHABLE = new RegExp(
   `^-(${NOT_LOCAL}|ERR Error running script \\S+, not enough memory|SIBLINGS \\d+ concurrent versions)`,
 );
-/**
- * Matches the errors of keyspace commands such as KEYS that Redis would not give: nodes did not answer, or
- * the reply is too long.
- */
-const KEYSPACE_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
+const CANNOT_WAIT =
+  'ERR an error handler of xpcall cannot wait for this command: call it after xpcall has returned';
 const SEARCH_REFUSED = /^-.*; nothing was \w+\r\n$/;
 const NOTICE = 2;
 
@@ -104,12 +100,12 @@ function programOf(atomic: AtomicRun, command: string, name: string): Program | 
   const known = scripts.find(name);
   if (known !== undefined) return scripts.program(known);
   const question = `script ${name}`;
-  if (needs.answers.has(question) || !hasPeers(executor.server)) return NO_SCRIPT;
+  if (needs.answers.replies.has(question) || !hasPeers(executor.server)) return NO_SCRIPT;
   throw new NotAtHand((done) => {
     // Mark the script as asked for only after the fetch: the register may rerun the request without having
     // fetched anything.
     const fetched = (): void => {
-      needs.answers.set(question, '');
+      needs.answers.replies.set(question, '');
       done();
     };
     scripts.fetch(name, fetched, incoming?.from);
@@ -218,6 +214,9 @@ export class ScriptRun implements ScriptCalls {
       return this.checkAndRun(argv);
     } catch (thrown) {
       if (canPause && this.pace.waitsFor(thrown)) return undefined;
+      // A new attempt would have a new hold, and lack the answer again.
+      if (!canPause && thrown instanceof LacksAnswer && this.atomic.heldAnswers)
+        throw new Refusal(CANNOT_WAIT);
       throw thrown;
     }
   }
@@ -253,12 +252,9 @@ export class ScriptRun implements ScriptCalls {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
       if (row.usesRecords || erases(command)) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
-      const { name } = row.spec;
-      const reply = name === 'scan' ? this.scan(argv, row) : this.runOrRepeat(argv, row);
-      if (!LOOKS_AT_ALL.has(name)) return reply;
-      if (KEYSPACE_REFUSED.test(reply)) throw refusalOf(reply);
-      const stored = this.atomic.hasEmptied(this.db) ? emptied(name, reply, this.resp) : reply;
-      return withOwnWrites(name, argv, stored, (among) => this.atomic.ownWrites(this.db, among));
+      return LOOKS_AT_ALL.has(row.name)
+        ? runWalk(this.atomic, command, this.resp)
+        : this.runOrRepeat(argv, row);
     } catch (thrown) {
       if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;
       throw thrown;
@@ -341,7 +337,7 @@ export class ScriptRun implements ScriptCalls {
   }
 
   private search(argv: readonly string[], row: CommandRow): string {
-    const { needs, physical } = this.atomic;
+    const { physical } = this.atomic;
     const operation = this.atomic.operation!;
     const written = operation.places.filter(({ record }, i) => operation.record(i) !== record);
     const keys = written.filter(({ db }) => db === physical[0]).map(({ key }) => key);
@@ -351,8 +347,7 @@ export class ScriptRun implements ScriptCalls {
       argv,
       (fits) => this.atomic.hasEmptied(0) || keys.some((key) => fits(key)),
     );
-    // A short script waits at the head of the register's queue, where it would hold up all other writes.
-    if (operation.mayWait && !needs.isLong) throw this.atomic.restartAsLong();
+    prepareRead(this.atomic);
     const reply = this.runWithoutKeys(argv, row);
     // Check the length first, because the pattern makes V8 copy the reply.
     this.atomic.workingSet.expectValues(reply.length);
@@ -360,23 +355,11 @@ export class ScriptRun implements ScriptCalls {
     return reply;
   }
 
-  private scan(argv: readonly string[], row: CommandRow): string {
-    const { atomic, db } = this;
-    const { needs } = atomic;
-    const page = needs.scans.find(db, argv);
-    if (page !== undefined) return page;
-    const ask = (asked: readonly string[], tell: (reply: string) => void): void =>
-      void atomic.startCall({ argv: asked, row, db }, 2, (reply) => tell(joined(reply)));
-    throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
-  }
-
-  /** Runs a command without keys. If the request has `Draws`, they have a say in TIME and RANDOMKEY. */
+  /** Runs a command without keys. If the request has `Draws`, they have a say in TIME. */
   private runOrRepeat(argv: readonly string[], row: CommandRow): string {
     const { atomic, db, resp } = this;
     const { draws } = atomic.needs;
     const isFirst = atomic.keys.count === 0;
-    if (draws !== undefined && row.spec.name === 'randomkey')
-      return draws.reply(`randomkey ${db} ${resp}`, isFirst, () => this.runWithoutKeys(argv, row));
     if (draws === undefined || row.spec.name !== 'time') return this.runWithoutKeys(argv, row);
     const now = draws.time(atomic.now, isFirst);
     const call = atomic.startCall({ argv, row, db, isOfScript: true }, resp, undefined, now);
@@ -388,14 +371,13 @@ export class ScriptRun implements ScriptCalls {
    * script asks again once the answer is there.
    */
   private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
-    const { answers } = this.atomic.needs;
+    const answers = answersOf(this.atomic).replies;
     const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
     const known = answers.get(question);
     // A long script does not run anew for the next answer, and may be waiting for this one to change.
     if (this.atomic.needs.isLong) answers.delete(question);
     if (known === SEARCH_NEEDS_ROOM) this.atomic.expectRoom(Number.POSITIVE_INFINITY);
     else if (known !== undefined) return known;
-    if (this.atomic.operation!.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
     // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
     const { client } = this.atomic.input;
     const { db } = client;
@@ -404,7 +386,7 @@ export class ScriptRun implements ScriptCalls {
     this.db = client.db;
     client.db = db;
     if (call.done && call.command.reply.short !== SEARCH_NEEDS_ROOM) return joined(call.command.reply.take());
-    throw new NotAtHand((done) => {
+    throw new LacksAnswer((done) => {
       call.owner = replyingTo((reply) => {
         answers.set(question, joined(reply));
         done();

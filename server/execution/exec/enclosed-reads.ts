@@ -1,0 +1,135 @@
+// Reads of a script or transaction that name no keys: the walks of the keyspace, and searches. Their answers
+// come in a later turn, so the run pauses for them, and keeps other writers out meanwhile.
+
+import { FLUSH_KEY, NotAtHand, type Operation } from '../../../cluster/replication/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
+import { joined, Refusal, type RespVersion } from '../../protocol/resp/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import {
+  Answers,
+  bulksOf,
+  emptied,
+  keyReply,
+  type OwnWrite,
+  type ScriptNeeds,
+  withOwnWrites,
+} from '../../services/scripts/index.js';
+import type { KeyRef } from '../../services/table/index.js';
+import type { CommandCall, ReplyDone } from './command-call.js';
+import type { ExecHost } from './exec-host.js';
+
+/** Matches the errors of a walk that Redis would not give: nodes did not answer, or the reply is too long. */
+const REFUSED = /^-(?!ERR )|^-ERR (so many keys|the names of the keys)/;
+/** The COUNT of the scans with which RANDOMKEY gets past the keys that the run has deleted. */
+const KEYS_PER_PAGE = '1000';
+
+/** The members of an `AtomicRun` that these reads use. That class explains them. */
+interface Run {
+  readonly executor: ExecHost;
+  readonly needs: ScriptNeeds;
+  readonly operation: Operation | null;
+  readonly serial: boolean;
+  readonly physical: readonly number[];
+  readonly keys: { readonly count: number };
+  heldAnswers: Answers | undefined;
+  placesOf(refs: readonly KeyRef[]): unknown;
+  restartAsLong(): NotAtHand;
+  startCall(command: QueuedCommand, resp: RespVersion, done: ReplyDone): CommandCall;
+  hasEmptied(db: number): boolean;
+  ownWrites(db: number, among: readonly string[] | null): OwnWrite[];
+}
+
+/** The run lacks the answer to such a read. If it has `heldAnswers`, only a pause can bring it further. */
+export class LacksAnswer extends NotAtHand {}
+
+/**
+ * Call before each such read. Where one node runs all writes, it makes the run hold all keys until its end.
+ * Throws `NotAtHand` if the run must first go to that node, or become a long one.
+ */
+export function prepareRead(run: Run): void {
+  const operation = run.operation!;
+  const topology = run.executor.server.topology();
+  const holdsAll = topology !== null && (topology.alone || (topology.unsharded && run.serial));
+  if (holdsAll) run.placesOf([FLUSH_KEY]);
+  // A short step would wait at the head of the register's queue, and hold up all other writes.
+  const mustBeLong = holdsAll || (operation.mayWait && topology?.hasSteps === true);
+  if (mustBeLong && operation.suspension === null) throw run.restartAsLong();
+  // The answers that an earlier attempt has got are from before the hold.
+  if (holdsAll) run.heldAnswers ??= new Answers();
+}
+
+/**
+ * Runs KEYS, SCAN, DBSIZE or RANDOMKEY on the run's overlay, and returns the encoded reply. If it throws
+ * `NotAtHand`, call it again once that is obtained.
+ */
+export function runWalk(run: Run, command: QueuedCommand, resp: RespVersion): string {
+  const { argv, row, db } = command;
+  const { name } = row.spec;
+  prepareRead(run);
+  // The node does not know of the run's SWAPDB yet.
+  const asked = { ...command, db: run.executor.server.physicalDatabases().indexOf(run.physical[db]) };
+  const reply = name === 'scan' ? storedPage(run, asked) : storedReply(run, asked, resp);
+  if (REFUSED.test(reply)) throw new Refusal(Failure.inReply(reply)!.reasonOfRead);
+  const stored = run.hasEmptied(db) ? emptied(name, reply, resp) : reply;
+  if (name === 'randomkey') return keyReply(randomKey(run, db, bulksOf(stored).at(0)), resp);
+  return withOwnWrites(name, argv, stored, (among) => run.ownWrites(db, among));
+}
+
+/** Returns the stored key that was picked, or another one if the run has deleted it. */
+function randomKey(run: Run, db: number, picked: string | undefined): string | undefined {
+  if (picked === undefined) return run.ownWrites(db, null).find(({ type }) => type !== null)?.key;
+  if (run.ownWrites(db, [picked]).every(({ type }) => type !== null)) return picked;
+  const row = run.executor.server.table.named('scan')!;
+  for (let cursor = '0'; ; ) {
+    const [next, ...keys] = bulksOf(
+      runWalk(run, { argv: ['scan', cursor, 'count', KEYS_PER_PAGE], row, db }, 2),
+    );
+    if (keys.length > 0 || next === '0') return keys.at(0);
+    cursor = next;
+  }
+}
+
+export function answersOf(run: Pick<Run, 'heldAnswers' | 'needs'>): Answers {
+  return run.heldAnswers ?? run.needs.answers;
+}
+
+function storedPage(run: Run, command: QueuedCommand): string {
+  const { scans } = answersOf(run);
+  const page = scans.find(command.db, command.argv);
+  if (page !== undefined) return page;
+  const ask = (argv: readonly string[], tell: (reply: string) => void): void =>
+    void run.startCall({ ...command, argv }, 2, (reply) => tell(joined(reply)));
+  throw new LacksAnswer((done) => scans.read(command.db, command.argv, ask, done));
+}
+
+/** If the request has `Draws`, they have a say in RANDOMKEY. */
+function storedReply(run: Run, command: QueuedCommand, resp: RespVersion): string {
+  const { draws } = run.needs;
+  const ask = (): string => askOnce(run, command, resp);
+  if (draws === undefined || command.row.spec.name !== 'randomkey') return ask();
+  return draws.reply(`randomkey ${command.db} ${resp}`, run.keys.count === 0, ask);
+}
+
+function askOnce(run: Run, command: QueuedCommand, resp: RespVersion): string {
+  const { replies } = answersOf(run);
+  const question = `${command.db} ${resp} ${command.argv.join('\0')}`;
+  const known = replies.get(question);
+  // A long run does not start anew for the next answer, and that may be another one.
+  if (run.needs.isLong) replies.delete(question);
+  if (known !== undefined) return known;
+  if (run.operation!.isAhead) throw new NotAtHand();
+  let reply: string | undefined;
+  let goOn: (() => void) | undefined;
+  run.startCall(command, resp, (bytes) => {
+    reply = joined(bytes);
+    goOn?.();
+  });
+  if (reply !== undefined) return reply;
+  throw new LacksAnswer((done) => {
+    goOn = (): void => {
+      replies.set(question, reply!);
+      done();
+    };
+    if (reply !== undefined) goOn();
+  });
+}

@@ -1,0 +1,8 @@
+import { ScanPages } from './scan-pages.js';
+
+/** The replies that a script or transaction has had to wait for, from other nodes or the disk. */
+export class Answers {
+  /** By the text of the question. */
+  readonly replies = new Map<string, string>();
+  readonly scans = new ScanPages();
+}
