@@ -62,6 +62,8 @@ export class MemoryLedger {
   readonly replies = new Account();
   /** Bytes that wait for clients: unread replies, commands whose rest does not come, and input read ahead. */
   readonly backlog = new Account();
+  /** What a backup or a dump builds to encode one value, such as the graph of a vector set. */
+  readonly encoding = new Account();
   /** The memory for all accounts together. */
   capacity = Number.POSITIVE_INFINITY;
   /** The part of `backlog` that belongs to the client which is furthest behind. */
@@ -69,7 +71,14 @@ export class MemoryLedger {
   /** Called when a large request has left its garbage, before its memory goes to the next one. */
   onGarbage: (bytes: number) => void = () => {};
   turn: ClusterTurn = { isWanted: false, isInUse: false, take: () => true, giveBack: () => {} };
-  private readonly withLines = [this.large, this.replies, this.reads, this.commands, this.input];
+  private readonly withLines = [
+    this.large,
+    this.encoding,
+    this.replies,
+    this.reads,
+    this.commands,
+    this.input,
+  ];
   /**
    * The waiter that `letIn` is retrying, the account whose line it leads, and what that account has answered.
    */
@@ -83,8 +92,10 @@ export class MemoryLedger {
   constructor(private readonly clock: Pick<Clock, 'defer'>) {}
 
   get bytes(): number {
-    const { input, commands, reads, large, replies, backlog } = this;
-    return input.bytes + commands.bytes + reads.bytes + large.bytes + replies.bytes + backlog.bytes;
+    const { input, commands, reads, large, replies, backlog, encoding } = this;
+    const ofClients =
+      input.bytes + commands.bytes + reads.bytes + large.bytes + replies.bytes + backlog.bytes;
+    return ofClients + encoding.bytes;
   }
 
   get waiting(): number {
@@ -123,13 +134,13 @@ export class MemoryLedger {
   }
 
   /**
-   * Whether a large request fits beside the others, and beside the replies that exceed their share. It has
+   * Whether a large request fits beside the others, and beside the accounts that exceed their share. It has
    * `held` bytes in `large` already. `isEstimate` means that the bytes are mostly room for unknown values,
    * which is rarely used, and not worth a turn of the whole cluster.
    */
   fits(bytes: number, held: number, isEstimate = false): boolean {
-    const { large, replies } = this;
-    const others = large.bytes - held + replies.overdraft;
+    const { large, replies, encoding } = this;
+    const others = large.bytes - held + replies.overdraft + encoding.overdraft;
     if (others > 0 && others + bytes > large.share) return false;
     if (large.bytes - held + bytes <= this.bytesWithoutTurn) return true;
     // While another node waits, only the requests that have begun go on.
@@ -173,6 +184,31 @@ export class MemoryLedger {
       },
     };
     waiter.retry();
+  }
+
+  /**
+   * Calls `run` once the bytes are booked in `encoding`. A value that exceeds the share waits until it is the
+   * only one, and takes the rest from `large`. The returned function releases the bytes, or ends the wait.
+   */
+  reserveForEncoding(bytes: number, run: () => void): () => void {
+    const { encoding, large } = this;
+    let booked = 0;
+    const waiter: Waiter = {
+      retry: () => {
+        const excess = encoding.bytes + bytes - encoding.share;
+        const fitsAlone = encoding.bytes === 0 && (large.bytes === 0 || large.bytes + excess <= large.share);
+        if (!this.admits(waiter, encoding, excess <= 0 || fitsAlone)) return;
+        booked = bytes;
+        encoding.bytes += bytes;
+        run();
+      },
+    };
+    waiter.retry();
+    return () => {
+      this.forget(waiter);
+      if (booked > 0) this.releaseLater(encoding, booked);
+      booked = 0;
+    };
   }
 
   forget(waiter: Waiter): void {

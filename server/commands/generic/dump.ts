@@ -3,12 +3,13 @@ import {
   ELEMENT_OVERHEAD,
   isCollection,
   isKind,
+  type Kind,
   STREAM,
 } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, type ReplyWriter } from '../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
-import { typeOfKind } from '../../services/data-types/index.js';
+import { type Payload, typeOfKind, type WriteContext } from '../../services/data-types/index.js';
 import {
   canDump,
   collectionDumpParts,
@@ -57,11 +58,7 @@ export const dumpCommands: readonly ServerCommandSpec[] = [
       else if (isCollection(value.type)) dumpCollection(call, value.type);
       else if (!canDump(textIn(value).length)) call.reply.error(TOO_LONG);
       else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload, kind, alone));
-      else
-        call.replyFromText(
-          (kind && typeOfKind(kind).codec.writtenBytes?.(value.chunks)) ?? value.chunks.length,
-          replyWithParts(call.reply, stringDumpParts(value.chunks, kind, alone)),
-        );
+      else dumpChunks(call, value.chunks, kind, alone);
     },
   },
   {
@@ -87,6 +84,18 @@ export const dumpCommands: readonly ServerCommandSpec[] = [
     syntax: 'RESTORE-ASKING key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
   },
 ];
+
+function dumpChunks(call: Call, chunks: Payload, kind: Kind | undefined, context: WriteContext): void {
+  const codec = kind && typeOfKind(kind).codec;
+  const bytes = codec?.writtenBytes?.(chunks) ?? chunks.length;
+  const slices = replyWithParts(call.reply, stringDumpParts(chunks, kind, context));
+  const workingBytes = codec?.workingBytes?.(chunks) ?? 0;
+  if (workingBytes > 0) {
+    call.meterOf(context.key).expect(workingBytes);
+    if (call.replyLater?.(bytes, slices, undefined, workingBytes)) return;
+  }
+  call.replyFromText(bytes, slices);
+}
 
 function dumpCollection(call: Call, type: CollectionType): void {
   const { reply } = call;

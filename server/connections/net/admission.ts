@@ -76,7 +76,8 @@ export class Admission {
   ) {
     const { capacity, ...shares } = ledgerShares(limits);
     ledger.capacity = capacity;
-    for (const name of ['large', 'reads', 'replies', 'backlog'] as const) ledger[name].share = shares[name];
+    for (const name of ['large', 'reads', 'replies', 'backlog', 'encoding'] as const)
+      ledger[name].share = shares[name];
     this.followWindow();
   }
 

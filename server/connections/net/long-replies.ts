@@ -73,7 +73,12 @@ export class LongReplies {
     if (this.isSending) return;
     this.isSending = true;
     this.sentBytes = 0;
-    this.scheduleSlice(command);
+    const { workingBytes } = command.restOfReply!;
+    const begin = (): void => this.scheduleSlice(command);
+    if (workingBytes === 0) return begin();
+    this.releases
+      .get(command)
+      ?.push(this.executor.coordinator.ledger.reserveForEncoding(workingBytes, begin));
   }
 
   close(): void {

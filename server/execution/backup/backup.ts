@@ -4,11 +4,13 @@ import type { Snapshot, SnapshotKey } from '../../../cluster/snapshot/index.js';
 import { BEFORE_ALL_EXPIRIES } from '../../../storage/values/index.js';
 import { isPlainDefaultUser } from '../../protocol/formats/index.js';
 import type { ServerContext } from '../../services/call/index.js';
+import { quoted } from '../../services/call/index.js';
 import { type RdbFormat, RdbWriter } from '../../services/rdb/index.js';
 import { copyArguments } from '../../services/search/query/index.js';
 import type { Settings } from '../../settings/config/index.js';
+import { commandBytes } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
-import { KeyWriter } from './key-writer.js';
+import { KeyWriter, workingBytesOf } from './key-writer.js';
 
 /**
  * Minimum size of a piece of the backup, which goes to a disk or socket in one write. The last may be
@@ -17,7 +19,7 @@ import { KeyWriter } from './key-writer.js';
 const PIECE_BYTES = 256 * 1024;
 
 export interface BackupHost {
-  readonly cluster: Pick<Assembly, 'snapshots' | 'store'>;
+  readonly cluster: Pick<Assembly, 'node' | 'snapshots' | 'store'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly settings: Settings;
@@ -59,10 +61,12 @@ export class Backup {
   private writer: KeyWriter | undefined;
   private cancelled: Error | undefined;
   /**
-   * Rejects the wait for the snapshot to open. Without it, a node that is stopping would wait forever for a
-   * member that does not answer.
+   * Rejects the wait for memory, or for the snapshot to open. Without it, a node that is stopping would wait
+   * forever for a member that does not answer.
    */
   private stopWaiting: ((reason: Error) => void) | undefined;
+  /** Gives back the memory that was last reserved for a key. */
+  private release: (() => void) | undefined;
 
   constructor(
     private readonly host: BackupHost,
@@ -149,6 +153,7 @@ export class Backup {
     this.cancelled ??= reason;
     this.snapshot?.close(reason.message);
     this.stopWaiting?.(reason);
+    this.release?.();
   }
 
   private async *write(): AsyncGenerator<Buffer> {
@@ -186,11 +191,32 @@ export class Backup {
       isLast = batch.isLast;
       for (const key of batch.keys) {
         this.given?.inspect?.(key);
-        const steps = writer.write(key);
-        while (steps !== undefined && !steps.next().done) yield* this.giveWay();
+        const workingBytes = workingBytesOf(key);
+        if (workingBytes > 0) await this.reserve(workingBytes, key);
+        try {
+          const steps = writer.write(key);
+          while (steps !== undefined && !steps.next().done) yield* this.giveWay();
+        } finally {
+          this.release?.();
+        }
         if (this.file.isFull) yield* this.giveWay();
       }
     }
+  }
+
+  /** Waits until the ledger has room for encoding the key. */
+  private reserve(bytes: number, { key }: SnapshotKey): Promise<void> {
+    const { cluster, settings } = this.host;
+    const most = commandBytes(settings.values);
+    return new Promise((resolve, reject) => {
+      if (this.cancelled !== undefined) return reject(this.cancelled);
+      if (bytes > most)
+        throw new Error(
+          `writing ${quoted(key)} needs ${bytes} bytes of memory, and max-command-memory is ${most}: raise it`,
+        );
+      this.stopWaiting = reject;
+      this.release = cluster.node.coordinator.ledger.reserveForEncoding(bytes, resolve);
+    });
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   written,
 } from '../../../storage/values/index.js';
 import { inSlotOf, type ServerContext } from '../../services/call/index.js';
+import { typeOfKind } from '../../services/data-types/index.js';
 import { type ConflictPolicies, hasRivals, isLive } from '../../services/policies/index.js';
 import { type RdbWriter, type Sibling, UnexpiredFields } from '../../services/rdb/index.js';
 import { CollectionView } from '../../services/table/index.js';
@@ -80,6 +81,12 @@ export class KeyWriter {
         : { value: null, expireAt: 0 };
     file.ownField({ kind: 'siblings', db, key, versions: versions.map(sibling).reverse() });
   }
+}
+
+/** Returns the memory that writing the key takes beside the output. */
+export function workingBytesOf({ shown }: SnapshotKey): number {
+  if (shown === undefined || !isKind(shown.type)) return 0;
+  return typeOfKind(shown.type).codec.workingBytes?.(chunksOf(shown) ?? shown.payload) ?? 0;
 }
 
 /** Returns a key's concurrent versions and the one that an ordinary client reads, unless none is live. */

@@ -153,8 +153,8 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
     else writeTexts(this.reply, shown, texts);
   }
 
-  replyLater(bytes: number, slices: Iterator<void>, release?: () => void): boolean {
-    return replyLater(this, bytes, slices, release);
+  replyLater(bytes: number, slices: Iterator<void>, release?: () => void, workingBytes?: number): boolean {
+    return replyLater(this, bytes, slices, release, workingBytes);
   }
 
   get rights(): ServerCall['rights'] {

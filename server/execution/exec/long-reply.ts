@@ -28,6 +28,8 @@ export interface RestOfReply {
   readonly bytes: number;
   /** Frees what the slices read besides the records. It is called once the reply is sent or dropped. */
   readonly release?: (() => void) | undefined;
+  /** The memory that the slices need beside their output. */
+  readonly workingBytes: number;
 }
 
 interface Replying extends KeyAccess {
@@ -105,9 +107,10 @@ export function replyLater(
   bytes: number,
   slices: Iterator<void>,
   release?: () => void,
+  workingBytes = 0,
 ): boolean {
   if (!command.call?.maySlice && !(bytes === 0 && isForwardedPlainRead(command))) return false;
   const all = Array.from({ length: command.keys.count }, (_, i) => command.record(i));
-  command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes, release };
+  command.restOfReply = { slices, records: all.filter(hasLargeValue), bytes, release, workingBytes };
   return true;
 }

@@ -85,6 +85,8 @@ export interface Codec {
   withSettings?(payload: string, setting: (name: string) => string | undefined): string | undefined;
   /** Estimates the length of what `write` gives, if that may be far more than the payload's. */
   writtenBytes?(payload: Payload): number;
+  /** The memory that `write` needs beside its output, if that grows with the value. */
+  workingBytes?(payload: Payload): number;
   /** For a value of many fields it returns steps, between which the output is sent. They may run twice. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most codecs return nothing
   write(out: ModuleOutput, payload: Payload, context: WriteContext, encoding: number): Steps | void;

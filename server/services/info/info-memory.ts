@@ -123,6 +123,7 @@ function ledgerFields(ledger: MemoryLedger): InfoFields {
     ledger_large_bytes: ledger.large.bytes,
     ledger_replies_bytes: ledger.replies.bytes,
     ledger_backlog_bytes: ledger.backlog.bytes,
+    ledger_encoding_bytes: ledger.encoding.bytes,
     ledger_waiting: ledger.waiting,
   };
 }

@@ -187,8 +187,9 @@ export interface Call {
   /**
    * Has `slices` write the rest of the reply, about `bytes` bytes, as the client reads it. If this is missing
    * or returns false, the handler must write the reply itself. Otherwise `release` is called at the end.
+   * The slices begin once the node has the `workingBytes` that they need beside their output.
    */
-  replyLater?(bytes: number, slices: Iterator<void>, release?: () => void): boolean;
+  replyLater?(bytes: number, slices: Iterator<void>, release?: () => void, workingBytes?: number): boolean;
   /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**

@@ -86,6 +86,11 @@ export const LIMITS = {
       share('backlog'),
       'only short commands start; the client with the largest backlog is left out of this sum',
     ],
+    [
+      '`encoding`: the graphs that backups and `DUMP` build for vector sets',
+      share('encoding'),
+      'the next one waits; a larger graph is built alone, and takes the rest from `large`',
+    ],
   ],
   request: [
     ['the arguments of a command with keys, or of a transaction', ofRequest(COPIES.argument), 'an error'],

@@ -117,7 +117,7 @@ export function searchBytes(values: Limit): number {
 /** Returns the memory of all requests together, and the fixed shares of the ledger's accounts. */
 export function ledgerShares(
   values: Limit,
-): Record<'capacity' | 'large' | 'reads' | 'replies' | 'backlog', number> {
+): Record<'capacity' | 'large' | 'reads' | 'replies' | 'backlog' | 'encoding', number> {
   const large = requestBytes(values);
   const quarter = Math.floor(large / 4);
   const limit = Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values));
@@ -128,6 +128,7 @@ export function ledgerShares(
     reads: quarter,
     replies: Math.floor(quarter / 2),
     backlog: quarter,
+    encoding: Math.floor(quarter / 2),
   };
 }
 

@@ -5,7 +5,7 @@ const SHOWN = ['512mb', '1gb', '2gb', '8gb'];
 const SECTIONS: Readonly<Record<keyof typeof LIMITS, string>> = {
   node: '## A node\n\nThese parts add up to `memory-limit`.',
   accounts:
-    '## All requests\n\nA node counts the memory of requests in six accounts, which `INFO memory` shows as `ledger_NAME_bytes`. An account\nadmits requests until its share is used up, so the last one admitted may exceed the share. Further requests wait, and\n`ledger_waiting` counts them.',
+    '## All requests\n\nA node counts the memory of requests in seven accounts, which `INFO memory` shows as `ledger_NAME_bytes`. An account\nadmits requests until its share is used up, so the last one admitted may exceed the share. Further requests wait, and\n`ledger_waiting` counts them.',
   request:
     '## One request\n\nEach key and element [counts up to 1,500 extra bytes](deploying.md#large-requests) towards these limits. No single\nstring can exceed 512 MB less 24 bytes. In a cluster, no atomic request can write more than 512 MB.',
   vectors:

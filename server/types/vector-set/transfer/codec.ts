@@ -53,6 +53,7 @@ export const codec: Codec = {
   read: (data, version, context) => toEnd(readSet(data, version, context, Infinity)),
   readInPieces: readSet,
   writtenBytes: (payload) => payload.length + NODE_BYTES * new VectorSet(NamedElements.in(payload)).size,
+  workingBytes: (payload) => Graph.bytesFor(new VectorSet(NamedElements.in(payload))),
   write: writeSet,
 };
 

@@ -30,14 +30,22 @@ export class Graph {
     set: VectorSet,
     private readonly count: number,
   ) {
-    const { width, mostLinks } = count > LEAN.above ? LEAN : FULL;
+    const { width, room } = shapeOf(set);
     this.points = new Points(count, set.header, width);
     this.stride = strideFor(count);
-    const room = Math.min(2 * set.header.links, mostLinks);
     this.layers = sizesFor(count).map((size, level) => {
       const leaps = level < LEAPS.fromLevel ? [] : leapsFor(size);
       return new Layer(this.points, size, level === 0 ? room : room / 2, leaps);
     });
+  }
+
+  /** The memory that the set's graph takes. */
+  static bytesFor(set: VectorSet): number {
+    const { width, room } = shapeOf(set);
+    const layers = sizesFor(set.size).map((size, level) =>
+      Layer.bytesFor(size, level === 0 ? room : room / 2),
+    );
+    return layers.reduce((sum, bytes) => sum + bytes, Points.bytesFor(set.size, set.header, width));
   }
 
   static *of(set: VectorSet): Steps<Graph> {
@@ -72,6 +80,12 @@ export class Graph {
       if (isInLayer) layer.link(node, entries);
     }
   }
+}
+
+/** Returns the most bytes of a code, and the most links of a node in the lowest layer. */
+function shapeOf({ size, header }: VectorSet): { width: number; room: number } {
+  const { width, mostLinks } = size > LEAN.above ? LEAN : FULL;
+  return { width, room: Math.min(2 * header.links, mostLinks) };
 }
 
 /** Returns a step near the golden section of `count` that reaches each number below it once. */

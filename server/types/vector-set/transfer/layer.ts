@@ -28,6 +28,11 @@ export class Layer {
     this.metBy = new Int32Array(size);
   }
 
+  /** The memory of `links`, `counts` and `metBy`. */
+  static bytesFor(size: number, room: number): number {
+    return size * (4 * room + 1 + 4);
+  }
+
   linksOf(node: number): number[] {
     const near: number[] = [];
     for (let at = node * this.room, end = at + this.counts[node]; at < end; at++) near.push(this.links[at]);

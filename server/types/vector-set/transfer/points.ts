@@ -33,10 +33,14 @@ export class Points {
     private readonly header: Header,
     mostWidth: number,
   ) {
-    this.width = Math.min(mostWidth, Math.ceil(header.dimensions / 16) * 16);
-    const bytes = count * (this.width + TAIL_BYTES);
+    this.width = widthOf(header, mostWidth);
+    const bytes = Points.bytesFor(count, header, mostWidth);
     [this.codes, this.product] = (count >= COMPILED_FROM && compiledCodes(bytes)) || plainCodes(bytes);
     this.tails = new Float32Array(this.codes.buffer);
+  }
+
+  static bytesFor(count: number, header: Header, mostWidth: number): number {
+    return count * (widthOf(header, mostWidth) + TAIL_BYTES);
   }
 
   *fill(set: VectorSet, nodeOf: (index: number) => number): Steps {
@@ -129,4 +133,8 @@ export function compiledCodes(bytes: number): [Int8Array, Product] | undefined {
     if (error instanceof WebAssembly.CompileError || error instanceof RangeError) return undefined;
     throw error;
   }
+}
+
+function widthOf({ dimensions }: Header, mostWidth: number): number {
+  return Math.min(mostWidth, Math.ceil(dimensions / 16) * 16);
 }
