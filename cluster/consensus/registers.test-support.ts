@@ -107,6 +107,7 @@ export class RegistersBench {
       reads: () => ({ start: () => {} }),
       missedBy: () => {},
       diskLags: () => {},
+      diskDelays: () => {},
       scriptClaims: { runBegan: () => {}, runEnded: () => {}, scriptEnded: () => {}, mustWait: () => false },
       currentHold: () => null,
       isLeased: () => false,

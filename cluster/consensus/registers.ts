@@ -61,6 +61,8 @@ export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, 
  * operations that arrive here, and votes on other leaders' requests (`voter.ts`).
  */
 export class Registers implements SerialOperations {
+  /** The members that keep some node waiting, and may be found slow soon. They get no read lease. */
+  stalled: ReadonlySet<number> = new Set();
   readonly messages: readonly number[];
   readonly counters = { operations: 0, asks: 0, proposals: 0, orphans: 0, settledLate: 0 };
   /**

@@ -33,7 +33,7 @@ export interface GossipPartOptions extends NodeContext {
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
-  readonly slowMembers: () => Pick<SlowMembers, 'answered' | 'hasDiskTrouble'>;
+  readonly slowMembers: () => Pick<SlowMembers, 'answered' | 'heard' | 'hasDiskTrouble'>;
   readonly loads: PeerLoads;
   readonly node: {
     /** Called when requests can be sent to the peer (`usable` is true), and when they no longer can. */
@@ -221,7 +221,9 @@ export class GossipPart implements NodePart, Names {
     if (message === 'garbled') return false;
     if (message?.kind === 'probe-answer' && message.load !== undefined)
       this.options.loads.heard(peer, message.load);
+    const { sumA } = this.gossip!.table;
     if (message !== null) this.gossip!.receive(peer, message, this.options.clock.now());
+    if (this.gossip!.table.sumA !== sumA) this.options.slowMembers().heard();
     return true;
   }
 
@@ -302,6 +304,7 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(said.copy && { copy: copyOf(said.copy) }),
       ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
+      ...(Array.isArray(said.stalled) && { stalled: said.stalled.map(String) }),
       ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),
       ...(Array.isArray(said.hinted) && { hinted: said.hinted.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),

@@ -42,6 +42,8 @@ export interface MemberFacts {
    * short (see `slow-members.ts`).
    */
   readonly slow?: readonly string[];
+  /** The names of the members that keep this member waiting, and that it does not find slow yet. */
+  readonly stalled?: readonly string[];
   /** The names of the members that are `suspect` to this member. The list may be cut short. */
   readonly suspects?: readonly string[];
   /** In a cluster of several shards, the names of some members for which this member holds hints. */

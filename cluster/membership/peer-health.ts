@@ -3,8 +3,8 @@ import type { PeerId } from '../rpc/index.js';
 /** The moving average of a peer's response delay covers about this many ticks. */
 const MEMORY = 20;
 /**
- * A peer can count as slow once its average delay exceeds this many ms. A single stall of a little over half
- * a second is enough for that.
+ * A peer can count as slow once its average delay exceeds this many ms. A single stall of 400 ms is enough
+ * for that.
  */
 const SLOW_MS = 35;
 /**
@@ -18,7 +18,9 @@ export const LATE_MS = SLOW_MS / TIMES_SLOWER;
  * Delays are capped at this many ms, so that one late message does not make a peer slow. A needless change of
  * coordinator would leave the outcome of running commands unknown.
  */
-const LONGEST_WAIT_MS = 100;
+const LONGEST_WAIT_MS = 125;
+/** A peer counts as stalled for this many ms after a delay that reached `LONGEST_WAIT_MS`. */
+const STALLED_MS = 300;
 /**
  * A slow peer must respond promptly for this many ms to count as healthy again. The time doubles with each
  * relapse, up to `LONGEST_REST_MS`.
@@ -33,6 +35,8 @@ interface Health {
   waitMs: number;
   average: number;
   isSlow: boolean;
+  /** When the peer last kept this node waiting for `LONGEST_WAIT_MS`, unlike the others. */
+  stalledMs: number;
   relapses: number;
   /**
    * For a slow peer, when it last answered late. For a healthy one, when it was first seen, recovered, or
@@ -65,6 +69,12 @@ export class PeerHealth {
     return this.known.get(peer)?.isSlow === true;
   }
 
+  /** Whether the peer has just kept this node waiting, so that it may be found slow soon. */
+  isStalled(peer: PeerId, elapsedMs: number): boolean {
+    const health = this.known.get(peer);
+    return health !== undefined && !health.isSlow && elapsedMs - health.stalledMs < STALLED_MS;
+  }
+
   /**
    * Call this several times a second. `waits` says for each connected peer how long requests have been
    * waiting for it, in ms. Returns true if some peer has become slow or has recovered.
@@ -90,6 +100,8 @@ export class PeerHealth {
       if (isOnly && !before) continue;
       const othersMs = isOnly ? 0 : medianWithout(health.average, averages);
       const most = Math.max(SLOW_MS, TIMES_SLOWER * othersMs);
+      if (health.waitMs === LONGEST_WAIT_MS && health.waitMs > most && !this.isBusy(peer))
+        health.stalledMs = elapsedMs;
       if (before) markHealthyIfRested(health, most, elapsedMs);
       else if (health.average > most && this.isBusy(peer)) health.average = most / 2;
       else markSlowIfLate(health, most, elapsedMs);
@@ -105,6 +117,7 @@ export class PeerHealth {
         waitMs: 0,
         average: 0,
         isSlow: false,
+        stalledMs: Number.NEGATIVE_INFINITY,
         relapses: 0,
         wellSinceMs: elapsedMs,
       };

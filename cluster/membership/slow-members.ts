@@ -24,7 +24,7 @@ const COMPARE_SHARE_MS = 50;
 const REPEAT_MS = 1000;
 /**
  * If a slow peer leaves a probe unanswered for this many ms, this node stops waiting for the calls that it
- * has sent there, so that clients wait less than a second. `abandonSilentPeers` has the exceptions.
+ * has sent there, even if their outcome stays unknown. `abandonSilentPeers` has the exceptions.
  */
 const SILENT_MS = 700;
 /**
@@ -41,6 +41,13 @@ const MAX_NAMED = 16;
 const DISK_REST_MS = 3000;
 /** A node whose disk has not ended a read for this many ms names itself as slow. */
 const STALLED_READ_MS = 2000;
+
+/**
+ * A disk is slow once it has delayed rounds in this many ticks. Each other tick takes `DELAY_FORGIVEN` off
+ * the count, so rare delays never add up.
+ */
+const DELAYED_TICKS = 7;
+const DELAY_FORGIVEN = 0.1;
 
 /** For each member, the members that it finds slow. */
 type Accusations = ReadonlyMap<PeerId, readonly PeerId[]>;
@@ -65,7 +72,7 @@ export interface SlowMembersOptions extends NodeContext {
       readonly isProvisional?: boolean;
       readonly bases: { readonly copies: { isBehind(): boolean } };
     };
-    readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
+    readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerSilent' | 'peerDown'>;
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
   readonly loads: PeerLoads;
@@ -77,7 +84,7 @@ export interface SlowMembersOptions extends NodeContext {
   /** Whether this node's disk has reached its reserve, and other replicas keep sending it new data. */
   readonly isDiskFillingUp: () => boolean;
   readonly heartbeatMs: number;
-  readonly registers: () => Waiting;
+  readonly registers: () => Waiting & { stalled: ReadonlySet<PeerId> };
   /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
   /** Returns the facts that the member last gossiped about itself. */
@@ -121,6 +128,10 @@ export class SlowMembers implements NodePart {
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */
   private found: readonly PeerId[] = [];
+  /** The leaders that keep this node waiting, and are not found slow yet. */
+  private stalled: readonly PeerId[] = [];
+  /** The members that other members find slow. */
+  private accused: ReadonlySet<PeerId> = new Set();
   private isDiskFailing = false;
   /** Gossiped, because a third node sees nothing of a large read but the leader's late answers. */
   private hasLargeWork = false;
@@ -134,6 +145,8 @@ export class SlowMembers implements NodePart {
    * is stuck on the next commit.
    */
   private lag: { readonly batches: number; untilMs: number } | null = null;
+  private isDiskDelaying = false;
+  private delayedTicks = 0;
   private tickedMs = 0;
   private isResting = false;
   /**
@@ -146,12 +159,16 @@ export class SlowMembers implements NodePart {
   constructor(private readonly options: SlowMembersOptions) {}
 
   /** What this node gossips. `slow` has up to `MAX_NAMED` members, possibly including this one. */
-  get facts(): Pick<MemberFacts, 'diskFails' | 'hasLargeWork' | 'slow'> {
-    const slow = this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
+  get facts(): Pick<MemberFacts, 'diskFails' | 'hasLargeWork' | 'slow' | 'stalled'> {
+    const namesOf = (peers: readonly PeerId[]): string[] | undefined =>
+      peers.length > 0
+        ? peers.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name)
+        : undefined;
     return {
       diskFails: this.isDiskFailing || undefined,
       hasLargeWork: this.hasLargeWork || undefined,
-      slow: slow.length > 0 ? slow : undefined,
+      slow: namesOf(this.named),
+      stalled: namesOf(this.stalled),
     };
   }
 
@@ -170,9 +187,18 @@ export class SlowMembers implements NodePart {
   standBack(standsBack: boolean): void {
     if (standsBack === this.standsBack) return;
     this.standsBack = standsBack;
-    const topology = this.options.topology();
-    this.avoidSlowMembers(this.accusations(topology), topology);
+    this.heard();
     this.options.tell();
+  }
+
+  /** Acts on the members' reports. A client may be waiting, so new ones do not wait for the next tick. */
+  heard(): void {
+    const topology = this.options.topology();
+    this.options.registers().stalled = new Set([
+      ...this.stalled,
+      ...topology.peers.flatMap((peer) => this.reportOf(peer, 'stalled', topology)),
+    ]);
+    this.avoidSlowMembers(this.accusations(topology), topology);
   }
 
   answered(peer: PeerId, number: number): void {
@@ -194,23 +220,36 @@ export class SlowMembers implements NodePart {
     for (const peer of topology().peers)
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
+    this.checkStalls([...waits.keys()], elapsedMs);
     this.checkDisk(topology(), elapsedMs);
     this.countFailingDisks(topology());
     this.checkRoom(topology());
     this.checkLag(elapsedMs);
     this.checkCopies();
     if (topology().shards > 1 || this.isUnfit) this.checkFitness(topology());
-    this.avoidSlowMembers(this.accusations(topology()), topology());
+    this.heard();
     if (topology().anySlow) this.abandonSilentPeers(topology(), elapsedMs);
   }
 
   needsTicks(): boolean {
     const { topology, hasLargeWork } = this.options;
-    return topology().anySlow || this.named.length > 0 || hasLargeWork();
+    return topology().anySlow || this.named.length + this.stalled.length > 0 || hasLargeWork();
   }
 
   restChanged(isResting: boolean): void {
     this.isResting = isResting;
+  }
+
+  /**
+   * Reports a stalled peer long before it is found slow. Its read lease has then run out by the time that
+   * another node takes over.
+   */
+  private checkStalls(peers: readonly PeerId[], now: number): void {
+    const { topology, tell } = this.options;
+    const stalled = topology().hasSteps ? peers.filter((peer) => this.health.isStalled(peer, now)) : [];
+    if (stalled.join() === this.stalled.join()) return;
+    this.stalled = stalled;
+    tell();
   }
 
   private isBusy(peer: PeerId): boolean {
@@ -274,8 +313,19 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
+  /** Called when a round has waited only for this node's disk, but not long enough for `diskLags`. */
+  diskDelays(): void {
+    this.isDiskDelaying = true;
+  }
+
   private checkLag(now: number): void {
     const { store, topology, tell } = this.options;
+    this.delayedTicks = Math.max(0, this.delayedTicks + (this.isDiskDelaying ? 1 : -DELAY_FORGIVEN));
+    this.isDiskDelaying = false;
+    if (this.delayedTicks >= DELAYED_TICKS) {
+      this.delayedTicks = 0;
+      this.diskLags();
+    }
     const isReadStalled = store.engine.readTicks * TICK_MS >= STALLED_READ_MS;
     if (isReadStalled && !topology().alone) this.diskLags();
     if (this.lag === null) return;
@@ -300,12 +350,15 @@ export class SlowMembers implements NodePart {
 
   /**
    * Leaves the lead of shards to others while this node cannot vote, or its link to another member is broken.
-   * That member would use another leader, and the two leaders would keep deposing each other.
+   * That member would use another leader, and the two leaders would keep deposing each other. A member that a
+   * third finds slow is itself the cause: its bad link would otherwise make all others stand back for it.
    */
   private checkFitness(topology: Topology): void {
     const { brokenLinks, log, tell } = this.options;
     const { voteless, self, shards } = topology;
-    const [cut] = brokenLinks();
+    const isToBlame = (peer: PeerId): boolean =>
+      topology.peers.some((by) => by !== peer && this.reportOf(by, 'slow', topology).includes(peer));
+    const cut = brokenLinks().find((peer) => !isToBlame(peer));
     if ((shards > 1 && (cut !== undefined || voteless.has(self))) === this.isUnfit) return;
     this.isUnfit = !this.isUnfit;
     if (this.isUnfit && cut !== undefined)
@@ -322,9 +375,12 @@ export class SlowMembers implements NodePart {
    */
   private abandonSilentPeers({ slow, firstLive }: Topology, now: number): void {
     const silentMs = Math.max(SILENT_MS, SILENT_HEARTBEATS * this.options.heartbeatMs);
-    for (const [peer, { askedMs, tookMs }] of this.signs)
-      if (slow[peer] === 1 && tookMs === undefined && now - askedMs >= silentMs && !firstLive.includes(peer))
-        this.options.node.calls.peerDown(peer);
+    const { calls } = this.options.node;
+    for (const [peer, { askedMs, tookMs }] of this.signs) {
+      if (slow[peer] === 0 || tookMs !== undefined || askedMs === now || firstLive.includes(peer)) continue;
+      if (now - askedMs >= silentMs) calls.peerDown(peer);
+      else calls.peerSilent(peer);
+    }
   }
 
   /**
@@ -356,7 +412,7 @@ export class SlowMembers implements NodePart {
       }
       return now - sign.askedMs;
     }
-    const isWatched = this.health.isSlow(peer) || node.calls.isServedBy(peer);
+    const isWatched = this.health.isSlow(peer) || this.accused.has(peer) || node.calls.isServedBy(peer);
     const { length } = topology().peers;
     const isPrompt = !isWatched && (sign?.tookMs ?? 0) < LATE_MS;
     const pauseMs = isPrompt ? COMPARE_SHARE_MS * (length - 2) : 0;
@@ -393,6 +449,10 @@ export class SlowMembers implements NodePart {
   private avoidSlowMembers(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
     const members = slowestOf(accusations);
+    // With a report of each member, the slow one cannot outvote the first by accusing others.
+    this.accused = new Set(
+      [...accusations].flatMap(([by, named]) => named.filter((member) => member !== by)),
+    );
     const isUnable = (member: PeerId): boolean => accusations.get(member)?.includes(member) === true;
     const news = [...members].filter((member) => topology.slow[member] === 0 && member !== topology.self);
     if (!topology.setSlow(members, [...members].filter(isUnable))) return;
@@ -404,17 +464,19 @@ export class SlowMembers implements NodePart {
   }
 
   private accusations(topology: Topology): Accusations {
-    const { factsOf } = this.options;
     const accusations = new Map<PeerId, readonly PeerId[]>();
     if (this.named.length > 0) accusations.set(topology.self, this.named);
     for (const peer of topology.peers) {
-      // Ignore the reports of members that this node cannot reach.
-      const names = topology.alive[peer] === 1 ? (factsOf(peer)?.slow ?? []) : [];
-      if (names.length === 0) continue;
-      const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
-      accusations.set(peer, accused);
+      const accused = this.reportOf(peer, 'slow', topology);
+      if (accused.length > 0) accusations.set(peer, accused);
     }
     return accusations;
+  }
+
+  /** Returns the members that the peer names. Reports of peers that this node cannot reach do not count. */
+  private reportOf(peer: PeerId, fact: 'slow' | 'stalled', topology: Topology): readonly PeerId[] {
+    const names = topology.alive[peer] === 1 ? (this.options.factsOf(peer)?.[fact] ?? []) : [];
+    return names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
   }
 }
 

@@ -375,6 +375,7 @@ export class Assembly {
       reads: () => this.node.coordinator.reads,
       missedBy: (replicas) => this.node.coordinator.shipments.missedBy(replicas),
       diskLags: () => this.slowMembers.diskLags(),
+      diskDelays: () => this.slowMembers.diskDelays(),
       scriptClaims: this.gossip.scriptClaims,
       currentHold: () => this.node.coordinator.holds.current,
       isLeased: (request) => this.reads.leased.covers(request),

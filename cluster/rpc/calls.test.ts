@@ -1,8 +1,9 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
 import { bodyOf, NEVER_STOPPED, readerOf, testProgress } from '../kit.test-support.js';
 import { Calls, TOO_LONG } from './calls.js';
 import { FrameWriter, LENGTH_BYTES, slicesOf } from './frame-writer.js';
+import { type LaneEntry, Lanes } from './lanes.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
 import type { Transport } from './transport.js';
@@ -132,4 +133,75 @@ it("reads sent to a slow peer are abandoned at once, while writes and other peer
   calls.peerSlow(PEER);
   expect([ends, calls.underWay]).toEqual([['read slow'], 2]);
   expect([calls.isServedBy(PEER), calls.isServedBy(PEER + 2)]).toEqual([true, false]);
+});
+
+describe('a plain write to a silent peer', () => {
+  let now: number;
+  let calls: Calls;
+  let ends: (string | null)[];
+
+  /** Returns the call's number. */
+  function send(repeatable: 'yes' | 'no', laneEntry: LaneEntry | null = null): number {
+    out.take();
+    calls.forward(PEER, 2000, 'W', (_, failure) => ends.push(failure), false, undefined, {
+      repeatable,
+      laneEntry,
+    });
+    const body = readerOf(out.take(), LENGTH_BYTES);
+    body.u8();
+    return body.u32();
+  }
+
+  /** Returns the answer to the peer's question whether this node still waits for the call. */
+  function isAwaited(id: number): boolean {
+    const query = new FrameWriter(LONGEST);
+    query.u32(7);
+    query.u8(9);
+    query.latin1(`${id}`);
+    calls.onQuery(PEER, readerOf(query.take()));
+    return out.take().latin1Slice().endsWith('1');
+  }
+
+  function endsAt(ms: number): readonly (string | null)[] {
+    now = ms;
+    calls.peerSilent(PEER);
+    return ends;
+  }
+
+  beforeEach(() => {
+    now = 0;
+    ends = [];
+    const transport = { writer: () => out, isFull: () => false } as unknown as Transport;
+    calls = callsOn(transport, { elapsed: () => now } as Clock);
+    calls.answer(PEER, send('yes'), '+OK');
+    ends = [];
+  });
+
+  it('is given up only once the peer would ask before it starts it', () => {
+    const id = send('yes');
+    expect(endsAt(420)).toEqual([]);
+    expect(isAwaited(id)).toBe(true);
+    expect(endsAt(840)).toEqual([]);
+    expect(endsAt(850)).toEqual(['connection-lost']);
+  });
+
+  it('waits if it cannot be repeated, or a later write could overtake it', () => {
+    const lanes = new Lanes();
+    send('no');
+    send('yes', lanes.enter(0));
+    send('yes', lanes.enter(0));
+    expect(endsAt(600)).toEqual([]);
+  });
+
+  it('waits if the peer may not know how old it is', () => {
+    calls.linkDown(PEER);
+    send('yes');
+    expect(endsAt(600)).toEqual([]);
+  });
+
+  it('is to be declined if the peer asks about it after it was found slow', () => {
+    const id = send('no');
+    calls.peerSlow(PEER);
+    expect([isAwaited(id), ends]).toEqual([false, []]);
+  });
 });

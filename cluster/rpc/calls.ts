@@ -1,7 +1,8 @@
 import type { TextParts } from '../../storage/values/index.js';
 import type { Clock, Vitals } from '../environment.js';
+import type { ForwardedRequest } from './forwarded-request.js';
 import type { FrameReader } from './frame-reader.js';
-import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
+import { awaited, type IncomingCall, IncomingCalls, STILL_WAITING_MS } from './incoming-calls.js';
 import { Message } from './messages.js';
 import { type CallDone, type PeerCall, PeerCalls } from './peer-calls.js';
 import type { Progress } from './progress.js';
@@ -38,6 +39,16 @@ export const TOO_LONG =
  */
 const SHORT_ANSWER = 4096;
 
+/**
+ * A command that is answered within this many ms shows the peer this node's clock to within that time. The
+ * peer then knows the age of later commands for `CLOCK_KNOWN_MS` or longer (see `TransitAges`).
+ */
+const PROMPT_MS = 25;
+const CLOCK_KNOWN_MS = 240_000;
+
+/** A forwarded write that no reply log protects. */
+export type PlainWrite = Pick<ForwardedRequest, 'repeatable' | 'laneEntry'>;
+
 interface Call extends PeerCall {
   readonly done: CallDone;
   /**
@@ -45,7 +56,13 @@ interface Call extends PeerCall {
    * register applies at most once. It is false for queries.
    */
   readonly isRead: boolean;
+  readonly write: PlainWrite | undefined;
+  readonly sentMs: number;
+  /** When the call was sent, or when this node last told the peer that it still waits for it. */
+  awaitedMs: number;
   isClaimed?: boolean;
+  /** True if the peer was found slow. If it asks about the call, it is told to decline it. */
+  isUnwanted?: boolean;
 }
 
 interface Answer {
@@ -75,6 +92,8 @@ export class Calls {
   private readonly open: PeerCalls<Call>;
   private readonly incoming: IncomingCalls;
   private readonly ages = new TransitAges();
+  /** When each peer last answered a repeatable write within `PROMPT_MS`. */
+  private readonly promptMs = new Map<PeerId, number>();
   readonly unread: UnreadTime;
   private handlers: CallHandlers | undefined;
   /** The number of commands and queries from other nodes that this node has started and not yet answered. */
@@ -137,9 +156,10 @@ export class Calls {
     done: CallDone,
     isRead: boolean,
     step?: StepId,
+    write?: PlainWrite,
   ): void => {
     if (this.transport.isFull(peer)) return done(null, 'crowded');
-    const call = this.begin(peer, budgetMs, done, isRead);
+    const call = this.begin(peer, budgetMs, done, isRead, write);
     if (call === 0) return;
     const out = this.transport.writer(peer, true)!;
     out.begin();
@@ -228,10 +248,18 @@ export class Calls {
       this.serving--;
       this.reply({ peer, type: Message.QueryReply, id, text: answer });
     };
-    if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.open.get(peer, call) !== undefined));
+    if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.affirm(peer, call) !== undefined));
     else if (kind === CLAIM_QUERY) reply(awaited(payload, (call) => this.grant(peer, call)));
     else this.handlers?.query(kind, payload, reply, peer);
     return true;
+  }
+
+  /** Returns the call if this node still wants the peer to run it. */
+  private affirm(peer: PeerId, id: number): Call | undefined {
+    const call = this.open.get(peer, id);
+    if (call === undefined || (call.isUnwanted && isAlone(call))) return undefined;
+    call.awaitedMs = this.clock.elapsed();
+    return call;
   }
 
   /**
@@ -239,7 +267,7 @@ export class Calls {
    * the call has already ended.
    */
   private grant(peer: PeerId, id: number): boolean {
-    const call = this.open.get(peer, id);
+    const call = this.affirm(peer, id);
     if (call !== undefined) call.isClaimed = !call.isRead;
     return call !== undefined;
   }
@@ -254,7 +282,12 @@ export class Calls {
 
   /** Completes a call with the peer's reply. A duplicate or late reply is ignored. */
   answer(peer: PeerId, id: number, answer: string): void {
-    this.open.take(peer, id)?.done(answer, null);
+    const call = this.open.take(peer, id);
+    if (call?.write?.repeatable === 'yes') {
+      const now = this.clock.elapsed();
+      if (now - call.sentMs <= PROMPT_MS) this.promptMs.set(peer, now);
+    }
+    call?.done(answer, null);
   }
 
   /** Handles a new connection, on which no message is older than the handshake. */
@@ -268,6 +301,7 @@ export class Calls {
    */
   linkDown(peer: PeerId): void {
     this.ages.forget(peer);
+    this.promptMs.delete(peer);
     this.incoming.linkDown(peer);
   }
 
@@ -302,10 +336,30 @@ export class Calls {
   /**
    * Gives up the open calls to a slow peer that are safe to repeat (reads and steps), so that they are
    * retried on another node. Plain writes keep waiting: the peer could still run them and overwrite newer
-   * values.
+   * values. But if it asks about one, it is told to decline it.
    */
   peerSlow(peer: PeerId): void {
+    for (const call of this.open) if (call.peer === peer) call.isUnwanted = true;
     this.open.giveUp('slow', (call) => call.peer === peer && call.isRead);
+  }
+
+  /**
+   * Gives up the repeatable plain writes to a silent peer that are so old that it would not start them
+   * without asking. They are retried on another node.
+   */
+  peerSilent(peer: PeerId): void {
+    const now = this.clock.elapsed();
+    if (now - (this.promptMs.get(peer) ?? Number.NEGATIVE_INFINITY) > CLOCK_KNOWN_MS) return;
+    const isOld = ({ awaitedMs }: Call): boolean => now - awaitedMs > STILL_WAITING_MS + PROMPT_MS;
+    this.open.giveUp(
+      'connection-lost',
+      (call) =>
+        call.peer === peer &&
+        call.write?.repeatable === 'yes' &&
+        !call.isClaimed &&
+        isOld(call) &&
+        isAlone(call),
+    );
   }
 
   /** Whether this node is waiting for the peer to answer any call. */
@@ -323,14 +377,15 @@ export class Calls {
    * Registers a new call and returns its id. If the peer is not connected, calls `done` with `not-sent` and
    * returns 0.
    */
-  private begin(peer: PeerId, budgetMs: number, done: CallDone, isRead = false): number {
+  private begin(peer: PeerId, budgetMs: number, done: CallDone, isRead = false, write?: PlainWrite): number {
     if (this.transport.writer(peer, true) === undefined) {
       done(null, 'not-sent');
       return 0;
     }
     // Wait longer than the peer's own time limit, so that its report of the outcome can still arrive.
-    const deadline = this.clock.elapsed() + budgetMs + this.requestTimeout();
-    return this.open.add({ peer, deadline, done, isRead });
+    const sentMs = this.clock.elapsed();
+    const deadline = sentMs + budgetMs + this.requestTimeout();
+    return this.open.add({ peer, deadline, done, isRead, write, sentMs, awaitedMs: sentMs });
   }
 
   private reply(answer: Answer): void {
@@ -357,6 +412,11 @@ export class Calls {
       for (const one of waiting) this.reply(one);
     });
   }
+}
+
+/** Whether no write of the same lane could overtake the call. It would then fail instead of going again. */
+function isAlone({ write }: Call): boolean {
+  return (write?.laneEntry?.lane.size ?? 1) === 1;
 }
 
 function readStep(body: FrameReader): StepId {

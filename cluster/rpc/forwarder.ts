@@ -1,6 +1,7 @@
 import { assert } from '../../storage/invariants.js';
 import { lengthOfParts, type TextParts } from '../../storage/values/index.js';
 import { NOBODY, type Topology } from '../ring/index.js';
+import type { PlainWrite } from './calls.js';
 import { CrashSuspicion, type Ping } from './crash-suspicion.js';
 import { Effect, Failure, tooFewReachable } from './failure.js';
 import {
@@ -109,6 +110,7 @@ export class Forwarder {
       done: CallDone,
       isRead: boolean,
       step?: StepId,
+      write?: PlainWrite,
     ) => void,
     private readonly elapsedMs: () => number,
     /** Returns `request-timeout`, in ms. */
@@ -383,7 +385,8 @@ export class Forwarder {
     }
     this.counters.sent++;
     const budget = this.progress.timeLeft(request.deadline);
-    this.send(owner, budget, payload, done, request.repeatable === 'reads' || id !== undefined, id);
+    const isRead = request.repeatable === 'reads' || id !== undefined;
+    this.send(owner, budget, payload, done, isRead, id, isRead ? undefined : request);
   }
 
   /**

@@ -5,10 +5,10 @@ import { DECLINED, type StepId } from './steps.js';
 import type { PeerId } from './transport.js';
 
 /**
- * A sender that was waiting at most this many ms ago is assumed to be still waiting. This is well below the
- * time after which a sender gives up on a silent node.
+ * A sender that was waiting at most this many ms ago is assumed to be still waiting. A sender gives up on a
+ * silent node only after a longer time.
  */
-const STILL_WAITING_MS = 400;
+export const STILL_WAITING_MS = 400;
 /**
  * After this many confirmations of a call have arrived too late, this node claims the call: it asks the
  * sender never to retry it elsewhere (see `IncomingCalls`).

@@ -52,6 +52,10 @@ export class Lane {
 
   constructor(private readonly emptied: () => void) {}
 
+  get size(): number {
+    return this.laneEntries.length;
+  }
+
   enter(): LaneEntry {
     const laneEntry = { lane: this, place: this.entered++, step: 0, goOn: null };
     this.laneEntries.push(laneEntry);

@@ -27,6 +27,8 @@ export interface LeaderContext
   requestTimeout(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
+  /** Reports, at a tick, that this node's disk has held up a round briefly. */
+  diskDelays(): void;
   readonly scriptClaims: Pick<ScriptClaims, 'runBegan' | 'runEnded' | 'scriptEnded' | 'mustWait'>;
   /** Reports that these replicas may lack a chosen proposal, so that WAIT does not count them. */
   missedBy(replicas: Iterable<number>): void;

@@ -32,11 +32,11 @@ export const ROUND_LIFE_MS = 10_000;
  * The least time that a leader's own vote must lag behind a majority of other votes before its disk counts as
  * too slow, in ms.
  */
-const OWN_VOTE_MS = 700;
+const OWN_VOTE_MS = 400;
 
 type World = Pick<
   LeaderWorld,
-  'topology' | 'elapsedMs' | 'requestTimeout' | 'isHeldUp' | 'progress' | 'ping'
+  'topology' | 'elapsedMs' | 'requestTimeout' | 'isHeldUp' | 'progress' | 'ping' | 'diskDelays'
 >;
 
 /**
@@ -104,14 +104,17 @@ export class RoundTime {
 
   /**
    * Whether this node's disk is far slower at storing its vote than the peers' disks were. Call once per
-   * tick.
+   * tick. Shorter delays are reported to the node, which adds them up.
    */
   isOwnDiskLate(): boolean {
     const { voted, world } = this;
     if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.register))
       return false;
     const behindMs = ++this.ticksBehind * TICK_MS;
-    return behindMs >= OWN_VOTE_MS && behindMs >= 4 * (this.lasted - behindMs);
+    if (behindMs < 4 * (this.lasted - behindMs)) return false;
+    // The first tick may come just after the other votes.
+    if (this.ticksBehind > 1) world.diskDelays();
+    return behindMs >= OWN_VOTE_MS;
   }
 
   /**

@@ -41,7 +41,7 @@ export class ReadLease {
   constructor(
     private readonly shard: number,
     private readonly context: Pick<NodeContext, 'clock' | 'topology' | 'transport'>,
-    private readonly registers: Pick<Registers, 'acceptor' | 'grantsOf' | 'shardLeader'>,
+    private readonly registers: Pick<Registers, 'acceptor' | 'grantsOf' | 'shardLeader' | 'stalled'>,
     private readonly proposer: string,
     /** Calls `renew` on the leases of all shards, so that their requests share one frame. */
     private readonly renewAll: () => void,
@@ -122,6 +122,8 @@ export class ReadLease {
 
   private vote(peer: PeerId, proposer: string, number: number): void {
     if (!this.registers.acceptor.follows(this.shard, proposer)) return;
+    // The next leader would have to wait for the end of the grant.
+    if (this.registers.stalled.has(peer)) return;
     this.registers.grantsOf(this.shard).grant(proposer, number);
     this.send(peer, Message.LeaseGrant, number, proposer);
   }

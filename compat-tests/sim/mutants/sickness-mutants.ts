@@ -10,7 +10,7 @@ export const sicknessMutants: readonly Mutant[] = [
     name: 'slow node first',
     mistake: 'a node that keeps others waiting coordinates, and is asked, as if it were well',
     faults: [],
-    scenario: (seed) => troubleBeside('whose wire loses packets', seed + 2),
+    scenario: (seed) => troubleBeside('whose wire loses packets', seed, 'auto'),
     make: () => replace(Topology.prototype, 'setSlow', () => () => false),
   },
   {

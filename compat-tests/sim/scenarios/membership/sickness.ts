@@ -1,10 +1,15 @@
-import { SERIAL } from '../../../../cluster/ring/levels.js';
-import type { Request } from '../../world/sim-call.js';
+import { ClientLink, type Command, errorIn } from '../../commands/client-link.js';
+import type { SimSettings } from '../../world/sim-instance.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** For so long clients work before and during the sickness, ms. */
+/** For so long clients work before the sickness, and during it, in ms. */
+const BEFORE_MS = 1000;
 const SPAN_MS = 8000;
+/** The manual's promise, in ms. */
+const LONGEST_WAIT_MS = 500;
+/** The simulator's usual networks and disks stall for up to so many ms, also those of healthy nodes. */
+const HICCUP_MS = 500;
 const KEYS = 40;
 const THINK_MS = 5;
 
@@ -18,46 +23,61 @@ export const SICKNESSES: Readonly<Record<string, (world: SimWorld, node: SimNode
 };
 
 interface Work {
-  readonly done: number;
-  readonly longestMs: number;
+  readonly perSecond: number;
+  readonly trouble: readonly string[];
 }
 
 /**
  * What the clients of two nodes notice while the third is sick, in a line for each thing that must not be.
+ * The sick node is the one that coordinates the first key.
  */
-export function troubleBeside(sickness: string, seed: number): string[] {
-  const world = new SimWorld(seed, 3);
+export function troubleBeside(
+  sickness: string,
+  seed: number,
+  sharding: SimSettings['sharding'],
+  hasHiccups = false,
+): string[] {
+  const world = new SimWorld(seed, 3, { sharding, servesCommands: true });
+  if (!hasHiccups)
+    for (const part of [world.network, ...world.nodes.map(({ disk }) => disk)])
+      part.delay = () => world.random.between(0.1, 1.5);
+  const longestMs = LONGEST_WAIT_MS + (hasHiccups ? HICCUP_MS : 0);
   world.form();
-  const [sick, ...others] = world.nodes;
-  workAt(world, others);
-  const usual = workAt(world, others);
+  const [sick, ...others] = world.replicasOf('key0');
+  const links = others.map((node) => new ClientLink(node));
+  workAt(world, links, BEFORE_MS, longestMs);
+  const usual = workAt(world, links, BEFORE_MS, longestMs);
   SICKNESSES[sickness](world, sick);
-  const { done, longestMs } = workAt(world, others);
-  const trouble = [...world.checker.violations];
-  if (longestMs > 1000) trouble.push(`a client of a healthy node has waited ${Math.round(longestMs)} ms`);
-  if (done < usual.done / 2) trouble.push(`clients did ${done} things in the time of ${usual.done}`);
-  return trouble;
+  const { perSecond, trouble } = workAt(world, links, SPAN_MS, longestMs);
+  const rates = `clients ran ${perSecond} commands a second instead of ${usual.perSecond}`;
+  return [...world.checker.violations, ...trouble, ...(perSecond < usual.perSecond / 2 ? [rates] : [])];
 }
 
-/** One thing after the other, at each node in turn. */
-function workAt(world: SimWorld, nodes: readonly SimNode[]): Work {
-  const end = world.queue.now + SPAN_MS;
+/** One command after the other, at each node in turn. */
+function workAt(world: SimWorld, links: readonly ClientLink[], spanMs: number, longestMs: number): Work {
+  const { queue } = world;
+  const start = queue.now;
+  const trouble: string[] = [];
   let done = 0;
-  let longestMs = 0;
-  for (let i = 0; world.queue.now < end; i++) {
-    const begin = world.queue.now;
-    const { failure } = world.ask(nodes[i % nodes.length], requestOf(i));
-    longestMs = Math.max(longestMs, world.queue.now - begin);
-    if (failure === null) done++;
+  while (queue.now < start + spanMs) {
+    const command = commandOf(done);
+    const sentMs = queue.now;
+    const text = `${command.join(' ')}, sent after ${Math.round(sentMs - start)} ms,`;
+    let isAnswered = false;
+    links[done++ % links.length].send([command], (replies) => {
+      isAnswered = true;
+      const waitedMs = Math.round(queue.now - sentMs);
+      if (waitedMs > longestMs) trouble.push(`${text} has waited ${waitedMs} ms`);
+      if (errorIn(replies) !== undefined) trouble.push(`${text} has failed: ${errorIn(replies)}`);
+    });
+    if (!world.runUntil(() => isAnswered)) trouble.push(`${text} has no reply`);
     world.runFor(THINK_MS);
   }
-  return { done, longestMs };
+  return { perSecond: Math.round((1000 * done) / spanMs), trouble };
 }
 
-function requestOf(i: number): Partial<Request> & Pick<Request, 'kind' | 'keys'> {
+function commandOf(i: number): Command {
   const key = `key${i % KEYS}`;
-  const value = `${i}`;
-  if (i % 3 === 0) return { kind: 'set', keys: [key], value };
-  if (i % 3 === 1) return { kind: 'get', keys: [key] };
-  return { kind: 'step', keys: [`step.${key}`], step: { do: 'set', value }, level: SERIAL };
+  if (i % 3 === 0) return ['SET', key, `${i}`];
+  return i % 3 === 1 ? ['GET', key] : ['SET', `lock.${key}`, `${i}`, i % 2 === 0 ? 'NX' : 'XX'];
 }

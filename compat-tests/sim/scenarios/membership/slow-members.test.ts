@@ -1,16 +1,18 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { hunt } from '../../mutants/hunt.js';
 import { SimWorld } from '../../world/sim-world.js';
 import { SICKNESSES, troubleBeside } from './sickness.js';
 
-it.each(Object.keys(SICKNESSES))(
-  'beside a node %s clients of the others wait for a second at most, and do half of their work or more',
-  (sickness) => {
-    // With a third of the seeds, 30 % of lost packets make some client wait for one to two seconds.
-    expect(troubleBeside(sickness, sickness.includes('loses packets') ? 3 : 1)).toEqual([]);
-  },
-);
+describe.each(['auto', 'consensus', 'dynamo'] as const)('with sharding %s', (sharding) => {
+  describe.each(Object.keys(SICKNESSES))('beside a node %s', (sickness) => {
+    const title = 'clients of the others wait for half a second at most, and do half of their work or more';
+    for (let seed = 1; seed <= 20; seed++)
+      it(`${title}: seed ${seed}`, { tags: seed === 1 ? [] : ['long'] }, () => {
+        expect(troubleBeside(sickness, seed, sharding)).toEqual([]);
+      });
+  });
+});
 
 it('clients would be slowed down if a slow node were used like the others', () => {
   const { seed, violation, without } = hunt('slow node first', 2);
