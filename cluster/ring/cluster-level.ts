@@ -29,6 +29,8 @@ export const ClusterLevel = {
   WatchedAbsences: 27,
   /** From this level, a step with a read that `savesResult` may write. */
   SavedResults: 27,
+  /** From this level, a step may have walks, messages and unstored libraries (`transactions/keyless.ts`). */
+  KeylessInSteps: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

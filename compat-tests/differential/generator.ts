@@ -133,9 +133,11 @@ class FamilyChoice {
     if (this.transactional && random.chance(25))
       return random.chance(75) ? families.transactions : families.watches;
     if (this.mayMix && random.chance(15)) return families.together;
-    if (!this.transactional && options.keyspace && random.chance(8)) return families.keyspace;
-    if (!this.transactional && options.layout === 'one node' && random.chance(2)) return families.swaps;
-    if (!this.transactional && random.chance(3)) return families.flushes;
+    if (options.keyspace && random.chance(8)) return families.keyspace;
+    if (options.layout === 'one node' && random.chance(2)) return families.swaps;
+    // With shards, a transaction with keys cannot flush.
+    if (!(this.transactional && refusesCrossSlot(options.layout)) && random.chance(3))
+      return families.flushes;
     return random.chance(80) ? main : random.pick(this.all);
   }
 }

@@ -330,11 +330,11 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   // --- transactions ---
   {
-    what: 'KEYS, SCAN, DBSIZE and RANDOMKEY inside MULTI may see also what the transaction does behind them',
-    reason: 'they look at the disk, and a transaction is there as a whole',
-    script: 'MULTI\nSET a 1\nSCAN 0\nSET {a}b 2\nEXEC',
-    redis: /\r\n0\r\n\*1\r\n/,
-    ringkv: /\r\n0\r\n\*2\r\n/,
+    what: 'CLIENT TRACKING ON or CONFIG SET notify-keyspace-events before keys, in a step or beside a script',
+    reason: 'a transaction that is aborted or refused must leave no setting, so these could only run last',
+    script: 'MULTI\nCLIENT TRACKING ON\nEVAL "return 1" 0\nEXEC',
+    redis: /^\*2/,
+    ringkv: /^-EXECABORT .* CLIENT TRACKING ON cannot precede commands with keys/,
   },
   {
     what: 'HELLO inside MULTI holds for what follows the transaction',

@@ -1,7 +1,7 @@
 import { globMatch } from '../../protocol/formats/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
 import { container, helpRow, okLater, otherArguments, valueLater } from '../../services/call/index.js';
-import { dumpLibraries, type RestorePolicy } from '../../services/scripts/index.js';
+import { dumpLibraries, type FunctionLibraries, type RestorePolicy } from '../../services/scripts/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
 const HELP = `LOAD [REPLACE] <FUNCTION CODE>
@@ -50,18 +50,60 @@ function functionRow(name: string, row: Row & { readonly note?: string }): Serve
   return { name: `function|${name}`, keys: NO_KEYS, since: '7.0.0', group: 'scripting', ...row };
 }
 
-function load(call: ServerCall): void {
-  const { argv, reply, server } = call;
+/** Changes the libraries as a command says. `done` gets an error line, or null and the name of a loaded one. */
+type Change = (
+  functions: FunctionLibraries,
+  argv: readonly string[],
+  asMaster: boolean,
+  done: (failure: string | null, name?: string) => void,
+) => void;
+
+const load: Change = (functions, argv, asMaster, done) => {
   const options = argv.slice(2, -1);
   const odd = options.find((option) => option.toLowerCase() !== 'replace');
-  if (odd !== undefined) return reply.error(`ERR Unknown option given: ${odd}`);
+  if (odd !== undefined) return done(`ERR Unknown option given: ${odd}`);
+  functions.load(argv.at(-1)!, options.length > 0, done, asMaster);
+};
 
-  server.scripts.functions.load(
-    argv.at(-1)!,
-    options.length > 0,
-    valueLater(call),
-    call.client.isOnClusterPort,
-  );
+const remove: Change = (functions, argv, asMaster, done) => functions.remove(argv[2], done, asMaster);
+
+const restore: Change = (functions, argv, asMaster, done) => {
+  const [, , dump, given = 'append'] = argv;
+  const policy = given.toLowerCase();
+  if (argv.length > 4) return done(otherArguments('FUNCTION', argv[1]));
+  if (!['append', 'replace', 'flush'].includes(policy))
+    return done('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
+  functions.restore(dump, policy as RestorePolicy, done, asMaster);
+};
+
+const flush: Change = (functions, argv, _asMaster, done) => {
+  if (argv.length > 3) return done(otherArguments('FUNCTION', argv[1]));
+  if (argv.length === 3 && !/^a?sync$/i.test(argv[2]))
+    return done('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+  functions.flush(done);
+};
+
+const CHANGES: Readonly<Record<string, Change>> = {
+  'function|load': load,
+  'function|delete': remove,
+  'function|restore': restore,
+  'function|flush': flush,
+};
+
+function change(call: ServerCall): void {
+  const { server, argv, client, row } = call;
+  const answer = row.spec.name === 'function|load' ? valueLater(call) : okLater(call);
+  CHANGES[row.spec.name](server.scripts.functions, argv, client.isOnClusterPort, answer);
+}
+
+/** Makes the change of the FUNCTION command `name` in a draft of the libraries. */
+export function previewLibraries(
+  name: string,
+  draft: FunctionLibraries,
+  argv: readonly string[],
+  asMaster: boolean,
+): void {
+  CHANGES[name](draft, argv, asMaster, () => {});
 }
 
 function list({ argv, reply, server }: ServerCall): void {
@@ -106,30 +148,6 @@ function stats({ reply, server }: ServerCall): void {
   });
 }
 
-function restore(call: ServerCall): void {
-  const [, , dump, given = 'append'] = call.argv;
-  const policy = given.toLowerCase();
-  if (call.argv.length > 4) return call.reply.error(otherArguments('FUNCTION', call.argv[1]));
-  if (!['append', 'replace', 'flush'].includes(policy))
-    return call.reply.error(
-      'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
-    );
-  call.server.scripts.functions.restore(
-    dump,
-    policy as RestorePolicy,
-    okLater(call),
-    call.client.isOnClusterPort,
-  );
-}
-
-function flush(call: ServerCall): void {
-  const { argv, reply, server } = call;
-  if (argv.length > 3) return reply.error(otherArguments('FUNCTION', call.argv[1]));
-  if (argv.length === 3 && !/^a?sync$/i.test(argv[2]))
-    return reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
-  server.scripts.functions.flush(okLater(call));
-}
-
 const SUBCOMMANDS: readonly ServerCommandSpec[] = [
   functionRow('load', {
     arity: -3,
@@ -138,7 +156,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     note: 'A majority of the nodes stores the library before the reply. The others get it when they are back',
     complexity: 'O(N) for N bytes of code',
     syntax: 'FUNCTION LOAD [REPLACE] function-code',
-    run: load,
+    run: change,
   }),
   functionRow('delete', {
     arity: 3,
@@ -146,8 +164,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     summary: 'Deletes a library with its functions',
     complexity: 'O(1)',
     syntax: 'FUNCTION DELETE library-name',
-    run: (call) =>
-      call.server.scripts.functions.remove(call.argv[2], okLater(call), call.client.isOnClusterPort),
+    run: change,
   }),
   functionRow('flush', {
     arity: -2,
@@ -155,7 +172,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     summary: 'Deletes every library',
     complexity: 'O(N) for N functions',
     syntax: 'FUNCTION FLUSH [ASYNC | SYNC]',
-    run: flush,
+    run: change,
   }),
   functionRow('list', {
     arity: -2,
@@ -180,7 +197,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     summary: 'Loads libraries from the bytes that FUNCTION DUMP gave',
     complexity: 'O(N) for N functions',
     syntax: 'FUNCTION RESTORE serialized-value [FLUSH | APPEND | REPLACE]',
-    run: restore,
+    run: change,
   }),
   functionRow('stats', {
     arity: 2,

@@ -1,5 +1,6 @@
 import type { ServerCommandSpec } from '../../services/call/index.js';
 import { container, helpRow, okLater, valueLater } from '../../services/call/index.js';
+import { flushesScripts } from '../../services/scripts/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 import { functionCommands } from './functions.js';
 
@@ -109,8 +110,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     complexity: 'O(N) for N loaded scripts',
     syntax: 'SCRIPT FLUSH [ASYNC | SYNC]',
     run(call) {
-      const { argv } = call;
-      if (argv.length > 3 || (argv.length === 3 && !/^a?sync$/i.test(argv[2])))
+      if (!flushesScripts(call.argv))
         return call.reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
       const answer = okLater(call);
       call.server.scripts.flush(() => answer(null));

@@ -11,6 +11,7 @@ import type { TraceMode } from '../../services/tracking/index.js';
 import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import type { CommandRun } from './command-run.js';
+import { runWalk } from './enclosed-reads.js';
 import type { ExecHost } from './exec-host.js';
 import { erases, expectFlushStep, isSwap, runFlush, SWAP_IN_CLUSTER, swapped } from './flush.js';
 import { haveDatabases } from './key-access.js';
@@ -18,6 +19,7 @@ import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
 import type { ReadAhead } from './scripts/read-ahead.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
+import { isWalk } from './transactions/keyless.js';
 import { hasChanged } from './transactions/watch-read.js';
 import type { Whole } from './whole.js';
 import { WorkingSet } from './working-set.js';
@@ -45,8 +47,8 @@ export interface RunInput extends ExecRequest {
   readonly call?: CommandCall | undefined;
   /** True if the queued flushes run with the commands that have keys (`flush.ts`). */
   readonly flushesInside?: boolean;
-  /** The same for SWAPDB, which only a single node allows. */
-  readonly swapsInside?: boolean;
+  /** Tells which other keyless commands run with them (`transactions/keyless.ts`). */
+  readonly alsoTakes?: ((command: QueuedCommand) => boolean) | undefined;
   /** For a forwarded run: see `WholeRequest.receivedAt`. */
   readonly receivedAt?: number;
 }
@@ -67,7 +69,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   protected noticesBeforeReply = 0;
   /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
-  /** The commands that run on the records: those with keys, flushes and swaps. */
+  /** The commands that run on the records: those with keys, and the keyless ones whose place matters. */
   readonly withKeys: Queue;
   /** True if a script has flushed database 0, whose search indexes the client's node must drop. */
   dropsIndexes = false;
@@ -101,7 +103,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   readonly takes = (command: QueuedCommand): boolean =>
     command.row.usesRecords ||
     (this.input.flushesInside === true && erases(command)) ||
-    (this.input.swapsInside === true && isSwap(command));
+    this.input.alsoTakes?.(command) === true;
 
   get hasFlushed(): boolean {
     return this.dropsIndexes || this.input.flushesInside === true;
@@ -126,6 +128,9 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     if (command.row.isFlush) return isSwap(command) ? this.swap(command) : this.flush(command);
+    if (!command.row.usesRecords && isWalk(command)) return runWalk(this, command, resp);
+    // The handler of a PUBLISH only adds to the `notices`.
+    if (!command.row.usesRecords) return this.startCall(command, resp).command.reply.take();
     const refs = command.row.keysOf(command.argv, command.db);
     if (!command.row.spec.isQuery && !haveDatabases(refs, this.physical))
       return this.startCall(command, resp).command.reply.take();

@@ -123,6 +123,8 @@ const FIRST_KEY = 'k';
 const DRAWN = 'd';
 /** Message type of a command whose third part names the value that its sender holds (`held-value.ts`). */
 const HOLDING = 'h';
+/** Precedes an FCALL of an EXEC, with its `library`. An empty text repeats the last one. */
+const LIBRARY = 'l';
 const WATCH = 'w';
 const VISIT = 'b';
 /** `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage, wait. */
@@ -148,7 +150,10 @@ export function encodeExec({ settings, watches, queued, caller, firstKey, drawn 
   if (firstKey !== undefined) parts.unshift(FIRST_KEY, String(firstKey.db), firstKey.key);
   if (drawn?.length) parts.unshift(DRAWN, packStrings(drawn.flat())!);
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
-  for (const { db, argv } of queued) {
+  let lastLibrary: string | undefined;
+  for (const { db, argv, library } of queued) {
+    if (library !== undefined) parts.push(LIBRARY, library === lastLibrary ? '' : library);
+    lastLibrary = library ?? lastLibrary;
     parts.push(String(db), String(argv.length));
     // Push one at a time: spreading hundreds of thousands of arguments would overflow the stack.
     for (const argument of argv) parts.push(argument);
@@ -185,13 +190,16 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     watches.push({ db: Number(parts[at]), key: parts[at + 1], state: parts[at + 2] });
   }
   const queued: QueuedCommand[] = [];
+  let lastLibrary: string | undefined;
   while (at < parts.length) {
+    const library = parts[at] === LIBRARY ? parts[at + 1] || lastLibrary : undefined;
+    if (library !== undefined) [lastLibrary, at] = [library, at + 2];
     const end = at + 2 + Number(parts[at + 1]);
     if (!(end <= parts.length) || end <= at + 2) return undefined;
     const argv = parts.slice(at + 2, end);
     const row = table.resolve(argv);
     if (typeof row === 'string') return undefined;
-    queued.push({ db: Number(parts[at]), argv, row });
+    queued.push({ db: Number(parts[at]), argv, row, ...(library && { library }) });
     at = end;
   }
   return { kind: 'exec', settings, watches, queued, caller, firstKey, drawn };

@@ -5,9 +5,8 @@ import type { Operation } from '../../../cluster/replication/index.js';
 import { flushesInStep, type Level, ONLY_SHARD, QUORUM } from '../../../cluster/ring/index.js';
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { hasPeers, type ServerCall, slotsToFlush } from '../../services/call/index.js';
+import { type ServerCall, slotsToFlush } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
-import { LOOKS_AT_ALL } from '../../services/scripts/index.js';
 import type { Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 
@@ -38,16 +37,6 @@ export function flushesInside(call: ServerCall, queued: Queue): boolean {
   const topology = call.server.topology();
   if (!queued.some(erases) || topology === null || !flushesInStep(topology)) return false;
   return !call.client.isOnClusterPort || !slotsToFlush(call).includes(0);
-}
-
-/**
- * Returns the places of the walks that precede a transaction's first flush. In a cluster, commands without
- * keys run behind the step, where these would miss the flushed keys. So they run before it.
- */
-export function earlyWalks({ server }: ExecHost, queued: Queue): number[] {
-  if (!hasPeers(server)) return [];
-  const before = queued.slice(0, queued.findIndex(erases));
-  return before.flatMap(({ row }, place) => (LOOKS_AT_ALL.has(row.name) ? place : []));
 }
 
 /** A request that writes nothing but its flushes needs no node that is down, whatever the client's level. */

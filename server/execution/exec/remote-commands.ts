@@ -56,6 +56,7 @@ export class RemoteCommands implements CallOwner {
       const input = {
         client: this.clientOf(incoming.from),
         flushesInside: request.queued.some(erases),
+        alsoTakes: () => true,
         receivedAt: this.receivedAt(incoming, settings),
         ...request,
       };

@@ -6,7 +6,6 @@ import { DEFAULT, ONE, parseLevel, SERIAL, slotOf } from '../../../cluster/ring/
 import { Failure } from '../../../cluster/rpc/index.js';
 import { Errors, type Refusal } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
-import { LOOKS_AT_ALL } from '../../services/scripts/index.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -16,6 +15,7 @@ import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
 import { becomesStep, goesToFallbacks, isJoint, suitsOneSlot } from './promotion.js';
 import type { ExecRun } from './transactions/exec-run.js';
+import { isWalk } from './transactions/keyless.js';
 import { WorkingSet } from './working-set.js';
 
 /**
@@ -76,9 +76,10 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
  * Whether the command can run while the writes of earlier pieces wait for their commit. A walk or a query
  * reads the disk, and so may a script. A write without keys could not be undone if a later piece failed.
  */
-function suitsPiece({ row }: QueuedCommand): boolean {
+function suitsPiece(command: QueuedCommand): boolean {
+  const { row } = command;
   if (row.hasKeys) return !row.reaches;
-  return !row.isWrite && !row.usesRecords && !LOOKS_AT_ALL.has(row.name);
+  return !row.isWrite && !row.usesRecords && !isWalk(command);
 }
 
 /**

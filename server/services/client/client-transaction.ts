@@ -9,6 +9,8 @@ export interface QueuedCommand {
   readonly db: number;
   /** Set if a script calls the command, or if the command applies an effect of a long script. */
   readonly isOfScript?: boolean;
+  /** For an FCALL: the code of its library, if an earlier command of its transaction loads that. */
+  readonly library?: string | undefined;
 }
 
 export interface WatchedKey extends KeyRef {

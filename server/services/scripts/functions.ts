@@ -12,9 +12,19 @@ export interface Library {
   readonly functions: Registered;
 }
 
+interface Found {
+  readonly library: Library;
+  readonly entry: LuaFunction;
+}
+
 type Done = (failure: string | null) => void;
 /** How FUNCTION RESTORE treats the existing libraries. */
 export type RestorePolicy = 'append' | 'replace' | 'flush';
+
+/** The part of a `LibraryStore` that holds and changes the libraries. */
+type Shelf = Pick<LibraryStore, 'codes' | 'change'> & {
+  readonly fact: Pick<LibraryStore['fact'], 'value' | 'onChange'>;
+};
 
 /**
  * The libraries and functions that FCALL can call. The catalogue is built on first use, by loading each
@@ -27,7 +37,7 @@ export class FunctionLibraries {
 
   constructor(
     private readonly engines: LuaEngines,
-    private readonly store: LibraryStore,
+    private readonly store: Shelf,
   ) {
     store.fact.onChange = () => {
       this.catalogue = undefined;
@@ -35,6 +45,22 @@ export class FunctionLibraries {
         if (this.askedHere.get(name) !== code) this.askedHere.delete(name);
       for (const engine of engines.all) engine.flushLibraries();
     };
+  }
+
+  /** Returns a copy whose changes are neither stored nor seen by anybody else. */
+  draft(): FunctionLibraries {
+    const codes = new Map(this.store.codes);
+    const change: Shelf['change'] = (changes, done) => {
+      for (const [name, code] of changes)
+        if (code === null) codes.delete(name);
+        else codes.set(name, code);
+      draft.catalogue = undefined;
+      done(null);
+    };
+    const fact = { value: this.store.fact.value, onChange: (): void => {} };
+    const draft: FunctionLibraries = new FunctionLibraries(this.engines, { codes, change, fact });
+    for (const [name, code] of this.askedHere) draft.askedHere.set(name, code);
+    return draft;
   }
 
   /** All libraries that load without an error, by name. */
@@ -51,15 +77,14 @@ export class FunctionLibraries {
   }
 
   /** Finds a function by name. The name is case-insensitive, as in Redis. */
-  find(name: string): { readonly library: Library; readonly entry: LuaFunction } | undefined {
-    for (const library of this.all.values()) {
-      const entry = library.functions.get(name);
-      if (entry !== undefined) return { library, entry };
-    }
-    for (const library of this.all.values())
-      for (const entry of library.functions.values())
-        if (entry.name.toLowerCase() === name.toLowerCase()) return { library, entry };
-    return undefined;
+  find(name: string): Found | undefined {
+    return findIn(this.all, name);
+  }
+
+  /** Like `find`, in a library that need not be stored. */
+  findInCode(code: string, name: string): Found | undefined {
+    const library = this.read(code, true, new Map());
+    return typeof library === 'string' ? undefined : findIn(new Map([[library.name, library]]), name);
   }
 
   /** Runs FUNCTION LOAD. `done` gets an error line, or null and the library's name. */
@@ -136,4 +161,15 @@ export class FunctionLibraries {
       if (taken.has(one.toLowerCase())) return `ERR Function ${one} already exists`;
     return { name, code, functions };
   }
+}
+
+function findIn(libraries: ReadonlyMap<string, Library>, name: string): Found | undefined {
+  for (const library of libraries.values()) {
+    const entry = library.functions.get(name);
+    if (entry !== undefined) return { library, entry };
+  }
+  for (const library of libraries.values())
+    for (const entry of library.functions.values())
+      if (entry.name.toLowerCase() === name.toLowerCase()) return { library, entry };
+  return undefined;
 }

@@ -32,6 +32,11 @@ export function needsMemory(flags: ReadonlySet<string> | null): boolean {
   return flags !== null && !flags.has('allow-oom') && !flags.has('no-writes');
 }
 
+/** Whether these are valid arguments of SCRIPT FLUSH. */
+export function flushesScripts(argv: readonly string[]): boolean {
+  return argv.length === 2 || (argv.length === 3 && /^a?sync$/i.test(argv[2]));
+}
+
 export function sha1hex(bytes: string): string {
   return createHash('sha1').update(bytes, 'latin1').digest('hex');
 }

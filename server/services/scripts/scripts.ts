@@ -146,9 +146,12 @@ export class Scripts {
     return { flags: script.flags, source: script };
   }
 
-  /** Returns the program that FCALL runs, or undefined if there is no such function. */
-  functionProgram(name: string): Program | undefined {
-    const found = this.functions.find(name);
+  /**
+   * Returns the program that FCALL runs, or undefined if there is no such function. `code` is its library, if
+   * that is not stored yet.
+   */
+  functionProgram(name: string, code?: string): Program | undefined {
+    const found = code === undefined ? this.functions.find(name) : this.functions.findInCode(code, name);
     if (found === undefined) return undefined;
     const { library, entry } = found;
     return { flags: entry.flags, source: { code: library.code, name: entry.name } };

@@ -8,11 +8,12 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { type KeyRecord, lengthOfParts } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
-import { busyLineOf, type LongScript } from '../../../services/scripts/index.js';
+import { busyLineOf, type LongScript, NOT_BUSY } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
 import { ScriptPace } from '../scripts/script-pace.js';
 import { ScriptRun } from '../scripts/script-run.js';
 import type { WorkingSet } from '../working-set.js';
+import { isWalk } from './keyless.js';
 
 /** The outcome of a turn after which the attempt has yet to finish. */
 export const PAUSED = Symbol('paused');
@@ -32,17 +33,17 @@ export class Trial extends Overlay<KeyRecord> {
 
 /**
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
- * finish in one turn. One with a script can pause, and then goes on turn by turn while its operation is
+ * finish in one turn. One with a script or walk can pause, and then goes on turn by turn while its operation is
  * suspended and holds its keys. After the last turn the operation's owner runs the request once more, which
  * commits the overlay.
  */
 export class ExecAttempt implements LongScript {
   readonly overlay: Overlay<KeyRecord>;
-  /** Undefined if there is no script. */
+  /** Undefined if there is no script and no walk. */
   readonly pace: ScriptPace | undefined;
   /** The script that has begun and not finished. */
   private script: ScriptRun | undefined;
-  /** The EVAL or FCALL that has begun last, or else the first one. */
+  /** The EVAL or FCALL that has begun last, or else the first one, or else the first walk. */
   private scriptCommand: QueuedCommand | undefined;
   /** How a paused attempt has ended. It stays undefined if the suspension did not stay intact. */
   end: AttemptEnd | undefined;
@@ -61,7 +62,7 @@ export class ExecAttempt implements LongScript {
     readonly trial?: Trial,
   ) {
     this.overlay = new Overlay(trial);
-    this.scriptCommand = run.withKeys.find(({ row }) => row.isScript);
+    this.scriptCommand = run.withKeys.find(({ row }) => row.isScript) ?? run.withKeys.find(isWalk);
     this.pace = this.scriptCommand && new ScriptPace(run, operation, run.executor.server.scripts.long);
   }
 
@@ -83,7 +84,7 @@ export class ExecAttempt implements LongScript {
   }
 
   private runCommands(): ReplyBytes[] | typeof PAUSED {
-    const { run, trial } = this;
+    const { run } = this;
     for (const { queued } = run.input; this.next < queued.length; this.next++) {
       const command = queued[this.next];
       // An attempt may be dropped, so it leaves out the keyless commands, whose effects cannot be undone.
@@ -93,7 +94,6 @@ export class ExecAttempt implements LongScript {
       this.script = undefined;
       this.take(command, reply);
     }
-    if (trial !== undefined) run.workingSet.measureDrafts(this.operation);
     return this.replies;
   }
 
@@ -156,6 +156,7 @@ export class ExecAttempt implements LongScript {
   }
 
   kill(line: string): string | null {
+    if (!this.scriptCommand!.row.isScript) return NOT_BUSY;
     const place = this.script?.drop() ?? '';
     this.run.needs.killed = place === '' ? line : `${line} script: ${this.name}, on @${place}.`;
     this.finish(Failure.parse(this.run.needs.killed));

@@ -4,11 +4,9 @@ import {
   hasLargeValue,
   NotAtHand,
   Operation,
-  type Overlay,
 } from '../../../../cluster/replication/index.js';
 import { ONLY_SHARD, slotOf } from '../../../../cluster/ring/index.js';
-import { Effect, Failure } from '../../../../cluster/rpc/index.js';
-import type { KeyRecord } from '../../../../storage/values/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers, withInternal } from '../../../services/call/index.js';
 import type { ExecOutcome, ScriptReport } from '../../../services/client/index.js';
@@ -26,7 +24,10 @@ import { route } from '../router.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { stepBytes, WorkingSet } from '../working-set.js';
+import { definedBody } from './definitions.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
+import { isOnOnlyNode, prepareCommit } from './irreversible.js';
+import { CallSequence, isWalk } from './keyless.js';
 
 /** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
 const KEYS_TO_ROUTE = 64;
@@ -65,6 +66,7 @@ export class ExecRun extends AtomicRun {
   draftReads: DraftReads | undefined;
   readonly repeatable: 'no' | 'reads';
   private readonly mayReach: boolean;
+  private readonly walks: boolean;
   /** True if the client has asked for a linearizable run, which only a cluster has to arrange. */
   private readonly asksForSerial: boolean;
   private sentBytes: number | undefined;
@@ -78,6 +80,8 @@ export class ExecRun extends AtomicRun {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
+  /** The number of `notices` that are sent. It is infinite until the run has taken effect. */
+  private toldNotices = Number.POSITIVE_INFINITY;
   private indexFailure: Failure | undefined;
   /** The attempt of the operation's suspension. Its drafts may be large, so it goes when that ends. */
   private long: ExecAttempt | undefined;
@@ -112,7 +116,8 @@ export class ExecRun extends AtomicRun {
       else this.addKeys(command.row.keysOf(command.argv, command.db));
     }
     this.physical = this.firstPhysical;
-    if (flushes) this.addKeys([FLUSH_KEY]);
+    this.walks = input.alsoTakes !== undefined && this.withKeys.some(isWalk);
+    if (flushes || (this.walks && this.keys.count === 0)) this.addKeys([FLUSH_KEY]);
     this.isKeyless = this.keys.count === 0;
     if (this.isKeyless && this.mayReach && executor.server.topology()?.allowsCrossSlot === false)
       needs.draws ??= new Draws(executor.server.random, input.drawn);
@@ -136,7 +141,7 @@ export class ExecRun extends AtomicRun {
     return this.repeatable === 'reads' && !this.asksForSerial;
   }
 
-  /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
+  /** Encodes only the commands of `withKeys` for forwarding. The others run on the client's node. */
   encode(withFirstKey: boolean): Payload {
     const { settings, watches } = this.input;
     const queued = this.withKeys;
@@ -222,40 +227,10 @@ export class ExecRun extends AtomicRun {
     this.uses = Array.isArray(this.outcome)
       ? this.trace?.end(this, operation, this.executor.coordinator.writers)
       : undefined;
-    if (Array.isArray(this.outcome) && this.isOnlyNode && !this.isTrial) this.joinCommit(this.outcome);
+    if (Array.isArray(this.outcome) && isOnOnlyNode(this) && !this.isTrial) this.joinCommit(this.outcome);
     this.executor.server.crossSlot.step(this);
     this.hasRun?.(this.outcome === null);
     if (!this.serial && this.input.call?.command.row.reaches) this.input.call.markRun();
-  }
-
-  /** Whether the run writes straight to the store of a single node. */
-  private get isOnlyNode(): boolean {
-    return this.executor.server.topology()?.alone === true && !this.operation!.mayWait && !this.incoming;
-  }
-
-  /**
-   * Whether the run writes keys, and also something that a failed commit does not undo: a flush, a SWAPDB, a
-   * library or an index.
-   */
-  private isIrreversible(overlay?: Overlay<KeyRecord>): boolean {
-    const { queued } = this.input;
-    const flushes = overlay?.marks !== undefined;
-    if (!flushes && !queued.some(({ row }) => row.isWrite && !row.usesRecords)) return false;
-    // One of a flush's writes is that of the flush key.
-    return overlay ? overlay.size > Number(flushes) : queued.some(({ row }) => row.isWrite && row.hasKeys);
-  }
-
-  /**
-   * Called before the run's writes take effect. On a single node, an irreversible run insists on its commit.
-   * Returns a failure if the disk is refusing writes already.
-   */
-  private prepareCommit(overlay?: Overlay<KeyRecord>): Failure | null {
-    if (!this.isIrreversible(overlay) || !this.isOnlyNode) return null;
-    const { store } = this.executor.coordinator;
-    if (store.writeError !== null)
-      return Failure.of(`MISCONF Errors writing to disk: ${store.writeError.message}`, Effect.NotApplied);
-    store.guard.insist();
-    return null;
   }
 
   /** Starts the keyless commands in the turn of the others, so that all their writes are one commit. */
@@ -392,7 +367,13 @@ export class ExecRun extends AtomicRun {
       if (outcome !== NO_REPLIES) this.runRest(outcome);
       this.finishOne();
     }
-    for (const tell of this.notices?.slice(told) ?? []) tell();
+    this.toldNotices = told;
+    this.tellNotices();
+  }
+
+  /** Sends the notices that are not sent yet, once the run has taken effect. */
+  private tellNotices(): void {
+    while (this.toldNotices < (this.notices?.length ?? 0)) this.notices![this.toldNotices++]();
   }
 
   /**
@@ -413,13 +394,14 @@ export class ExecRun extends AtomicRun {
     if (this.isTrial) return this.attempt(this.trial ?? new Trial());
     const mayBeRefused =
       queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
-    if (this.mayReach || this.serial || (mayBeRefused && this.withKeys === queued)) return this.attempt();
+    if (this.mayReach || this.walks || this.serial || (mayBeRefused && this.withKeys === queued))
+      return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.attempt(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(this.executor.server, false);
     this.trace &&= new KeyTrace();
     if (outcome !== NO_REPLIES) return outcome;
-    const failure = this.prepareCommit();
+    const failure = prepareCommit(this);
     this.physical = this.firstPhysical;
     if (failure === null) this.runAll();
     return failure ?? NO_REPLIES;
@@ -481,7 +463,7 @@ export class ExecRun extends AtomicRun {
       this.notices = null;
       return NO_REPLIES;
     }
-    const failure = this.prepareCommit(overlay);
+    const failure = prepareCommit(this, overlay);
     if (failure !== null) return failure;
     if (draftReads === undefined) operation.commit(overlay);
     else {
@@ -525,16 +507,33 @@ export class ExecRun extends AtomicRun {
    * have already run, and these are their replies.
    */
   private runAll(withKeys?: readonly ReplyBytes[]): void {
+    const { server } = this.executor;
+    const sequence = hasPeers(server) ? new CallSequence() : undefined;
+    const inOrder = (start: (ended: () => void) => void): void =>
+      sequence ? sequence.add(start) : start(() => {});
     let taken = 0;
+    let hasFlushedScripts = false;
     for (const [i, command] of this.input.queued.entries()) {
-      if (this.takes(command)) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
+      const { row } = command;
+      const isTaken = this.takes(command);
+      if (isTaken) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
+      hasFlushedScripts ||= row.spec.name === 'script|flush';
+      // An EVAL behind a SCRIPT FLUSH leaves its script cached.
+      if (hasFlushedScripts && row.isScript && definedBody(command) !== undefined)
+        inOrder((ended) => {
+          server.scripts.take(definedBody(command)!, this.rights);
+          ended();
+        });
       // The handler of a flush runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
-      if (command.row.usesRecords) continue;
+      if (isTaken && !row.isFlush) continue;
       this.unfinished++;
-      this.startCall(command, this.input.settings.resp, (reply) => {
-        this.replies[i] = reply;
-        this.finishOne();
-      });
+      inOrder((ended) =>
+        this.startCall(command, this.input.settings.resp, (reply) => {
+          this.replies[i] = reply;
+          this.finishOne();
+          ended();
+        }),
+      );
     }
   }
 
@@ -552,7 +551,8 @@ export class ExecRun extends AtomicRun {
   }
 
   private finishOne(): void {
-    if (--this.unfinished === 0)
-      this.done(this.indexFailure ?? this.replies, this.remoteReports ?? this.reports, this.uses);
+    if (--this.unfinished > 0) return;
+    this.done(this.indexFailure ?? this.replies, this.remoteReports ?? this.reports, this.uses);
+    this.tellNotices();
   }
 }

@@ -2,13 +2,13 @@
 
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
-import { Errors, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
 import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { earlyWalks, flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
+import { flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
@@ -16,6 +16,7 @@ import { track } from '../tracked-calls.js';
 import { obstacleToRun, type RunWay, wayOfExec, wayOfRun } from '../ways.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
+import { keylessInStep } from './keyless.js';
 import { LongExec } from './long-exec.js';
 
 /** The number of commands that are sorted by slot before yielding. */
@@ -61,8 +62,6 @@ export function startFlush(executor: ExecHost, call: CommandCall): void {
 
 /** Starts the transaction of an EXEC. */
 export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
-  const walks = input.flushesInside ? earlyWalks(executor, input.queued) : [];
-  if (walks.length > 0) return walkFirst(executor, input, new Set(walks), done);
   track(input.call, remembers(input.client, input.queued));
   executor.server.crossSlot.transaction(input, input.client);
   const way = wayOfExec(executor, input);
@@ -80,28 +79,6 @@ export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): 
     else startBySlot(executor, input, parts, done);
   };
   executor.work.each(input.queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), sorted);
-}
-
-/** Runs the commands at these places, and then the others as the transaction. */
-function walkFirst(executor: ExecHost, input: OwnInput, places: ReadonlySet<number>, done: ExecDone): void {
-  const { queued, call } = input;
-  const early = new Map<number, ReplyBytes>();
-  const startRest = (): void =>
-    startExec(
-      executor,
-      { ...input, queued: queued.filter((_, place) => !places.has(place)) },
-      (outcome, reports) => {
-        let next = 0;
-        done(
-          Array.isArray(outcome) ? queued.map((_, place) => early.get(place) ?? outcome[next++]) : outcome,
-          reports,
-        );
-      },
-    );
-  for (const place of places)
-    startAlone(executor, call, queued[place], (reply) => {
-      if (early.set(place, reply).size === places.size) startRest();
-    });
 }
 
 /** Starts one command of an EXEC outside its transaction. */
@@ -179,8 +156,8 @@ export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[],
   const { client, noTouch } = call.command;
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call.command, queued, remembers(client, queued));
-  const swapsInside = call.server.topology()?.alone === true && !client.isOnClusterPort;
-  return { client, settings, queued, watches, caller, call, flushesInside: flushes, swapsInside };
+  const alsoTakes = keylessInStep(call.command, queued);
+  return { client, settings, queued, watches, caller, call, flushesInside: flushes, alsoTakes };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */

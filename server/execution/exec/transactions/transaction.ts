@@ -6,6 +6,7 @@ import { queryRefusalInStep } from '../../../services/call/index.js';
 import type {
   ClientState,
   ClientTransaction,
+  ExecDone,
   QueuedCommand,
   WatchedKey,
 } from '../../../services/client/index.js';
@@ -16,7 +17,9 @@ import type { Executor } from '../executor.js';
 import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
 import { routeAnySize, shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
+import { resolveDefinitions } from './definitions.js';
 import { FailedWatches } from './failed-watches.js';
+import { settingRefusal } from './keyless.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
@@ -216,7 +219,8 @@ export class Transaction implements ClientTransaction {
   exec(command: CommandRun): void {
     const { client, executor, commands, spoiled, watched, failedWatches } = this;
     if (!this.active) return command.reply.error('ERR EXEC without MULTI');
-    this.refusal ??= searchRefusalAtExec(executor.server, commands);
+    this.refusal ??=
+      searchRefusalAtExec(executor.server, commands) ?? settingRefusal(executor.server, commands);
     if (this.refusal !== null) return command.reply.error(this.abort(this.refusal));
     const kept = failedWatches !== undefined || spoiled ? [] : this.kept.splice(0);
     this.discard();
@@ -226,14 +230,10 @@ export class Transaction implements ClientTransaction {
     const { name, rights } = client.user;
     const denials = rights.isAll ? [] : commands.map(({ row, argv }) => rights.denial(row, argv));
     const queued = denials.some((denial) => denial !== null) ? this.allowedOf(commands, denials) : commands;
-    // Load the scripts of queued SCRIPT LOAD commands early. Keyless commands run last, but the transaction's
-    // EVALSHA may need these scripts.
-    for (const { row, argv } of queued)
-      if (row.spec.name === 'script|load') command.server.scripts.take(argv[2], rights);
     const { reply, done } = command.later();
     const call = callOf(command);
     client.scriptsUnderWay++;
-    startExec(executor, inputOf(call, queued, watched), (outcome) => {
+    const end: ExecDone = (outcome) => {
       client.scriptsUnderWay--;
       for (const keys of kept.splice(0)) executor.node.watched.remove(keys);
       const { stats } = executor.server;
@@ -252,7 +252,10 @@ export class Transaction implements ClientTransaction {
         return executor.work.each(commands, REPLIES_AT_ONCE, add, done);
       }
       done();
-    });
+    };
+    resolveDefinitions(executor.server, client, queued, (resolved) =>
+      startExec(executor, inputOf(call, resolved, watched), end),
+    );
   }
 
   /** Leaves out the denied commands. The others get their databases anew, because a SELECT may be denied. */

@@ -1,0 +1,33 @@
+// A single node undoes the records of a commit that its disk refuses. It cannot undo a flush, a SWAPDB, a
+// library or an index. A run that has one of these beside writes of keys is irreversible, and insists on its
+// commit instead (`storage/records/commit/commit-guard.ts`).
+
+import type { Overlay } from '../../../../cluster/replication/index.js';
+import { Effect, Failure } from '../../../../cluster/rpc/index.js';
+import type { KeyRecord } from '../../../../storage/values/index.js';
+import type { AtomicRun } from '../atomic-run.js';
+
+/** Whether the run writes straight to the store of a single node. */
+export function isOnOnlyNode({ executor, operation, incoming }: AtomicRun): boolean {
+  return executor.server.topology()?.alone === true && !operation!.mayWait && incoming === undefined;
+}
+
+/**
+ * Call it before the run's writes take effect, with their overlay if they have one. Returns a failure if the
+ * run is irreversible, and the disk is refusing writes already.
+ */
+export function prepareCommit(run: AtomicRun, overlay?: Overlay<KeyRecord>): Failure | null {
+  if (!isIrreversible(run, overlay) || !isOnOnlyNode(run)) return null;
+  const { store } = run.executor.coordinator;
+  if (store.writeError !== null)
+    return Failure.of(`MISCONF Errors writing to disk: ${store.writeError.message}`, Effect.NotApplied);
+  store.guard.insist();
+  return null;
+}
+
+function isIrreversible({ input: { queued } }: AtomicRun, overlay?: Overlay<KeyRecord>): boolean {
+  const flushes = overlay?.marks !== undefined;
+  if (!flushes && !queued.some(({ row }) => row.isWrite && !row.usesRecords)) return false;
+  // One of a flush's writes is that of the flush key.
+  return overlay ? overlay.size > Number(flushes) : queued.some(({ row }) => row.isWrite && row.hasKeys);
+}

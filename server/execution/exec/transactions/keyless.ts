@@ -1,0 +1,92 @@
+// Gives the commands without keys their place in a transaction. Those whose reply or effect depends on the
+// commands with keys run among them, in the step. The others run after it, on the client's node.
+
+import { ClusterLevel } from '../../../../cluster/ring/index.js';
+import { hasPeers, type ServerCall, type ServerContext } from '../../../services/call/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+import { LOOKS_AT_ALL } from '../../../services/scripts/index.js';
+import type { Queue } from '../call-codec.js';
+import { erases, isSwap } from '../flush.js';
+
+const usesRecords = ({ row }: QueuedCommand): boolean => row.usesRecords;
+
+export function isWalk({ row }: QueuedCommand): boolean {
+  return LOOKS_AT_ALL.has(row.name);
+}
+
+export function isPublish({ row }: QueuedCommand): boolean {
+  return row.spec.publishes === true;
+}
+
+/** Whether every node that may run a step knows keyless commands in it. */
+export function stepsTakeKeyless(server: ServerContext): boolean {
+  const topology = server.topology();
+  return topology !== null && (topology.alone || topology.clusterLevel >= ClusterLevel.KeylessInSteps);
+}
+
+/** Returns a test for the keyless commands that run in the step, other than flushes. */
+export function keylessInStep(
+  { server, client }: ServerCall,
+  queued: Queue,
+): ((command: QueuedCommand) => boolean) | undefined {
+  if (queued.every(usesRecords) || !stepsTakeKeyless(server)) return undefined;
+  const { alone, allowsCrossSlot } = server.topology()!;
+  const swaps = alone && !client.isOnClusterPort;
+  const seesKeys = (command: QueuedCommand): boolean =>
+    isWalk(command) || erases(command) || (swaps && isSwap(command));
+  // A master of a Redis Cluster walks only its own slots, which no other node knows.
+  const walks =
+    queued.some(usesRecords) ||
+    (allowsCrossSlot && !client.isOnClusterPort && queued.filter(seesKeys).length > 1);
+  // Otherwise the client's node publishes, which keeps the order with the connection's other messages.
+  const publishes = queued.some(
+    ({ row }) => row.isWrite && row.hasKeys && (row.isScript || server.keyEvents.isOn),
+  );
+  return (command) =>
+    (walks && isWalk(command)) || (publishes && isPublish(command)) || (swaps && isSwap(command));
+}
+
+/**
+ * Returns an error line if a command changes how later commands with keys run, but would run after them. That
+ * is so in a cluster, and in a transaction with a script or a walk.
+ */
+export function settingRefusal(server: ServerContext, queued: Queue): string | null {
+  const last = queued.findLastIndex(usesRecords);
+  const setting = queued.find((command, i) => i < last && settingOf(command) !== undefined);
+  if (setting === undefined) return null;
+  if (!hasPeers(server) && !queued.some((command) => command.row.reaches || isWalk(command))) return null;
+  return `ERR ${settingOf(setting)} cannot precede commands with keys in this transaction: send it before MULTI`;
+}
+
+function settingOf({ row, argv }: QueuedCommand): string | undefined {
+  const { name } = row.spec;
+  if (name === 'client|tracking' && argv[2].toLowerCase() === 'on') return 'CLIENT TRACKING ON';
+  const setsEvents =
+    name === 'config|set' && argv.some((word, i) => i % 2 === 0 && /^notify-keyspace-events$/i.test(word));
+  return setsEvents ? 'CONFIG SET notify-keyspace-events' : undefined;
+}
+
+/** Starts calls one after the other. In a cluster, a keyless command may take effect only with its reply. */
+export class CallSequence {
+  private readonly calls: ((ended: () => void) => void)[] = [];
+  private started = 0;
+  private ended = 0;
+  private isStarting = false;
+
+  add(start: (ended: () => void) => void): void {
+    this.calls.push(start);
+    this.startNext();
+  }
+
+  /** Calls that end at once are started in a loop, which keeps the stack short. */
+  private startNext(): void {
+    if (this.isStarting) return;
+    this.isStarting = true;
+    while (this.ended === this.started && this.started < this.calls.length)
+      this.calls[this.started++](() => {
+        this.ended++;
+        this.startNext();
+      });
+    this.isStarting = false;
+  }
+}
