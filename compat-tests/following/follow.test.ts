@@ -8,7 +8,8 @@ import { becomes } from '../harness/waiting.js';
 import { contentsOf } from './contents.js';
 import { applied, PROMPT_SOURCE } from './writers.js';
 
-const LIBRARY = "#!lua name=mine\nredis.register_function('one', function() return 1 end)";
+const LIBRARY =
+  "#!lua name=mine\nredis.register_function{function_name='one', callback=function() return 1 end, flags={'no-writes'}}";
 
 let cluster: RingCluster;
 let node: RingNode;
@@ -37,6 +38,12 @@ async function send(server: RedisServer | RingNode, ...commands: (string | strin
   const replies = await link.pipeline(commands.map((one) => (Array.isArray(one) ? one : one.split(' '))));
   link.close();
   return replies;
+}
+
+/** Writes as the importer would, since the target takes no other client's writes. */
+async function tamper(line: string): Promise<void> {
+  const [run] = /\d{10,}/.exec(await node.command('KV.FOLLOW', 'STATUS'))!;
+  expect((await send(node, `KV.FOLLOW JOIN ${run}`, line)).join('')).not.toMatch(/^-/m);
 }
 
 async function mustBeEqual(): Promise<void> {
@@ -108,7 +115,7 @@ describe('ringkv import --follow', () => {
 
   it('stops at a write that fails, with none of its transaction, and then copies anew', async () => {
     const importer = await move.follow();
-    await node.command('SET', 'list', 'of somebody else');
+    await tamper('SET list other');
     await send(redis, 'MULTI', 'INCR old', 'LPUSH list a', 'EXEC');
     expect(await importer.ended()).toBe(1);
     expect(importer.output).toMatch(/cannot be applied: WRONGTYPE .* \(in LPUSH\)/);
@@ -147,19 +154,20 @@ describe('ringkv switch', () => {
   it('lifts the pause if the sides differ, and otherwise leaves it and lets keys expire', async () => {
     expect(await move.ends(1, 'switch')).toContain('no import with --follow is running');
     const importer = await move.follow();
-    await node.command('SET', 'old', 'changed');
+    await tamper('SET old changed');
     expect(await move.ends(1, 'switch')).toMatch(
       /"old" in database 0 differs.*the source, which accepts writes again/,
     );
-    await node.command('SET', 'extra', '1');
+    await tamper('SET extra 1');
     expect(await move.ends(1, 'switch')).toContain('has 1 keys in the source and 2 in the target');
 
-    await node.command('DEL', 'extra');
+    await tamper('DEL extra');
     await redis.command('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
     await send(redis, 'SET old again', 'SET brief 1 PX 1');
-    expect(await move.ends(0, 'switch')).toMatch(/have 2 keys.*\nswitch now.*\n.* 600 seconds. Shut it down/);
+    expect(await move.ends(0, 'switch')).toMatch(/have 2 keys.*\nswitch now.*\n.* until it restarts/);
     expect(await importer.ended()).toBe(0);
     await becomes(node, ['DBSIZE'], /^:1/);
+    expect(await node.command('SET', 'own', '1')).toBe('+OK\r\n');
     const writer = await redis.connect();
     writer.command('SET', 'late', '1').catch(() => {});
     await becomes(redis, ['INFO', 'clients'], /blocked_clients:1/);

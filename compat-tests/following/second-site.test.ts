@@ -185,7 +185,7 @@ it('a switch is cancelled if a new copy begins after the comparison', SLOW, asyn
   async function* watched(requests: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const bytes of requests) {
       // At the switch's last pause, the site gets the command with which an importer begins to load a copy.
-      if (bytes.includes('\n777000\r')) await send(site, 'KV.FOLLOW BEGIN source', 'FLUSHALL');
+      if (bytes.includes('\n777000\r')) await send(site, 'KV.FOLLOW BEGIN source');
       yield bytes;
     }
   }

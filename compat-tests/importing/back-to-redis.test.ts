@@ -1,5 +1,6 @@
 // @module-tag redis
 // The recipe of docs/back-to-redis.md, carried out as it is written.
+import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { Balancer } from '../harness/balancer.js';
@@ -85,6 +86,8 @@ it('BullMQ moves from Redis to three nodes and back, and does every job once', {
   await jobs.works();
 
   expect((await machine.carryOut('Return', PAGE))[0]).toMatch(/are equal\nswitch now.* at Redis/);
+  const [, config] = /config_file:(.*)/.exec(await redis.command('INFO', 'server'))!;
+  expect(readFileSync(config, 'utf8')).not.toMatch(/^replicaof/m);
   ports = [machine.redisPort];
   await Promise.all(cluster.nodes.map(({ process }) => process.stop('SIGKILL')));
   await jobs.works();

@@ -146,6 +146,18 @@ it('a restored index has its filter and language, and skips no key', async () =>
   expect(await ask(member, 'FT.SEARCH i Zeitung NOCONTENT')).toEqual([2, 'a', 'b']);
 });
 
+it("a restore that merges is refused if it would keep another definition of the backup's index", async () => {
+  await play(single, 'FT.CREATE i SKIPINITIALSCAN SCHEMA t TEXT; SAVE');
+  const [, dir] = (await ask(single, 'CONFIG GET dir')) as string[];
+  const restore = `ringkv restore ${dir}/dump.rdb --merge --port ${member.port}`;
+  await play(member, 'FT.CREATE i SCHEMA t TEXT');
+  await succeeded(restore);
+  await play(member, 'FT.ALTER i SCHEMA ADD n NUMERIC');
+  expect((await ran(restore)).said).toMatch(
+    /another definition of the search index "i".*nothing was written/s,
+  );
+});
+
 it('an import names an index that RingKV cannot have, with its definition, before it writes', async () => {
   const indexes = searchAux(
     23,

@@ -68,9 +68,8 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     .option('--timeout <seconds>', 'give up if a stage takes longer, and unpause the source', wholeNumber, 30)
     .option(
       '--pause <seconds>',
-      'how long writes stay paused on the source after a successful switch',
+      "end the source's pause this long after a successful switch, instead of keeping it",
       wholeNumber,
-      600,
     )
     .option(
       '--sample <keys>',

@@ -102,12 +102,33 @@ describe('a followed import', () => {
     const scene = new Import(1);
     const { first } = scene;
     scene.begin(first);
-    expect(scene.ask(first, 'FLUSHALL')).toBe('OK');
+    expect(scene.ask(first, scene.join, 'FLUSHALL')).toBe('OK OK');
     expect(scene.batch(first, 1)()).toBe('[OK]');
-    expect(scene.ask(first, 'DBSIZE', 'KEYS *', 'FLUSHALL')).toBe('0 [] OK');
+    expect(scene.ask(first, 'DBSIZE', 'KEYS *', scene.join, 'FLUSHALL')).toBe('0 [] OK OK');
+    scene.ask(first, 'KV.FOLLOW END');
     for (const lines of [['KV.FOLLOW MARK {t}mark 1 7'], ['MULTI', 'KV.FOLLOW MARK {t}mark 1 7', 'EXEC']])
       expect(scene.ask(first, ...lines)).toMatch(/ERR marks are for transactions after KV.FOLLOW JOIN/);
+    scene.begin(first);
     expect(scene.batch(first, 2)()).toBe('[OK]');
+  });
+
+  it("refuses other clients' writes on every node until it has ended, and serves their reads", () => {
+    const scene = new Import(1);
+    const script = (name: string): string => `EVAL return(redis.call('${name}',KEYS[1])) 1 {t}count`;
+    scene.begin(scene.first);
+    expect(scene.batch(scene.second, 1, script('INCR'))()).toBe('[OK 1]');
+    for (const node of scene.world.nodes) {
+      for (const lines of [
+        ['INCR {t}count'],
+        ['FLUSHALL'],
+        ['MULTI', 'DEL {t}count', 'EXEC'],
+        [script('INCR')],
+      ])
+        expect(scene.ask(node, ...lines)).toContain('READONLY');
+      expect(scene.ask(node, 'GET {t}count', script('GET'))).toBe('1 1');
+    }
+    scene.ask(scene.first, 'KV.FOLLOW END');
+    expect(scene.ask(scene.first, 'INCR {t}count', script('INCR'))).toBe('2 3');
   });
 });
 

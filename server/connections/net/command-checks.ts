@@ -6,6 +6,7 @@ import {
   asksForReplicas,
   DISK_FULL,
   diskLackOf,
+  FOLLOWING,
   haveTooFewReplicas,
   isRefusedBy,
   LOADING_FILES,
@@ -34,6 +35,7 @@ export function objectionTo(command: CommandRun): string | null {
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
   if (lacksReplicas(command)) return NO_REPLICAS;
+  if (server.followed.isOn && client.followRun === 0 && isSureWrite(command)) return FOLLOWING;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }
@@ -74,18 +76,21 @@ function isOutOfMemory(command: CommandRun): boolean {
   );
 }
 
-/**
- * Whether `min-replicas-to-write` refuses the command. A script without flags may start, and its writes are
- * refused one by one (`ScriptCaller`).
- */
+/** A script without flags does not count. It may start, and its writes are refused one by one. */
+function isSureWrite(command: CommandRun): boolean {
+  const { server } = command;
+  return carriedBy(command).some(
+    (one) => mayWrite(one, server) && (!one.row.isScript || flagsOf(one, server) !== null),
+  );
+}
+
+/** Whether `min-replicas-to-write` refuses the command. */
 function lacksReplicas(command: CommandRun): boolean {
   const { client, server } = command;
-  if (!asksForReplicas(server)) return false;
-  const commands = carriedBy(command);
-  const isWrite = (one: Command): boolean =>
-    mayWrite(one, server) && (!one.row.isScript || flagsOf(one, server) !== null);
-  if (!commands.some(isWrite)) return false;
-  const keys = commands.flatMap(({ row, argv }) => (row.hasKeys ? row.keysOf(argv, client.db) : []));
+  if (!asksForReplicas(server) || !isSureWrite(command)) return false;
+  const keys = carriedBy(command).flatMap(({ row, argv }) =>
+    row.hasKeys ? row.keysOf(argv, client.db) : [],
+  );
   return haveTooFewReplicas(keys, server);
 }
 

@@ -55,3 +55,8 @@ it.each([
   pause.until(wall + 100, true);
   expect([pause.holds(true), pause.holds(false)]).toEqual([true, false]);
 });
+
+it('sets no timer that Node.js would run at once', () => {
+  pause.until(wall + 2 ** 40, true);
+  expect([timers, pause.holds(true)]).toEqual([[2 ** 31 - 1], true]);
+});

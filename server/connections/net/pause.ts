@@ -1,5 +1,8 @@
 import type { Clock } from '../../../cluster/environment.js';
 
+/** Node.js runs a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /**
  * Makes all commands, or only writes, wait until a given time. CLIENT PAUSE and DEBUG SLEEP each have their
  * own instance.
@@ -25,7 +28,13 @@ export class Pause {
     const now = this.clock.elapsed();
     this.writesOnly = writesOnly && (this.writesOnly || now >= this.end);
     this.end = Math.max(this.end, now + untilMs - this.clock.now());
-    this.clock.setTimer(Math.max(0, this.end - now) + 1, this.resumed);
+    this.wakeAtEnd();
+  }
+
+  private wakeAtEnd(): void {
+    const left = Math.max(0, this.end - this.clock.elapsed()) + 1;
+    if (left > TIMER_MS_MAX) this.clock.setTimer(TIMER_MS_MAX, () => this.wakeAtEnd());
+    else this.clock.setTimer(left, this.resumed);
   }
 
   /** Ends the pause early. */

@@ -66,6 +66,8 @@ export class SessionBench {
     crossSlot: { command: () => {} },
     physicalDatabases: () => [0],
     origin: { isLoading: false },
+    followed: { isOn: false },
+    fullDisks: { refusedSlots: 0 },
     topology: () => null,
     nowMs: () => this.now,
     setTimer: (ms: number, run: () => void) => void setTimeout(run, ms),

@@ -12,6 +12,10 @@ export const TELL_IMPORT = 85;
  */
 export const HIDDEN_DB: number = MAX_DATABASES;
 
+/** Another client's write would make the copy differ, and be lost with the next full copy. */
+export const FOLLOWING =
+  "READONLY You can't write against a read only replica. An import with --follow is running: end it with ringkv switch, or with KV.FOLLOW END.";
+
 export interface ImportState {
   /**
    * Identifies the importer that may write. It is a time in Unix ms, higher than any earlier run that the

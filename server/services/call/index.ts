@@ -11,6 +11,7 @@ export { container, helpRow, otherArguments } from './container.js';
 export { CopiesWait } from './copies-wait.js';
 export { DISK_FULL, type DiskLack, diskLackOf, isRefusedBy } from './disk-room.js';
 export {
+  FOLLOWING,
   FollowedImport,
   HIDDEN_DB,
   IMPORT_ROW,

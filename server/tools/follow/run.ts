@@ -16,7 +16,7 @@ const STOPPED =
 /** The flags of `ringkv switch`. Times are in seconds. */
 export interface SwitchGiven {
   readonly timeout: number;
-  readonly pause: number;
+  readonly pause?: number;
   readonly sample: number;
   readonly back?: true;
   readonly deadSource?: true;
@@ -58,7 +58,7 @@ export function runSwitch(url: string, given: SourceGiven & SwitchGiven, target:
       source: sourceAddress(url, given),
       target,
       timeoutMs: 1000 * given.timeout,
-      pauseMs: 1000 * given.pause,
+      pauseMs: given.pause === undefined ? undefined : 1000 * given.pause,
       sample: given.sample,
       interrupted: interruption('interrupted'),
       say: (line) => void process.stdout.write(`${line}\n`),

@@ -35,4 +35,12 @@ export async function switchBack(options: SwitchOptions): Promise<void> {
     },
     promote: () => redis.ask('REPLICAOF', 'NO', 'ONE'),
   });
+  // Otherwise Redis would be a replica again after its next start, and drop the writes that it has taken.
+  await redis
+    .ask('CONFIG', 'REWRITE')
+    .catch(({ message }: Error) =>
+      options.say(
+        `warning: remove replicaof from the config and the flags of ${name}, or its next start replaces its data: ${message}`,
+      ),
+    );
 }

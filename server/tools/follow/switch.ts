@@ -23,6 +23,8 @@ const LOOK_EVERY_MS = 20;
  * then resumes by itself.
  */
 const SPARE_MS = 5000;
+/** CLIENT PAUSE needs a time. After it the old server would acknowledge writes that nobody copies. */
+const FOR_GOOD_MS = 100 * 365 * 86_400_000;
 
 export interface SwitchOptions {
   readonly source: SourceAddress;
@@ -32,8 +34,8 @@ export interface SwitchOptions {
    * pause.
    */
   readonly timeoutMs: number;
-  /** How long the source stays paused after a successful switch. */
-  readonly pauseMs: number;
+  /** How long the source stays paused after a successful switch, if not for good. */
+  readonly pauseMs: number | undefined;
   /**
    * About how many keys to compare between source and target. With 0, not even the key counts are compared,
    * and no key is fetched again.
@@ -150,7 +152,7 @@ export async function moveWrites(
     };
     await inTime(check(), stage);
     await source.mustBeUnchanged();
-    await pause.hold(pauseMs);
+    await pause.hold(pauseMs ?? FOR_GOOD_MS);
     await inTime(successor.keepCopy());
     await successor.promote();
   } catch (error) {
@@ -159,7 +161,9 @@ export async function moveWrites(
   }
   say(`switch now: point your applications at ${successor.name}`);
   say(
-    `Writes stay paused on the old server for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
+    pauseMs === undefined
+      ? 'Writes stay paused on the old server until it restarts or gets CLIENT UNPAUSE. Shut it down: later writes there are not copied.'
+      : `Writes stay paused on the old server for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
   );
   for (const remark of pause.remarks) say(remark);
 }

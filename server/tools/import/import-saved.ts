@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
-import { size, withoutPasswords } from '../../protocol/formats/index.js';
+import { shownKey, size, withoutPasswords } from '../../protocol/formats/index.js';
 import { openSaved, type SavedData } from '../../services/rdb/index.js';
 import { type NodeAddress, ProgressLine } from '../operator/index.js';
 import { empty, emptyingCommands } from './emptying.js';
@@ -8,7 +8,7 @@ import { Evictions } from './evictions.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 import type { Loaded } from './loader.js';
 import { roomsOf, shortageOf } from './room.js';
-import { indexNamesIn } from './search-commands.js';
+import { indexesAtOdds, indexNamesIn } from './search-commands.js';
 import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn, librariesIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
@@ -79,6 +79,7 @@ class SavedImport {
     checked.rehearsal.note([...(existing === 'replace' ? await emptyingCommands(target) : []), ...users]);
     await checked.rehearsal.tryOn(target);
     if (existing === undefined) await this.refuseData(target, checked);
+    if (existing !== 'replace') await this.refuseOtherIndexes(target, checked);
     if (!this.options.partial) await this.refuseShortage(data, target, checked);
     const news = checked.isStandalone ? await answerAsStandalone(target) : undefined;
     if (news !== undefined) this.say(news);
@@ -159,6 +160,17 @@ class SavedImport {
         : 'overwrite only those of the same name';
     throw new Error(
       `the ${this.options.command} was refused because the target holds ${held}. Add --replace to delete ALL its keys, search indexes and function libraries first, or --merge to ${merge}`,
+    );
+  }
+
+  /** Searches would otherwise find other documents than they found in the source. */
+  private async refuseOtherIndexes(target: Target, { definitions }: Checked): Promise<void> {
+    const names = (await indexesAtOdds(definitions, target)).map(shownKey).join(', ');
+    if (names === '') return;
+    const problem = `the target has another definition of the search index ${names}`;
+    if (this.options.partial) return this.say(`${problem}, and keeps it`);
+    throw new Error(
+      `the ${this.options.command} was refused because ${problem}. Drop that index with FT.DROPINDEX, or add --partial to keep it`,
     );
   }
 

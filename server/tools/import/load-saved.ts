@@ -30,6 +30,8 @@ export interface SavedOptions extends Pick<LoaderOptions, 'leftOut' | 'partBytes
 export interface Checked extends Loaded {
   /** The ACL SETUSER commands for the users in a backup (`Loader.users`). */
   readonly users: readonly Argv[];
+  /** The FT.CREATE commands of the saved indexes (`Loader.definitions`). */
+  readonly definitions: readonly Argv[];
   /**
    * True if the data has keys or commands, and nothing shows that it comes from a server with cluster
    * support.
@@ -53,7 +55,7 @@ export async function checkSaved(
   const rehearsal = new Rehearsal(target.limits);
   const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt, partBytes: 0 });
   await feed(data, loader, target, options);
-  const { loaded, users } = loader;
+  const { loaded, users, definitions } = loader;
   if (loaded.commands > 0 && loaded.hasExpiries)
     rehearsal.note([
       ['SCAN', '0'],
@@ -62,7 +64,7 @@ export async function checkSaved(
     ]);
   const isStandalone = loaded.keys + loaded.commands > 0 && !loaded.isOfCluster && !data.hasClusterConfig;
   const bytes = rehearsal.bytes - (loaded.commands > 0 ? 0 : rehearsal.expiredBytes);
-  return { ...loaded, bytes, users, isStandalone, rehearsal };
+  return { ...loaded, bytes, users, definitions, isStandalone, rehearsal };
 }
 
 /**

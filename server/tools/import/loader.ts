@@ -100,6 +100,8 @@ export class Loader {
   };
   /** The ACL SETUSER commands of a backup. The caller runs them, since they may lock out its connection. */
   readonly users: Argv[] = [];
+  /** The FT.CREATE commands of the saved indexes that the target can have. */
+  readonly definitions: Argv[] = [];
   private readonly expiry: ExpiryMap | undefined;
   private log: LogWrites | undefined;
   private transaction: Write[] | undefined;
@@ -336,6 +338,7 @@ export class Loader {
         this.leaveOut(what, `${objection}. Its definition is: ${definitionText(index)}`);
       else {
         this.loaded.indexes++;
+        this.definitions.push(create);
         for (const argv of indexCommands(index)) await this.run(argv, what);
       }
     }

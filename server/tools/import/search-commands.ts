@@ -4,7 +4,12 @@ import { shownKey } from '../../protocol/formats/index.js';
 import { CommandError, unlessRefused } from '../../protocol/resp/index.js';
 import type { SavedIndex } from '../../services/rdb/index.js';
 import { filterOf } from '../../services/search/aggregate/index.js';
-import { createArguments, parseCreate, withApproximation } from '../../services/search/query/index.js';
+import {
+  copyArguments,
+  createArguments,
+  parseCreate,
+  withApproximation,
+} from '../../services/search/query/index.js';
 import { patiently } from '../operator/index.js';
 import { type Argv, type Limits, passes, type Target } from './target.js';
 
@@ -51,4 +56,15 @@ export function indexNamesIn(target: Target): Promise<readonly string[]> {
     if (answer instanceof Error && passes(answer)) throw answer;
     return Array.isArray(answer) ? (answer as readonly string[]) : [];
   }, passes);
+}
+
+/** Returns the names of these indexes that the target has with another definition. An import keeps those. */
+export async function indexesAtOdds(creates: readonly Argv[], target: Target): Promise<string[]> {
+  const names = creates.length === 0 ? [] : await indexNamesIn(target);
+  const known = creates.filter(([, name]) => names.includes(name));
+  if (known.length === 0) return [];
+  const textOf = (create: Argv): string => JSON.stringify(copyArguments(parseCreate(create)));
+  const commands = (await target.ask(0, 'KV.INDEXES')) as readonly Argv[];
+  const held = new Set(commands.filter(([command]) => command === 'FT.CREATE').map(textOf));
+  return known.filter((create) => !held.has(textOf(create))).map(([, name]) => name);
 }

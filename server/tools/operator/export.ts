@@ -2,8 +2,6 @@ import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../../protocol/formats/index.js';
 import { commandBytes, type RawAnswer, Unreachable } from '../../protocol/link/index.js';
-import type { Ask } from '../../services/data-types/index.js';
-import { encodeDump, withLinks } from '../../services/rdb/index.js';
 import {
   libraryCommands,
   readPlainly,
@@ -13,7 +11,7 @@ import {
 } from './export-source.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
 import { isPassing, patiently } from './patience.js';
-import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
+import { linkedDump, plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
 
 const KEYS_AT_ONCE = 200;
 /**
@@ -194,18 +192,14 @@ class Exporter {
     if (!Buffer.isBuffer(dump)) return undefined;
     const { link, notes } = this;
     const name = key.latin1Slice();
-    const ask: Ask = (...commands) =>
+    const ask = (...commands: (readonly string[])[]): Promise<readonly unknown[]> =>
       patiently(async () => {
         const answers = await link.pipeline(commands);
         for (const answer of answers) if (answer instanceof Error) throw answer;
         return answers;
       });
     try {
-      const value = await withLinks(name, dump, ask, notes.warn);
-      return (
-        value &&
-        Buffer.from(encodeDump(value.payload, value.kind, { key: name, isWholeFile: true }), 'latin1')
-      );
+      return await linkedDump(name, dump, ask, notes.warn);
     } catch (error) {
       if (error instanceof Unreachable) throw error;
       const [type] = await link.pipeline([['TYPE', name]]);

@@ -5,6 +5,7 @@ import { commandBytes, pipelineBytes } from '../../protocol/link/index.js';
 import {
   collectionOf,
   type DumpedCollection,
+  encodeDump,
   FOOTER_BYTES,
   fieldExpiryCommands,
   framed,
@@ -17,6 +18,7 @@ import {
   STREAM_TYPES,
   splitStream,
   TYPE_COMMANDS,
+  withLinks,
   withoutProducers,
 } from '../../services/rdb/index.js';
 
@@ -61,6 +63,14 @@ export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Bu
 
 export function restoreCommand(key: Buffer, dump: Buffer, expireAt: number): Buffer {
   return commandBytes(['RESTORE', key, String(expireAt), dump, 'REPLACE', 'ABSTTL']);
+}
+
+/** Puts the key's links to other keys into its dump. Returns undefined if it has none. */
+export async function linkedDump(
+  ...[key, dump, ask, warn]: Parameters<typeof withLinks>
+): Promise<Buffer | undefined> {
+  const value = await withLinks(key, dump, ask, warn);
+  return value && Buffer.from(encodeDump(value.payload, value.kind, { key, isWholeFile: true }), 'latin1');
 }
 
 /** Returns the commands that write a value without RESTORE. An `expireAt` of 0 means no expiry. */

@@ -8,6 +8,7 @@ import { CommandError, Errors, joined, Refusal, ReplyWriter } from '../../../pro
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import {
   DISK_FULL,
+  FOLLOWING,
   hasPeers,
   isRefusedBy,
   NO_REPLICAS,
@@ -291,6 +292,7 @@ export class ScriptRun implements ScriptCalls {
     if (!row.isWrite && !row.spec.publishes) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
     if (row.isWrite && this.atomic.input.caller?.lacksReplicas) return NO_REPLICAS;
+    if (row.isWrite && this.server.followed.isOn && !this.atomic.isReplayed) return FOLLOWING;
     // A script that has begun to write may add any amount, but not from the room that is left for deletes.
     if (this.atomic.input.caller?.diskLack === 'spent' && isRefusedBy('spent', row))
       throw new Refusal(DISK_FULL);

@@ -72,7 +72,7 @@ export async function fetchLinks(linked: LinkedKey): Promise<string | undefined>
   return draft.finished().toPayload();
 }
 
-/** The samples give other buckets if the retention has taken some, or if a rule is younger than its bucket. */
+/** The samples give another bucket if the retention has taken some, or if the rule began within it. */
 async function correctOpenBuckets(draft: SeriesDraft, { ask, key, warn }: LinkedKey): Promise<void> {
   const { rules } = draft.links;
   const reads = rules.map(({ destination }, i) => {
