@@ -32,6 +32,8 @@ export const Query = {
   /** Scans a list of slots that need not be adjacent. */
   ScanSlots: 8,
   // 20 and 21 are taken: 0.36.0 asks them, and goes on to a replica if it gets no answer.
+  /** Asks a replica for a page of `MajorityWalks`. */
+  MajorityPage: 120,
 } as const;
 
 /**

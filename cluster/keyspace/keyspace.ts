@@ -2,12 +2,13 @@ import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import type { LeaderReads, Registers } from '../consensus/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import type { Holds } from '../replication/index.js';
+import type { Coordinator } from '../replication/index.js';
 import type { Peers } from '../rpc/index.js';
 import { ExpiredKeys } from './expired-keys.js';
 import { Query } from './keyspace-questions.js';
 import { LeaderWalks, type LeaderWalksWorld, type Walker } from './leader-walks.js';
 import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
+import { MajorityWalks } from './majority-walks.js';
 import { ReplicaWalks } from './replica-walks.js';
 import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
@@ -23,7 +24,7 @@ interface KeyspaceRecords {
 
 /** The other parts of the node that know how current its records are. */
 interface KeyspaceParts {
-  readonly registers: Pick<Registers, 'whenCurrent'>;
+  readonly registers: Pick<Registers, 'whenCurrent' | 'held'>;
   readonly leaderReads: LeaderReads;
   readonly gossip: GossipOfReplicas;
   readonly sweeper: { readonly unsweptFrom: number };
@@ -33,12 +34,13 @@ interface KeyspaceParts {
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
   readonly ofReplicas: ReplicaWalks;
+  private readonly ofMajority: MajorityWalks;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
   private readonly world: LeaderWalksWorld;
 
   constructor(
-    private readonly node: Peers & { readonly coordinator: { readonly holds: Holds } },
+    private readonly node: Peers & { readonly coordinator: Pick<Coordinator, 'holds' | 'reads'> },
     { store, counts, recounter, parts }: KeyspaceRecords,
     context: Pick<NodeContext, 'clock' | 'random' | 'progress' | 'topology'>,
     /** Called when a scan of this node's rows fails with a disk error. */
@@ -54,15 +56,19 @@ export class ClusterKeyspace implements NodePart {
     this.parts = parts;
     this.stale = new StaleReplicas(() => parts.gossip);
     this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
-    this.world = { node, random, leaderReads, withoutLeader: this.ofReplicas };
+    this.ofMajority = new MajorityWalks({ node, local, registers: parts.registers, clock, random });
+    this.world = { node, random, leaderReads, withoutLeader: this.ofMajority };
   }
 
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
-    return new LeaderWalks(this.world, walker);
+    // The walk of a single node's own rows tells what is wrong with its disk.
+    const world = this.node.topology.alone ? { ...this.world, withoutLeader: this.ofReplicas } : this.world;
+    return new LeaderWalks(world, walker);
   }
 
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
+    if (kind === Query.MajorityPage) return this.ofMajority.answer(payload, reply);
     const run = (): void => this.ofReplicas.answer(kind, payload, reply);
     // A follower's rows lack an acknowledged write until it learns that the proposal was chosen.
     if (this.node.ready && (kind === Query.Scan || kind === Query.Size))

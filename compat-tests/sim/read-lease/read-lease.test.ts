@@ -96,7 +96,7 @@ it('a strict read does not show a write that only the leader has', () => {
   expect(scene.ask(first, 'GET k')).toMatch(/^NOQUORUM/);
 });
 
-it('DBSIZE does not wait for the proposal by which readers take the lead', () => {
+it('DBSIZE at ONE does not wait for the proposal by which readers take the lead', () => {
   const scene = new LeaseScene(1);
   const { first, second, third, world } = scene;
   first.crash();
@@ -104,6 +104,6 @@ it('DBSIZE does not wait for the proposal by which readers take the lead', () =>
   third.disk.delay = () => 1500;
   scene.read(second, 1800);
   const begunAt = world.queue.now;
-  expect(scene.ask(second, 'DBSIZE')).toBe('1');
+  expect(scene.ask(second, 'KV.AT ONE DBSIZE')).toBe('1');
   expect(world.queue.now - begunAt).toBeLessThan(100);
 });

@@ -103,14 +103,3 @@ describe.each([
     expect(ask(place, ['EVAL', script, '0'])).toBe('[[key0] 20 0]');
   });
 });
-
-it('walks answer, also in a script, while all disks are full', () => {
-  const scene = new ThreeNodes(1);
-  const { world, first, second } = scene;
-  for (const { disk } of world.nodes) disk.full = true;
-  scene.ask(first, 'SET refused 1');
-  world.runFor(3000);
-  const walks = ['DBSIZE', 'KEYS *', 'SCAN 0', 'RANDOMKEY', "EVAL_RO return(redis.call('keys','*')) 0"];
-  for (const node of [first, second])
-    expect(walks.map((walk) => scene.ask(node, walk)).join(' ')).toBe('1 [begun] [0 [begun]] begun [begun]');
-});

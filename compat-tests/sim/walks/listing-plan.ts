@@ -30,14 +30,16 @@ export function listingPlan({ seed, nodes, minutes, growth, shards }: ListingOpt
   const isKept = (fault: string): boolean =>
     isSharded || !(MODE_CHANGES.has(fault) || (isAlone && RING_CHANGES.has(fault)));
   const { faults, first } = plan.troubles!;
-  const mayShard = isSharded || (plan.ringChanges?.mostMembers ?? 0) > plan.settings!.replicas!;
+  // The operator would put the cluster into Dynamo mode for a further node.
+  const ringChanges = plan.ringChanges && { ...plan.ringChanges, mostMembers: plan.settings!.replicas! };
   return {
     ...plan,
+    ...(!isSharded && { ringChanges }),
     ...(isAlone && { nodes: 1, ringChanges: undefined }),
     // A walk waits for every shard, so a short run with cuts would judge few.
     seconds: growth ? 2 * plan.seconds : plan.seconds,
     steps: undefined,
-    listings: { thinkMs: random.pick([40, 100, 300]) * (shards ? 5 : 1), isAcrossSlots: !mayShard },
+    listings: { thinkMs: random.pick([40, 100, 300]) * (shards ? 5 : 1), isAcrossSlots: !isSharded },
     troubles: {
       ...plan.troubles!,
       faults: faults.filter(isKept),

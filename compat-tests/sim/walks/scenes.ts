@@ -59,3 +59,23 @@ export const keysBesideRenames: Scene = (seed) => {
   scene.expect('keys, numbers and rounds', `${found.length} ${numbers.size} ${rounds.size}`, '60 60 1');
   return scene.violations;
 };
+
+/** One disk fills, and its node misses a write and a delete. Then the other disks fill. */
+export const disksFillInTurn =
+  (sharding: SimSettings['sharding']): Scene =>
+  (seed) => {
+    const scene = new ThreeNodes(seed, { sharding });
+    const { world, first, second, third } = scene;
+    third.disk.full = true;
+    scene.expect('the writes', scene.ask(first, 'SET {06S}a 1', 'DEL begun'), 'OK 1');
+    world.runFor(NOTICED_MS);
+    for (const { disk } of [first, second]) disk.full = true;
+    scene.ask(first, 'SET {06S}a 2');
+    world.runFor(NOTICED_MS);
+    const walks = ['DBSIZE', 'KEYS *', 'SCAN 0', 'RANDOMKEY', "EVAL_RO return(redis.call('keys','*')) 0"];
+    for (const node of world.nodes) {
+      const replies = walks.map((walk) => scene.ask(node, walk)).join(' ');
+      scene.expect('the walks', replies, '1 [{06S}a] [0 [{06S}a]] {06S}a [{06S}a]');
+    }
+    return scene.violations;
+  };

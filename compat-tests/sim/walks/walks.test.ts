@@ -3,7 +3,7 @@ import { hunt } from '../mutants/hunt.js';
 import { simulate } from '../simulation.js';
 import { listingPlan } from './listing-plan.js';
 import { walkMutants } from './mutants.js';
-import { leaderBehind } from './scenes.js';
+import { disksFillInTurn, leaderBehind } from './scenes.js';
 
 describe('walks see every acknowledged write', () => {
   it.each([
@@ -14,6 +14,10 @@ describe('walks see every acknowledged write', () => {
     const { violations, walked } = simulate(listingPlan({ seed: 1, minutes: 0.1, ...kind }));
     expect(violations).toEqual([]);
     expect(walked).toBeGreaterThan(20);
+  });
+
+  it.each(['auto', 'consensus'] as const)('while all disks are full, with sharding %s', (sharding) => {
+    expect(disksFillInTurn(sharding)(1)).toEqual([]);
   });
 
   it.each(['auto', 'consensus'] as const)('under a leader that was behind, with sharding %s', (sharding) => {
