@@ -1,4 +1,3 @@
-import type { HintStore } from '../../storage/indexes/index.js';
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import { type Calls, type FrameReader, type PeerId, STARTING_MS } from '../rpc/index.js';
@@ -23,13 +22,10 @@ import type { SlowMembers } from './slow-members.js';
 
 /** The most suspects that a member gossips. A member that names so many may suspect any other too. */
 const MAX_SUSPECTS = 4;
-/** The most targets of hints that a member gossips. Peers ignore facts that are too long. */
-const MAX_HINTED = 8;
 
 export interface GossipPartOptions extends NodeContext {
   readonly facts: () => MemberFacts;
   readonly clocks: ClockGuard;
-  readonly hints: Pick<HintStore, 'targets'>;
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
@@ -247,14 +243,11 @@ export class GossipPart implements NodePart, Names {
     const suspects = [...this.byName.keys()]
       .filter((name) => this.stateOf(name) === 'suspect')
       .slice(0, MAX_SUSPECTS);
-    const { hints, topology } = this.options;
-    const hinted = topology().shards > 1 ? hints.targets().slice(0, MAX_HINTED) : [];
     const claim = this.scriptClaims.own;
     const facts = {
       ...this.options.facts(),
       scriptClaim: claim && { group: claim.register, round: claim.round },
       ...(suspects.length > 0 && { suspects }),
-      ...(hinted.length > 0 && { hinted: hinted.map(({ target }) => target) }),
     };
     return Buffer.from(JSON.stringify(facts)).latin1Slice();
   }
@@ -306,7 +299,6 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(said.stalled) && { stalled: said.stalled.map(String) }),
       ...(Array.isArray(said.suspects) && { suspects: said.suspects.map(String) }),
-      ...(Array.isArray(said.hinted) && { hinted: said.hinted.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),
     };
     return ring === undefined ? facts : { ...facts, ring: progressOf(ring) };

@@ -46,8 +46,6 @@ export interface MemberFacts {
   readonly stalled?: readonly string[];
   /** The names of the members that are `suspect` to this member. The list may be cut short. */
   readonly suspects?: readonly string[];
-  /** In a cluster of several shards, the names of some members for which this member holds hints. */
-  readonly hinted?: readonly string[];
   /**
    * Identifies the rules by which the member merges concurrent versions; undefined if it does not report
    * them.

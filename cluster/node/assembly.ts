@@ -288,7 +288,6 @@ export class Assembly {
       phiThreshold: settings.phiThreshold,
       gossipInterval: settings.gossipInterval,
       clocks: this.clocks,
-      hints: this.hints,
       loads: this.peerLoads,
       slowMembers: () => this.slowMembers,
       node: this.node,
