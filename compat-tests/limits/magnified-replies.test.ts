@@ -48,6 +48,7 @@ const REFUSED = /^-ERR this needs at least \d+ bytes of memory/;
 const SMALL_VALUES = [
   ['TS.ADD', '{k}series', '1', '1', 'LABELS', 'a', 'b'],
   ['TS.ADD', '{k}series', '99000000', '2'],
+  ['SET', '{k}string', VALUE.repeat(5)],
   ['HSET', '{k}hash', 'f', VALUE],
   ['SADD', '{k}set', VALUE],
   ['ZADD', '{k}zset', '1', VALUE],
@@ -95,6 +96,21 @@ describe.each([
 
   it('counts the replies of a transaction together', async () => {
     expect(await transaction(times(200, ['SRANDMEMBER', '{k}set', '-1000']))).toMatch(REFUSED);
+  });
+
+  it('counts the same string each time that it is returned', async () => {
+    const mgets = times(500, ['MGET', ...times(30, '{k}string')]);
+    expect(await transaction(mgets)).toMatch(REFUSED);
+    expect(await transaction([['SET', 'other slot', '1'], ...mgets])).toMatch(REFUSED);
+    expect(await client.command('EXISTS', 'other slot')).toBe(':0\r\n');
+    expect(await transaction(times(15_000, ['GET', '{k}string']))).toMatch(REFUSED);
+    expect(await client.command('MGET', ...times(15_000, '{k}string'))).toMatch(REFUSED);
+  });
+
+  it('replaces the replies of commands without keys once they no longer fit', async () => {
+    const docs = times(600, ['COMMAND', 'DOCS']);
+    const reply = (await client.pipeline([['MULTI'], ...docs, ['PING'], ['EXEC']])).at(-1)!;
+    expect(reply.slice(-300)).toMatch(/\n-ERR this needs at least [^\r]*\r\n\+PONG\r\n$/);
   });
 
   it.runIf(!('sharding' in settings))('counts the series that a query has found', async () => {

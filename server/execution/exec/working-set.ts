@@ -8,13 +8,15 @@ import {
   type Kind,
   type LargeElements,
   LargeVersion,
+  lengthOfParts,
   type RangeWrite,
   SingleRecord,
   TooManyExpired,
   UnreadablePage,
 } from '../../../storage/values/index.js';
-import { Refusal } from '../../protocol/resp/index.js';
+import { flat, Refusal, type ReplyBytes, reasonOf } from '../../protocol/resp/index.js';
 import { hasPeers, quoted, type ServerContext } from '../../services/call/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
 import { typeOfKind } from '../../services/data-types/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll, type NewElement } from '../../services/table/index.js';
 import {
@@ -30,6 +32,10 @@ import type { Routable } from './routable.js';
 
 /** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
 const ALWAYS_BYTES = 1 << 20;
+/** A reply of this length takes no more memory than its queued command, which is counted already. */
+const SHORT_REPLY_BYTES = 512;
+/** So many short values always fit into the replies of a transaction. */
+const FEW_VALUES = 100;
 /** By default every cluster can store this many elements in one write, whatever its memory. */
 const ALWAYS_STORED = 400_000;
 /**
@@ -128,15 +134,31 @@ export class WorkingSet {
     this.expectReply(this.replyBytes + bytes);
   }
 
-  /** Throws a `Refusal` if a reply of this length exceeds what `memory-limit` or the heap allows. */
+  /**
+   * Like `replied`, for a command without keys, whose transaction has taken effect already. Returns the
+   * reply, or an error in its place. A write's reply is short, so it is never replaced.
+   */
+  keepReply(reply: ReplyBytes): ReplyBytes {
+    const bytes = lengthOfParts(reply);
+    const refusal = bytes > SHORT_REPLY_BYTES ? this.replyRefusal(this.replyBytes + bytes) : null;
+    if (refusal !== null) return `-${reasonOf(refusal.message)}\r\n`;
+    this.replyBytes += bytes;
+    return typeof reply === 'string' ? flat(reply) : reply;
+  }
+
+  /**
+   * Throws a `Refusal` if a reply of this length exceeds what `memory-limit` or the heap allows. It does so
+   * after a trial too, because the reply could end the node.
+   */
   expectReply(bytes: number, copies: number = COPIES.value): void {
-    const refusal = bytes > ALWAYS_BYTES && this.refuses ? this.replyRefusal(bytes, copies) : null;
+    const refusal = this.replyRefusal(bytes, copies);
     if (refusal !== null) throw refusal;
   }
 
   replyRefusal(bytes: number, copies: number = COPIES.value): Refusal | null {
+    if (bytes <= ALWAYS_BYTES) return null;
     const { server } = this;
-    const needed = bytes * copies;
+    const needed = Math.ceil(bytes * copies);
     const fitsLimit = needed <= requestBytes(server.settings.values);
     if (fitsLimit && needed <= heapRoomBytes(server.settings.values)) return null;
     const limit = fitsLimit ? heapText(server) : limitText(server);
@@ -368,6 +390,18 @@ export class WorkingSet {
     this.written += more;
     this.writtenByKey[db].set(key, bytes);
   }
+}
+
+/** Whether the command may reply with the values of its keys. */
+export function returnsValues({ row, argv }: QueuedCommand): boolean {
+  return row.hasKeys && row.mayReplyAtLength(argv);
+}
+
+/** Whether the commands may return so many values that even short ones could get them refused. */
+export function returnsManyValues(queued: readonly QueuedCommand[]): boolean {
+  let values = 0;
+  for (const command of queued) if (returnsValues(command)) values += command.argv.length - 1;
+  return values > FEW_VALUES;
 }
 
 function needsMemory(bytes: number, cause: string, limit: string, advice = 'use fewer keys'): Refusal {

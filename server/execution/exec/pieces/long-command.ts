@@ -119,7 +119,9 @@ export class LongCommand extends CommandPieces {
     const heldBytes = hold === undefined ? listBytes : this.held.valuesOf(hold.entries);
     // A value that is both held and returned costs as much as in a command that runs whole.
     const needed = Math.ceil(((heldBytes + listBytes) * COPIES.value) / 2);
-    const refusal = this.held.valuesRefusal(Math.max(heldBytes, listBytes), needed);
+    const refusal =
+      this.held.valuesRefusal(Math.max(heldBytes, listBytes), needed) ??
+      this.held.replyRefusal(listBytes, COPIES.value / 2);
     if (refusal === null) return;
     this.isRefused = true;
     this.failure = Failure.parse(refusal.message);

@@ -1,11 +1,13 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
+import { lengthOfParts } from '../../../../storage/values/index.js';
 import { isError, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
 import type { ExecDone, QueuedCommand } from '../../../services/client/index.js';
 import { type Queue, replyAt } from '../call-codec.js';
 import type { ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces, splitKeys } from '../pieces/pieces.js';
+import { returnsManyValues, returnsValues, WorkingSet } from '../working-set.js';
 
 /** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */
 export interface CrossSlotHost {
@@ -78,6 +80,8 @@ export class CrossSlotExec extends Pieces {
    */
   private readonly width = this.executor.server.settings.values.maxPipeline;
   private readonly replies: ReplyBytes[] = [];
+  private replyBytes = 0;
+  private readonly meter = new WorkingSet(this.executor.server);
   /** The number of commands in progress. */
   private running = 0;
 
@@ -106,6 +110,9 @@ export class CrossSlotExec extends Pieces {
       for (let i = 0; i < places.length; i++) replies[places[i]] = replyAt(outcome!, i);
       const failure = Failure.inReply(replies[places[0]]);
       if (failure?.isRefusal && queued.some(({ row }) => row.isWrite)) this.failure ??= failure;
+      for (const place of places) this.replyBytes += lengthOfParts(replies[place]);
+      const refusal = this.meter.replyRefusal(this.replyBytes);
+      if (refusal !== null) this.failure ??= Failure.parse(refusal.message);
       this.running -= places.length;
       ended();
     };
@@ -155,7 +162,10 @@ function rangesOf(numbers: readonly number[]): string {
  */
 export function trySlots(queued: Queue, host: CrossSlotHost, done: (refusal: Failure | null) => void): void {
   const all = queued.flatMap(inSingleSlots);
-  const doubtful = new Set(all.filter(({ row }) => row.mayBeRefused).flatMap(slotsOf));
+  const isLong = returnsManyValues(queued);
+  const mayBeRefused = (command: QueuedCommand): boolean =>
+    command.row.mayBeRefused || (isLong && returnsValues(command));
+  const doubtful = new Set(all.filter(mayBeRefused).flatMap(slotsOf));
   const commands = all.filter((command) => doubtful.has(slotsOf(command)[0]));
   let refusal: Failure | null = null;
   const together: CrossSlotHost['together'] = (part, ended) =>

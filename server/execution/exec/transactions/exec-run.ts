@@ -23,7 +23,7 @@ import { argumentBytes } from '../request-memory.js';
 import { route } from '../router.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward } from '../scripts/script-caller.js';
-import { stepBytes, WorkingSet } from '../working-set.js';
+import { returnsManyValues, stepBytes, WorkingSet } from '../working-set.js';
 import { definedBody } from './definitions.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { isOnOnlyNode, prepareCommit } from './irreversible.js';
@@ -393,7 +393,8 @@ export class ExecRun extends AtomicRun {
     if (this.serial && !this.needs.isLong) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.attempt(this.trial ?? new Trial());
     const mayBeRefused =
-      queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
+      queued.some(({ row }) => row.mayBeRefused) ||
+      (this.hold === undefined && (this.hasLargeValue || returnsManyValues(queued)));
     if (this.mayReach || this.walks || this.serial || (mayBeRefused && this.withKeys === queued))
       return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
@@ -529,7 +530,8 @@ export class ExecRun extends AtomicRun {
       this.unfinished++;
       inOrder((ended) =>
         this.startCall(command, this.input.settings.resp, (reply) => {
-          this.replies[i] = reply;
+          // Searches count their own replies.
+          this.replies[i] = row.spec.group === 'search' ? reply : this.workingSet.keepReply(reply);
           this.finishOne();
           ended();
         }),

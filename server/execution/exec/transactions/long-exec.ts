@@ -6,7 +6,7 @@ import type { RunInput } from '../atomic-run.js';
 import type { Queue } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
-import { WorkingSet } from '../working-set.js';
+import { returnsValues, WorkingSet } from '../working-set.js';
 import { Trial } from './exec-attempt.js';
 import { ExecRun } from './exec-run.js';
 
@@ -43,7 +43,8 @@ export class LongExec extends Pieces {
     const mayHoldTooMuch =
       queued.length > unmeasuredKeys(executor.server.settings.values) &&
       queued.some(({ row, argv }) => row.hasKeys && row.spec.overwrites?.(argv) !== true);
-    this.trial = mayHoldTooMuch || queued.some(({ row }) => row.mayBeRefused) ? new Trial() : null;
+    const mayBeRefused = queued.some((command) => command.row.mayBeRefused || returnsValues(command));
+    this.trial = mayHoldTooMuch || mayBeRefused ? new Trial() : null;
   }
 
   protected begin(ran: () => void, ended: () => void): boolean {

@@ -14,6 +14,7 @@ import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { track } from '../tracked-calls.js';
 import { obstacleToRun, type RunWay, wayOfExec, wayOfRun } from '../ways.js';
+import { returnsManyValues } from '../working-set.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { keylessInStep } from './keyless.js';
@@ -144,7 +145,7 @@ function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Part
   if (!queued.some(({ row }) => row.isWrite)) return run();
   // Skip the trial if no command is of a kind that may be refused. Size limits stay off, because refusing
   // one part would leave the others applied.
-  if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
+  if (!queued.some(({ row }) => row.mayBeRefused) && !returnsManyValues(queued)) return run('tried');
   trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
 }
 
