@@ -407,7 +407,8 @@ export class ServerAssembly {
 
   private syncEverySecond(): void {
     const { settings, log } = this.opened;
-    if (settings.values.appendfsync !== 'everysec') return;
+    // With `always` only what was written before a change of the setting is left to sync.
+    if (settings.values.appendfsync === 'no') return;
     this.cluster.store.sync((error) => {
       if (error)
         log.error(

@@ -48,10 +48,7 @@ export function persistence(
     aof_last_write_status: store.writeError === null ? 'ok' : 'err',
     aof_current_size: diskBytes,
     aof_buffer_length: store.gatheringBytes,
-    appendfsync:
-      server.topology()?.hasSerialWrites && server.settings.isDefault('appendfsync')
-        ? 'always'
-        : server.settings.values.appendfsync,
+    appendfsync: server.settings.values.appendfsync,
     disk_bytes: diskBytes,
     ...diskFigures,
     disk_full: Number(server.fullDisks.isOwnFull),
