@@ -16,7 +16,9 @@ import { join } from 'node:path';
  * content. The note is a file in NOTES that is named after the log's path.
  */
 const SYNC_NOTES = `
+#define _GNU_SOURCE
 #include <fcntl.h>
+#include <link.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -48,8 +50,25 @@ static int noted(int fd, int result) {
   return result;
 }
 
-int fsync(int fd) { return noted(fd, syscall(SYS_fsync, fd)); }
-int fdatasync(int fd) { return noted(fd, syscall(SYS_fdatasync, fd)); }
+static int noting_fsync(int fd) { return noted(fd, syscall(SYS_fsync, fd)); }
+static int noting_fdatasync(int fd) { return noted(fd, syscall(SYS_fdatasync, fd)); }
+
+int fsync(int fd) { return noting_fsync(fd); }
+int fdatasync(int fd) { return noting_fdatasync(fd); }
+
+// From Node.js 22 on, RocksDB is loaded with RTLD_DEEPBIND and passes a preloaded library by. See rtld-audit(7).
+unsigned la_version(unsigned version) { return version; }
+
+unsigned la_objopen(struct link_map *object, Lmid_t list, uintptr_t *cookie) {
+  if (strstr(object->l_name, ".node")) return LA_FLG_BINDFROM;
+  return strstr(object->l_name, "/libc.so") || strstr(object->l_name, "/libpthread.so") ? LA_FLG_BINDTO : 0;
+}
+
+uintptr_t la_symbind64(Elf64_Sym *symbol, unsigned index, uintptr_t *from, uintptr_t *to, unsigned *flags,
+                       const char *name) {
+  if (!strcmp(name, "fsync")) return (uintptr_t)noting_fsync;
+  return strcmp(name, "fdatasync") ? symbol->st_value : (uintptr_t)noting_fdatasync;
+}
 `;
 
 /** The bytes of a file that were written after its last sync. A power cut may take any of them. */
@@ -74,8 +93,14 @@ export class UnsyncedBytes {
     const library = join(folder, 'sync-notes.so');
     const flags = ['-shared', '-fPIC', '-O2', `-DNOTES=${JSON.stringify(folder)}`, '-x', 'c'];
     execFileSync('cc', [...flags, '-o', library, '-'], { input: SYNC_NOTES });
-    // A sync through io_uring would pass the library by.
-    this.environment = { LD_PRELOAD: library, UV_USE_IO_URING: '0' };
+    this.environment = {
+      LD_PRELOAD: library,
+      LD_AUDIT: library,
+      // An audited program has little room for thread-local variables, too little for Redis's jemalloc.
+      GLIBC_TUNABLES: 'glibc.rtld.optional_static_tls=16384',
+      // A sync through io_uring would pass the library by.
+      UV_USE_IO_URING: '0',
+    };
   }
 
   /** Of the newest file of RocksDB's own log, in this data folder. */
