@@ -18,6 +18,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'a container may forbid mounts and namespaces': [
     /faults\/full-(disk|cluster)\.test.*may not mount/,
+    /\/default-sizes-full\.test/,
     /\/table-copy\.test.*fills up/,
     /\/bgsave\.test.*would fill the disk/,
     /\/process-one\.test.*as process 1/,

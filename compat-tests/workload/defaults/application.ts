@@ -27,6 +27,8 @@ export interface Library {
 /** What a library is handed: the only address that it knows, and where to report errors outside a round. */
 export interface Site {
   readonly port: number;
+  /** Begins the names of keys that are used together: a hash tag on a sharded cluster. */
+  readonly prefix: string;
   failed(error: Error): void;
 }
 
@@ -68,8 +70,12 @@ export class Application {
     return new Application(nodes, balancer, await balancer.listen());
   }
 
-  use<Some extends Library>(Kind: new (site: Site) => Some): Some {
-    const library: Some = new Kind({ port: this.port, failed: (error) => this.failed(library, error) });
+  use<Some extends Library>(Kind: new (site: Site) => Some, prefix = ''): Some {
+    const library: Some = new Kind({
+      port: this.port,
+      prefix,
+      failed: (error) => this.failed(library, error),
+    });
     this.passed.set(library, -1);
     void this.run(library);
     return library;
@@ -87,6 +93,12 @@ export class Application {
     await outage();
     await this.works();
     this.isOutage = false;
+  }
+
+  /** Resolves when a library has reported such an error. */
+  async reports(error: RegExp): Promise<void> {
+    const hasIt = (messages: string[]): boolean => messages.some((message) => error.test(message));
+    await settles(() => [...this.lastErrors.values()], hasIt, PROGRESS_WAIT_MS, `a library reports ${error}`);
   }
 
   /** No round is under way while `meanwhile` runs. */

@@ -17,15 +17,15 @@ export class BullMq implements Library {
   private jobs = 0;
   private isPaused = false;
 
-  constructor({ port, failed }: Site) {
+  constructor({ port, prefix, failed }: Site) {
     const { Queue, Worker } = bullmq();
     const options = { connection: { host: '127.0.0.1', port } };
     const square = async ({ id, data }: Job): Promise<number> => {
       this.worked.push(id);
       return data.number ** 2;
     };
-    this.queue = new Queue('squares', options);
-    this.worker = new Worker('squares', square, options);
+    this.queue = new Queue(`${prefix}squares`, options);
+    this.worker = new Worker(`${prefix}squares`, square, options);
     this.worker.on('completed', ({ id }: Job) => this.open.delete(id));
     for (const end of [this.queue, this.worker])
       end.on('error', ({ message }: Error) => failed(new LibraryError(message)));

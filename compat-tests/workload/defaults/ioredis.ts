@@ -9,13 +9,15 @@ const textOf = (name: string): string => name.padEnd(300, '.');
 export class Ioredis implements Library {
   readonly name = 'ioredis';
   private readonly redis: Redis;
+  private readonly prefix: string;
   private readonly stored = new Tally();
   private count = 0;
   /** How many increments may have been applied without a reply. The library repeats them when it connects. */
   private inDoubt = 0;
   private records = 0;
 
-  constructor({ port, failed }: Site) {
+  constructor({ port, prefix, failed }: Site) {
+    this.prefix = prefix;
     this.redis = new Redis(port, '127.0.0.1');
     this.redis.on('error', ({ message }) => failed(new LibraryError(message)));
     this.redis.on('close', () => this.inDoubt++);
@@ -32,9 +34,11 @@ export class Ioredis implements Library {
 
   /** Stores one more record, and returns its name. */
   async store(): Promise<string> {
-    const name = `record:${++this.records}`;
+    const name = `${this.prefix}record:${++this.records}`;
     this.stored.note(name, 'unknown');
-    const replies = await called(this.redis.multi().set(name, textOf(name)).sadd('records', name).exec());
+    const replies = await called(
+      this.redis.multi().set(name, textOf(name)).sadd(`${this.prefix}records`, name).exec(),
+    );
     mustBe(
       `errors in the transaction of ${name}`,
       replies?.map(([error]) => error),
@@ -45,7 +49,7 @@ export class Ioredis implements Library {
   }
 
   async check(): Promise<void> {
-    const names = await this.redis.smembers('records');
+    const names = await this.redis.smembers(`${this.prefix}records`);
     this.stored.check('listed records', names);
     const values = await this.redis.mget(names);
     mustBe(
@@ -53,7 +57,7 @@ export class Ioredis implements Library {
       names.filter((name, i) => values[i] !== textOf(name)),
       [],
     );
-    mustBe('stored records', (await this.redis.keys('record:*')).sort(), names.sort());
+    mustBe('stored records', (await this.redis.keys(`${this.prefix}record:*`)).sort(), names.sort());
     mustBe('the count', await this.redis.get('count'), `${this.count}`);
   }
 
