@@ -44,10 +44,14 @@ const IN_ONE_SLOT: Record<string, string> = {
     'SCRIPT EXISTS SHA; EVALSHA SHA 1 {t}a; SCRIPT LOAD BODY; EVALSHA SHA 1 {t}a; SCRIPT EXISTS SHA',
   ),
   'SCRIPT FLUSH': `SCRIPT LOAD BODY; ${multi('EVALSHA SHA 1 {t}a; SCRIPT FLUSH; EVALSHA SHA 1 {t}a; EVAL BODY 1 {t}a; SCRIPT EXISTS SHA')}; EVALSHA SHA 1 {t}a`,
+  'FUNCTION LOAD': multi(
+    'FCALL f 1 {t}a; FUNCTION LOAD LIB1; FCALL f 1 {t}a; FCALL f 1 {t}a; FUNCTION LOAD LIB2; FCALL f 1 {t}a; FUNCTION LOAD REPLACE LIB2; FCALL f 1 {t}a',
+  ),
   'FUNCTION DELETE': `FUNCTION LOAD LIB1; ${multi('FCALL f 1 {t}a; FUNCTION DELETE lib; FCALL f 1 {t}a; FUNCTION LIST')}`,
   'an aborted FUNCTION LOAD': `WATCH {t}a; SET {t}a 1; ${multi('FUNCTION LOAD LIB1; FCALL f 1 {t}a')}; FUNCTION LIST`,
   'a change of users': multi('SET {t}a 1; ACL SETUSER ann on; ACL USERS; ACL DELUSER ann; ACL USERS'),
   'walks between slots': multi('DBSIZE; SET a 1; DBSIZE; SET b 1; DBSIZE; DEL a; KEYS *; DEL b'),
+  'a library between slots': multi('SET a 1; FUNCTION LOAD LIB1; FCALL f 1 a; FCALL f 1 b'),
 };
 const UNSHARDED: Record<string, string> = {
   'a flush between keys': multi('SET a 1; DBSIZE; FLUSHDB; DBSIZE; SET b 1; KEYS *; FLUSHALL; SET c 1'),

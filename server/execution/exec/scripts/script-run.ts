@@ -65,10 +65,10 @@ function refusalOf(errorReply: string): Refusal {
  * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
  * `NotAtHand` if the script must first be fetched from other nodes.
  */
-function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Program | string {
+function checkedProgram(atomic: AtomicRun, { argv, row, library }: QueuedCommand): Program | string {
   const { server } = atomic.executor;
   const isFunction = row.spec.name.startsWith('fcall');
-  const program = programOf(atomic, row.spec.name, argv[1]);
+  const program = programOf(atomic, row.spec.name, argv[1], library);
   if (typeof program === 'string') return program;
   const count = parseInt64(argv[2]);
   if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
@@ -89,10 +89,10 @@ function checkedProgram(atomic: AtomicRun, { argv, row }: QueuedCommand): Progra
 }
 
 /** `name` is the first argument of the `command`: a function's name, a script's text, or its SHA-1. */
-function programOf(atomic: AtomicRun, command: string, name: string): Program | string {
+function programOf(atomic: AtomicRun, command: string, name: string, library?: string): Program | string {
   const { needs, rights, incoming, executor } = atomic;
   const { scripts } = executor.server;
-  if (command.startsWith('fcall')) return scripts.functionProgram(name) ?? 'ERR Function not found';
+  if (command.startsWith('fcall')) return scripts.functionProgram(name, library) ?? 'ERR Function not found';
   if (!command.startsWith('evalsha')) {
     const script = scripts.take(name, rights);
     return typeof script === 'string' ? script : scripts.program(script);
