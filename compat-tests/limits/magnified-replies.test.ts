@@ -113,6 +113,11 @@ describe.each([
     expect(reply.slice(-300)).toMatch(/\n-ERR this needs at least [^\r]*\r\n\+PONG\r\n$/);
   });
 
+  it.runIf(count === 1)('counts those replies over all pieces of a long transaction', async () => {
+    const reply = (await client.pipeline([['MULTI'], ...times(3000, ['COMMAND']), ['EXEC']])).at(-1)!;
+    expect(reply.length).toBeLessThan(32 << 20);
+  });
+
   it.runIf(!('sharding' in settings))('counts the series that a query has found', async () => {
     expect(await transaction([['TS.MRANGE', ...EMPTY_BUCKETS, 'FILTER', 'a=b']])).toMatch(REFUSED);
   });

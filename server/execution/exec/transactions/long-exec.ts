@@ -59,7 +59,7 @@ export class LongExec extends Pieces {
     const done: ExecDone = (outcome) => {
       if (outcome instanceof Failure) this.failure ??= outcome;
       else if (outcome !== null && trial === null)
-        for (let i = 0; i < queued.length; i++) this.replies[at + i] = outcome[i];
+        for (let i = 0; i < queued.length; i++) this.replies[at + i] = this.kept(queued[i], outcome[i]);
       const refusal = trial && this.held.valuesRefusal(this.held.valuesOf(this.hold!.entries));
       if (refusal !== null) this.failure ??= Failure.parse(refusal.message);
       ended();
@@ -73,6 +73,11 @@ export class LongExec extends Pieces {
     };
     run.start();
     return true;
+  }
+
+  /** The trial has counted the replies of commands with keys, and searches count their own. */
+  private kept({ row }: Queue[number], reply: ReplyBytes): ReplyBytes {
+    return row.hasKeys || row.spec.group === 'search' ? reply : this.held.keepReply(reply);
   }
 
   protected override beginWrites(): void {
