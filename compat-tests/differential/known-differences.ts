@@ -120,11 +120,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     only: 'Dynamo mode',
   },
   {
-    what: 'PFCOUNT writes nothing',
-    reason: 'a read may run on any replica; Redis keeps the estimate in the value for the next PFCOUNT',
+    what: 'PFCOUNT saves no estimate in Dynamo mode',
+    reason:
+      'that write could undo a concurrent DEL; Redis keeps the estimate in the value for the next PFCOUNT',
     script: 'PFADD k a\nPFCOUNT k\nGET k',
     redis: /HYLL\x01\0\0\0\x01\0{7}/,
     ringkv: /HYLL\x01\0{10}\x80/,
+    only: 'Dynamo mode',
   },
   {
     what: 'PFADD that finds its HyperLogLog damaged changes nothing',

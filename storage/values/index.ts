@@ -230,6 +230,7 @@ export {
   REGISTERS,
   SKETCH_HEADER_BYTES,
   Sketch,
+  withEstimate,
 } from './sketch.js';
 export type { UnitingKind } from './sketch-siblings.js';
 export { SLOTS } from './slots.js';

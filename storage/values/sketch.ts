@@ -42,6 +42,13 @@ export function cachedEstimate(payload: string): bigint | undefined {
   return Buffer.from(payload.slice(ESTIMATE_AT, ESTIMATE_END), 'latin1').readBigUInt64LE();
 }
 
+/** Returns the payload with this estimate cached in its header. */
+export function withEstimate(payload: string, estimate: number): string {
+  const bytes = Buffer.alloc(ESTIMATE_END - ESTIMATE_AT);
+  bytes.writeBigUInt64LE(BigInt(estimate));
+  return payload.slice(0, ESTIMATE_AT) + bytes.latin1Slice() + payload.slice(ESTIMATE_END);
+}
+
 /** Reads one register of a dense payload. */
 export function denseRegister(payload: string, index: number): number {
   const bit = index * 6;

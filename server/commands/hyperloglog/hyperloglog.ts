@@ -1,5 +1,21 @@
-import { cachedEstimate, denseRegister, isDenseSketch, Sketch } from '../../../storage/values/index.js';
-import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY, type Value } from '../../services/table/index.js';
+import {
+  cachedEstimate,
+  denseRegister,
+  isDenseSketch,
+  isSketch,
+  Sketch,
+  TOMBSTONE,
+  type Version,
+  withEstimate,
+} from '../../../storage/values/index.js';
+import {
+  ALL_KEYS,
+  type Call,
+  type CommandSpec,
+  KEEP_EXPIRY,
+  ONE_KEY,
+  type Value,
+} from '../../services/table/index.js';
 import { debugCommands } from './debug.js';
 import { placeOf } from './element-hash.js';
 import { estimated } from './estimate.js';
@@ -31,8 +47,17 @@ function pfadd(call: Call): void {
 function pfcount(call: Call): void {
   const values = readValues(call);
   if (values.length === 0) return call.reply.integer(0);
-  const cached = call.argv.length === 2 ? cachedEstimate(sketchIn(values[0])) : undefined;
-  call.reply.integer(cached ?? countOnce(values, () => estimated(sketchesIn(values))));
+  const sketch = call.argv.length === 2 ? sketchIn(values[0]) : undefined;
+  const cached = sketch === undefined ? undefined : cachedEstimate(sketch);
+  if (cached !== undefined) return call.reply.integer(cached);
+  const estimate = countOnce(values, () => estimated(sketchesIn(values)));
+  if (sketch !== undefined && call.maySaveResult)
+    call.write(call.argv[1], withEstimate(sketch, estimate), KEEP_EXPIRY);
+  call.reply.integer(estimate);
+}
+
+function hasEstimate(version: Version): boolean {
+  return version.type === TOMBSTONE || (isSketch(version) && cachedEstimate(version.payload) !== undefined);
 }
 
 function pfmerge(call: Call): void {
@@ -94,7 +119,7 @@ export const hyperloglogCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly'],
     keys: ALL_KEYS,
-    pausesAsWrite: true,
+    savesResult: { isIn: hasEstimate },
     summary: 'Estimates how many different elements HyperLogLogs have counted together',
     complexity: 'O(N) for N keys',
     syntax: 'PFCOUNT key [key ...]',

@@ -97,7 +97,7 @@ function lacksReplicas(command: CommandRun): boolean {
 /** Whether CLIENT PAUSE WRITE holds the command. */
 export function mayReplicate(command: CommandRun): boolean {
   return carriedBy(command).some(
-    (one) => mayWrite(one, command.server) || one.row.spec.publishes || one.row.spec.pausesAsWrite,
+    (one) => mayWrite(one, command.server) || one.row.spec.publishes || one.row.savesResult !== undefined,
   );
 }
 

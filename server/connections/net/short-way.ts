@@ -180,6 +180,7 @@ export class ShortWay implements CallOwner {
   private findRecords(): boolean {
     const { keys } = this.call;
     const { cached, checks } = this.host.reads;
+    const { savesResult } = this.call.command.row;
     this.records = new Array(keys.count);
     if (keys.count > 1) cached.prefetch(this.call.command.argv.slice(1));
     let allBytes = 0;
@@ -188,6 +189,9 @@ export class ShortWay implements CallOwner {
       const entry = cached.find(db, slot, key);
       if (entry === undefined) return false;
       const { record = null } = entry;
+      // The usual way saves the result that the value lacks.
+      if (savesResult !== undefined && keys.count === 1 && record?.siblings.every(savesResult.isIn) === false)
+        return false;
       const bytes = entry.bytes + (largeOf(record)?.chunks?.length ?? 0);
       const leader = cached.checker;
       this.records[i] = record;

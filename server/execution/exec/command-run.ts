@@ -157,6 +157,13 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
     return replyLater(this, bytes, slices, release, workingBytes);
   }
 
+  get maySaveResult(): boolean {
+    const { operation, server } = this;
+    if (operation === null || !operation.isWrite || operation.request.repeatable === 'reads') return false;
+    const topology = server.topology();
+    return topology !== null && (topology.alone || (topology.hasSteps && operation.mayWait));
+  }
+
   get rights(): ServerCall['rights'] {
     return (this.whole.input?.caller ?? this.client.user).rights;
   }

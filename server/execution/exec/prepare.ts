@@ -8,6 +8,7 @@ import type { ExecHost } from './exec-host.js';
 import { haveDatabases } from './key-access.js';
 import { isLongSet } from './pieces/long-set.js';
 import { becomesStep, goesToFallbacks, promoteIfJoint, promoteInSlot } from './promotion.js';
+import { mustSaveResult } from './saved-result.js';
 import type { ExecRun } from './transactions/exec-run.js';
 import { hasTooManyKeys, isUnplacedExec } from './ways.js';
 
@@ -16,6 +17,7 @@ export function prepareCommand(host: ExecHost, call: CommandCall): void {
   const { command } = call;
   const { row } = command;
   if (isLongSet(command)) return;
+  if (!command.client.acceptsStaleReads && mustSaveResult(host, command, call)) call.isWrite = true;
   if (host.isStep(call)) call.promote();
   else promoteInSlot(host, call);
   if (row.reaches) return;

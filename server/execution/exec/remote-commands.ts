@@ -15,6 +15,7 @@ import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { erases } from './flush.js';
 import type { RestOfReply } from './long-reply.js';
+import { mustSaveResult } from './saved-result.js';
 import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
@@ -48,6 +49,8 @@ export class RemoteCommands implements CallOwner {
       if (call.command.row.spec.stampsTime) call.receivedAt = this.receivedAt(incoming, settings);
       if (settings.stage === 'joint') call.makeJoint(server.topology());
       else if (incoming.step !== undefined) call.promote();
+      if (incoming.step !== undefined && mustSaveResult(this.executor, call.command, call))
+        call.isWrite = true;
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
     const done: RunDone = (outcome, reports, uses, dropsIndexes) =>

@@ -12,6 +12,7 @@ import type {
   LargeElements,
   NamedElements,
   RangeWrite,
+  Version,
   VersionType,
 } from '../../../storage/values/index.js';
 import type { ReplyWriter } from '../../protocol/resp/index.js';
@@ -113,6 +114,8 @@ export interface Call {
   readonly expiredUpTo: number;
   readonly db: number;
   readonly reply: ReplyWriter;
+  /** Whether a read with `savesResult` may write its key. */
+  readonly maySaveResult?: boolean;
   /**
    * Returns the key's string, or undefined if the key is absent, deleted or expired. The key must be one of
    * the command's keys. Like `elements`, this throws WRONGTYPE if the key holds another type.
@@ -377,8 +380,11 @@ export interface CommandSpec<C extends Call = Call> {
   readonly whileSubscribed?: true;
   /** Set if the command sends a Pub/Sub message. Scripts defer it, and CLIENT PAUSE WRITE holds it. */
   readonly publishes?: true;
-  /** Set for a read that Redis may send to its replicas. CLIENT PAUSE WRITE holds it. */
-  readonly pausesAsWrite?: true;
+  /**
+   * Set for a read that, given one key, saves its result in the value (`exec/saved-result.ts`). CLIENT PAUSE
+   * WRITE holds it. `isIn` tells whether a version has nothing left to save.
+   */
+  readonly savesResult?: { readonly isIn: (version: Version) => boolean };
   readonly sharedWait?: SharedWait;
   readonly since: string;
   readonly group: CommandGroup | (string & {});

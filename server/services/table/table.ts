@@ -88,6 +88,7 @@ export class CommandRow {
   private readonly magnifies: RowSpec['magnifies'];
   private readonly links: RowSpec['followsLinks'];
   readonly serial: RowSpec['serial'];
+  readonly savesResult: RowSpec['savesResult'];
   readonly subcommands: readonly CommandRow[];
   /** Counts the calls that were run. */
   readonly ran = new CallCounts();
@@ -133,6 +134,7 @@ export class CommandRow {
     this.overwrites = spec.overwrites;
     this.magnifies = spec.magnifies;
     this.serial = spec.serial;
+    this.savesResult = spec.savesResult;
     this.noAuth = spec.flags.includes('no_auth');
     this.subcommands = (spec.subcommands ?? []).map((sub) => new CommandRow(sub, this));
   }

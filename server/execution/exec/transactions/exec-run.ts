@@ -21,6 +21,7 @@ import { isSwap, swapped } from '../flush.js';
 import { isJoint } from '../promotion.js';
 import { argumentBytes } from '../request-memory.js';
 import { route } from '../router.js';
+import { mustSaveResult } from '../saved-result.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward } from '../scripts/script-caller.js';
 import { returnsManyValues, stepBytes, WorkingSet } from '../working-set.js';
@@ -105,7 +106,9 @@ export class ExecRun extends AtomicRun {
     this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);
     this.readLevel = settings.readLevel;
     this.writeLevel = settings.writeLevel;
-    this.repeatable = queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
+    this.repeatable = queued.some((one) => one.row.isWrite || mustSaveResult(executor, one, settings))
+      ? 'no'
+      : 'reads';
     const flushes = input.flushesInside === true;
     this.asksForSerial =
       flushes || watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings));

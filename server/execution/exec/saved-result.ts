@@ -1,0 +1,29 @@
+// A read with `savesResult` stores its result in the value, as Redis's PFCOUNT does. It does so only where
+// that write is linearizable and can be had. Elsewhere it stays a read.
+
+import type { Node } from '../../../cluster/node/index.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import type { QueuedCommand } from '../../services/client/index.js';
+import type { RemoteSettings } from './call-codec.js';
+import type { ExecHost } from './exec-host.js';
+
+type Levels = Pick<RemoteSettings, 'readLevel' | 'writeLevel'>;
+
+/** Whether this command is a read that runs as a write, so that it can save its result. */
+export function mustSaveResult(
+  { node, server }: ExecHost,
+  { row, argv }: Pick<QueuedCommand, 'row' | 'argv'>,
+  levels: Levels,
+): boolean {
+  if (row.savesResult === undefined || argv.length !== 2 || !node.ready) return false;
+  if (server.fullDisks.isOwnFull || server.fullDisks.refusedSlots > 0) return false;
+  return node.topology.alone || isStepEitherWay(node, levels);
+}
+
+function isStepEitherWay({ topology, coordinator }: Node, { readLevel, writeLevel }: Levels): boolean {
+  return (
+    topology.hasSteps &&
+    topology.clusterLevel >= ClusterLevel.SavedResults &&
+    [true, false].every((isWrite) => coordinator.aboveMajority({ isWrite, readLevel, writeLevel }) === 0)
+  );
+}
