@@ -103,3 +103,15 @@ describe.each([
     expect(ask(place, ['EVAL', script, '0'])).toBe('[[key0] 20 0]');
   });
 });
+
+it('a walk in a script or transaction is no obstacle to sharding, unlike a flush', () => {
+  const scene = new ThreeNodes(1);
+  const uses = (): string[] => scene.first.instance!.assembly.crossSlotUses.all.map(({ command }) => command);
+  const eval1 = (command: string): string => `EVAL return(redis.call('${command}')) 1 key`;
+  expect(scene.ask(scene.first, eval1('dbsize'), 'MULTI', 'GET key', 'DBSIZE', 'EXEC')).toBe(
+    '1 OK QUEUED QUEUED [nil 1]',
+  );
+  expect(uses()).toEqual([]);
+  scene.ask(scene.first, eval1('flushdb'));
+  expect(uses()).toEqual(['EVAL with a flush']);
+});

@@ -73,6 +73,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   readonly withKeys: Queue;
   /** True if a script has flushed database 0, whose search indexes the client's node must drop. */
   dropsIndexes = false;
+  /** True once the attempt has flushed any database. */
+  hasErased = false;
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   operation: Operation | null = null;
@@ -157,6 +159,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     const { executor, operation } = this;
     expectFlushStep(executor, operation!);
     runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], this.physical, command);
+    this.hasErased = true;
     this.dropsIndexes ||=
       command.isOfScript === true && (command.db === 0 || command.row.name === 'flushall');
     // A single node keeps a flush that its disk refuses, and writes it later.
@@ -179,7 +182,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     this.awaitsFirstKey = this.isKeyless && this.keys.count > 0;
     this.notices = null;
     this.noticesBeforeReply = 0;
-    this.dropsIndexes = false;
+    this.dropsIndexes = this.hasErased = false;
     this.traces.length = 0;
   }
 

@@ -1,5 +1,5 @@
 import { type CrossSlotUses, NOT_ATOMIC } from '../../../cluster/rebalance/index.js';
-import { FLUSH_KEY, type RequestKeys } from '../../../cluster/replication/index.js';
+import { FLUSH_KEY, isFlushKey, RequestKeys } from '../../../cluster/replication/index.js';
 import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import type { ClientState, QueuedCommand } from '../client/index.js';
 import { isSerial, type Levels } from '../table/index.js';
@@ -26,6 +26,7 @@ interface RanStep {
   readonly input: Transaction;
   /** All keys that the transaction or script has touched. */
   readonly keys: RequestKeys;
+  readonly hasErased?: boolean;
 }
 
 /**
@@ -53,10 +54,11 @@ export class CrossSlotWatch {
     if (this.recordsSplitsOf(client) && this.wouldSplit(request)) this.judgeSplit('multi', request.queued);
   }
 
-  step({ input, keys }: RanStep): void {
+  step({ input, keys: touched, hasErased }: RanStep): void {
     if (!this.uses.areKept) return;
-    if (keys.indexOf(FLUSH_KEY.db, FLUSH_KEY.key) !== -1) return this.judgeFlush(input, keys);
-    if (keys.inOneSlot) return;
+    if (hasErased) return this.judgeFlush(input, touched);
+    const keys = withoutFlushKey(touched);
+    if (keys.count === 0 || keys.inOneSlot) return;
     const { queued, watches, settings } = input;
     const [first] = queued;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
@@ -141,6 +143,17 @@ export class CrossSlotWatch {
   private note(name: string, keys: readonly string[], fate = ''): void {
     this.uses.note({ command: name.toUpperCase() + fate, ...patternsOf(keys) });
   }
+}
+
+/** A walk holds all keys by the flush key, which it does not need in a sharded cluster. */
+function withoutFlushKey(keys: RequestKeys): RequestKeys {
+  if (keys.indexOf(FLUSH_KEY.db, FLUSH_KEY.key) === -1) return keys;
+  const others = new RequestKeys();
+  for (let i = 0; i < keys.count; i++) {
+    const { db, slot, key } = keys.at(i);
+    if (!isFlushKey({ db, key })) others.add(db, slot, key);
+  }
+  return others;
 }
 
 /**
