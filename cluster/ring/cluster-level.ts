@@ -25,7 +25,9 @@ export const ClusterLevel = {
   WaitedTime: 27,
   /** From this level, walks of the keyspace go to the leaders (`keyspace/leader-walks.ts`). */
   LeaderWalks: 27,
-  /** From this level, the state of a watched key that is missing names its absence (`watched-absences.ts`). */
+  /**
+   * From this level, the state of a watched key that is missing names its absence (`watched-absences.ts`).
+   */
   WatchedAbsences: 27,
   /** From this level, a step with a read that `savesResult` may write. */
   SavedResults: 27,

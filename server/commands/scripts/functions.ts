@@ -50,7 +50,9 @@ function functionRow(name: string, row: Row & { readonly note?: string }): Serve
   return { name: `function|${name}`, keys: NO_KEYS, since: '7.0.0', group: 'scripting', ...row };
 }
 
-/** Changes the libraries as a command says. `done` gets an error line, or null and the name of a loaded one. */
+/**
+ * Changes the libraries as a command says. `done` gets an error line, or null and the name of a loaded one.
+ */
 type Change = (
   functions: FunctionLibraries,
   argv: readonly string[],

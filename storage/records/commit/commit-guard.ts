@@ -11,8 +11,8 @@ interface Commits {
  * Keeps a transaction of a single node whole where one ordinary commit would not.
  *
  * - A transaction that runs over several turns *holds* the gathering commit until its last write.
- * - A failed commit normally has its records undone. A flush cannot be undone, so its transaction *insists* on
- *   the commit, which is written again until the disk takes it.
+ * - A failed commit normally has its records undone. A flush cannot be undone, so its transaction *insists*
+ *   on the commit, which is written again until the disk takes it.
  */
 export class CommitGuard {
   /** True while the gathering commit must not start. */

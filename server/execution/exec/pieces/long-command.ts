@@ -256,8 +256,8 @@ export class Fanout extends LongCommand {
   }
 
   /**
-   * Whether a part that missed its quorum is retried, so that one slow replica does not fail a long command. A
-   * step is retried whole, and a plain write key by key. The command must have several pieces, and the part
+   * Whether a part that missed its quorum is retried, so that one slow replica does not fail a long command.
+   * A step is retried whole, and a plain write key by key. The command must have several pieces, and the part
    * must be unapplied or harmless to repeat.
    */
   private mayRepeat({ repeatable }: CommandCall, reply: ReplyBytes): boolean {

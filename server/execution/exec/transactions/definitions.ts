@@ -1,6 +1,6 @@
-// SCRIPT and FUNCTION commands take effect after a transaction's step, so that an aborted or refused one leaves
-// nothing. Their effects do not depend on any key. So the client's node works out beforehand what each script
-// call of the transaction would find in its place.
+// SCRIPT and FUNCTION commands take effect after a transaction's step, so that an aborted or refused one
+// leaves nothing. Their effects do not depend on any key. So the client's node works out beforehand what each
+// script call of the transaction would find in its place.
 
 import { previewLibraries } from '../../../commands/index.js';
 import type { ServerContext } from '../../../services/call/index.js';

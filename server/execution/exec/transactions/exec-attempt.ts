@@ -33,9 +33,9 @@ export class Trial extends Overlay<KeyRecord> {
 
 /**
  * One attempt to run the commands of a transaction, or a single script or SORT, on an overlay. Most attempts
- * finish in one turn. One with a script or walk can pause, and then goes on turn by turn while its operation is
- * suspended and holds its keys. After the last turn the operation's owner runs the request once more, which
- * commits the overlay.
+ * finish in one turn. One with a script or walk can pause, and then goes on turn by turn while its operation
+ * is suspended and holds its keys. After the last turn the operation's owner runs the request once more,
+ * which commits the overlay.
  */
 export class ExecAttempt implements LongScript {
   readonly overlay: Overlay<KeyRecord>;

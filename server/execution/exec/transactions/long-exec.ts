@@ -19,8 +19,8 @@ const COMMANDS_AT_ONCE = 256;
 const ARGUMENTS_AT_ONCE = 1024;
 
 /**
- * Runs a very long transaction in pieces on a single node. If a command might be refused, all pieces first run
- * as a trial, which writes nothing. The keys stay locked from the trial on, so the real run sees the same
+ * Runs a very long transaction in pieces on a single node. If a command might be refused, all pieces first
+ * run as a trial, which writes nothing. The keys stay locked from the trial on, so the real run sees the same
  * records.
  */
 export class LongExec extends Pieces {
