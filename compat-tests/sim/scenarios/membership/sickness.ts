@@ -8,8 +8,6 @@ const BEFORE_MS = 1000;
 const SPAN_MS = 8000;
 /** The manual's promise, in ms. */
 const LONGEST_WAIT_MS = 500;
-/** The simulator's usual networks and disks stall for up to so many ms, also those of healthy nodes. */
-const HICCUP_MS = 500;
 const KEYS = 40;
 const THINK_MS = 5;
 
@@ -19,6 +17,9 @@ export const SICKNESSES: Readonly<Record<string, (world: SimWorld, node: SimNode
   'whose processor is ten times slower': (world, node) => world.starve(node, SPAN_MS),
   'whose disk is many times slower': (_, { disk }) => {
     disk.slowMs = 150;
+  },
+  'whose disk stalls for seconds': (_, { disk }) => {
+    disk.delay = () => 3000;
   },
 };
 
@@ -31,30 +32,24 @@ interface Work {
  * What the clients of two nodes notice while the third is sick, in a line for each thing that must not be.
  * The sick node is the one that coordinates the first key.
  */
-export function troubleBeside(
-  sickness: string,
-  seed: number,
-  sharding: SimSettings['sharding'],
-  hasHiccups = false,
-): string[] {
+export function troubleBeside(sickness: string, seed: number, sharding: SimSettings['sharding']): string[] {
   const world = new SimWorld(seed, 3, { sharding, servesCommands: true });
-  if (!hasHiccups)
-    for (const part of [world.network, ...world.nodes.map(({ disk }) => disk)])
-      part.delay = () => world.random.between(0.1, 1.5);
-  const longestMs = LONGEST_WAIT_MS + (hasHiccups ? HICCUP_MS : 0);
+  // The usual networks and disks stall for up to half a second, so the other nodes would be slow too.
+  for (const part of [world.network, ...world.nodes.map(({ disk }) => disk)])
+    part.delay = () => world.random.between(0.1, 1.5);
   world.form();
   const [sick, ...others] = world.replicasOf('key0');
   const links = others.map((node) => new ClientLink(node));
-  workAt(world, links, BEFORE_MS, longestMs);
-  const usual = workAt(world, links, BEFORE_MS, longestMs);
+  workAt(world, links, BEFORE_MS);
+  const usual = workAt(world, links, BEFORE_MS);
   SICKNESSES[sickness](world, sick);
-  const { perSecond, trouble } = workAt(world, links, SPAN_MS, longestMs);
+  const { perSecond, trouble } = workAt(world, links, SPAN_MS);
   const rates = `clients ran ${perSecond} commands a second instead of ${usual.perSecond}`;
   return [...world.checker.violations, ...trouble, ...(perSecond < usual.perSecond / 2 ? [rates] : [])];
 }
 
 /** One command after the other, at each node in turn. */
-function workAt(world: SimWorld, links: readonly ClientLink[], spanMs: number, longestMs: number): Work {
+function workAt(world: SimWorld, links: readonly ClientLink[], spanMs: number): Work {
   const { queue } = world;
   const start = queue.now;
   const trouble: string[] = [];
@@ -67,7 +62,7 @@ function workAt(world: SimWorld, links: readonly ClientLink[], spanMs: number, l
     links[done++ % links.length].send([command], (replies) => {
       isAnswered = true;
       const waitedMs = Math.round(queue.now - sentMs);
-      if (waitedMs > longestMs) trouble.push(`${text} has waited ${waitedMs} ms`);
+      if (waitedMs > LONGEST_WAIT_MS) trouble.push(`${text} has waited ${waitedMs} ms`);
       if (errorIn(replies) !== undefined) trouble.push(`${text} has failed: ${errorIn(replies)}`);
     });
     if (!world.runUntil(() => isAnswered)) trouble.push(`${text} has no reply`);
