@@ -75,10 +75,13 @@ describe('nodes die, restart and stop, wires are cut one way or both, connection
     },
   );
 
-  it.each(andIfLong([2], [4]))('seed %i: disks fill up; whatever was acknowledged is somewhere', (seed) => {
-    expectSound({ seed, nodes: 3, seconds: 30, troubles: { faults: ['full disk'], everyMs: 1600 } });
-    expectSound({ seed, nodes: 5, seconds: 30, troubles: and('full disk') });
-  });
+  it.each(andIfLong([1], [2, 3, 4]))(
+    'seed %i: disks fill up; whatever was acknowledged is somewhere',
+    (seed) => {
+      expectSound({ seed, nodes: 3, seconds: 30, troubles: { faults: ['full disk'], everyMs: 1600 } });
+      expectSound({ seed, nodes: 5, seconds: 30, troubles: and('full disk') });
+    },
+  );
 
   it.each(andIfLong([1], [2]))('seed %i: every client asks for its own level', (seed) => {
     const levels = [1, QUORUM, ALL];

@@ -79,12 +79,15 @@ it('a flushed large value that leaves the cache before its sweep leaves no pages
   expect(pages()).toEqual([0, 0, 0]);
 });
 
-it.each(andIfLong([3], [4, 5, 6]))('seed %i: each slot stays linearizable while three nodes grow', (seed) => {
-  const { violations, steps, world } = simulate(grownPlan(seed));
-  expect(violations).toEqual([]);
-  expect(steps).toBeGreaterThan(50);
-  expect(world.rings.latest!.serialWrites).toBe(true);
-});
+it.each(andIfLong([1], [2, 3, 4, 5, 6]))(
+  'seed %i: each slot stays linearizable while three nodes grow',
+  (seed) => {
+    const { violations, steps, world } = simulate(grownPlan(seed));
+    expect(violations).toEqual([]);
+    expect(steps).toBeGreaterThan(50);
+    expect(world.rings.latest!.serialWrites).toBe(true);
+  },
+);
 
 it.each(['auto', 'dynamo'] as const)(
   'with sharding %s, a command sees a SET that went around a broken link',
