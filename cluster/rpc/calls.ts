@@ -345,12 +345,13 @@ export class Calls {
 
   /**
    * Gives up the repeatable plain writes to a silent peer that are so old that it would not start them
-   * without asking. They are retried on another node.
+   * without asking. They are retried on another node, so each must have time left.
    */
   peerSilent(peer: PeerId): void {
     const now = this.clock.elapsed();
     if (now - (this.promptMs.get(peer) ?? Number.NEGATIVE_INFINITY) > CLOCK_KNOWN_MS) return;
     const isOld = ({ awaitedMs }: Call): boolean => now - awaitedMs > STILL_WAITING_MS + PROMPT_MS;
+    const hasTime = ({ deadline }: Call): boolean => now < deadline! - this.requestTimeout();
     this.open.giveUp(
       'connection-lost',
       (call) =>
@@ -358,6 +359,7 @@ export class Calls {
         call.write?.repeatable === 'yes' &&
         !call.isClaimed &&
         isOld(call) &&
+        hasTime(call) &&
         isAlone(call),
     );
   }
