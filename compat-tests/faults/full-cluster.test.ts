@@ -16,6 +16,7 @@ const DISK_MB = 60;
 const PIPELINE = 10;
 /** Freed pages are deleted after 15 seconds, and only then can a compaction make room. */
 const ROOM_WITHIN_MS = 90_000;
+const LONG = { tags: ['long'], timeout: 3 * ROOM_WITHIN_MS };
 
 interface Site {
   readonly nodes: readonly RingNode[];
@@ -97,7 +98,7 @@ const note = HAS_SMALL_DISKS ? '' : ' (skipped: this user may not mount a tmpfs)
 describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, (layout) => {
   const tags = layout === 'three nodes' ? [] : ['long'];
 
-  it('refuse new data when they are full, and take it again after deletes', { tags }, async () => {
+  it('refuse new data when they are full, and take it again after deletes', { ...LONG, tags }, async () => {
     const { nodes } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);
     const taken = await fill(client);
@@ -111,7 +112,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     for (const { process } of nodes) expect(process.output).not.toMatch(/No space left|refuses writes/);
   });
 
-  it('let a queue drain, and take new jobs then', { tags: ['long'] }, async () => {
+  it('let a queue drain, and take new jobs then', LONG, async () => {
     const { nodes } = await onSmallDisks(layout);
     const client = await connect(nodes.at(-1)!);
     const jobs = await fill(client, () => ['LPUSH', '{q}waiting', noise()]);
@@ -122,7 +123,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     await takesWrites(nodes);
   });
 
-  it('can be emptied after another program has filled them', { tags: ['long'] }, async () => {
+  it('can be emptied after another program has filled them', LONG, async () => {
     const { nodes, disks } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);
     const taken = await fill(client, set, 200);
@@ -154,7 +155,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     await takesWrites(nodes);
   });
 
-  it('can be emptied after a crash and a start without a free byte', { tags: ['long'] }, async () => {
+  it('can be emptied after a crash and a start without a free byte', LONG, async () => {
     const { nodes, disks } = await onSmallDisks(layout);
     const taken = await fill(await connect(nodes[0]));
     await Promise.all(nodes.map(({ process }) => process.stop('SIGKILL')));
@@ -177,7 +178,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     await takesWrites(nodes);
   });
 
-  it('answer every command when even the ballast is used up', { tags: ['long'] }, async () => {
+  it('answer every command when even the ballast is used up', LONG, async () => {
     const { nodes, disks } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);
     const taken = await fill(client, set, 100);
@@ -210,10 +211,11 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
   });
 
   if (layout !== 'one node')
-    it('fail no request if only one fills, and it recovers after a flush', { tags: ['long'] }, async () => {
+    it('fail no request if only one fills, and it recovers after a flush', LONG, async () => {
       const { nodes } = await onSmallDisks(layout, [30, 400, 400]);
-      for (const node of nodes) expect(await fill(await connect(node), set, 800)).toHaveLength(800);
-      expect(nodes[0].process.output).toContain('the disk refuses writes');
+      for (const [at, node] of nodes.entries())
+        expect(await fill(await connect(node), (i) => set(at * 250 + i), 250)).toHaveLength(250);
+      await nodes[0].process.says(/the disk refuses writes/);
       expect(await nodes[1].command('FLUSHALL')).toBe(OK);
       await takesWrites(nodes);
     });

@@ -38,18 +38,18 @@ export function compactorOf(
     recounter.known && counts.isMeasured
       ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
       : undefined;
-  const hasRoom = (): boolean => {
+  const hasRoom = (mayTakeBallast: boolean): boolean => {
     // Flushed records and freed pages are no live data, but a compaction copies them until they are deleted.
     const isSwept = sweeper.flushes.isDone && store.bodies.reclaimer.size === 0;
     const keptBytes = OUTPUT_TIMES * ((isSwept ? live()?.bytes : undefined) ?? Number.POSITIVE_INFINITY);
     const outputBytes = Math.min(engine.tableBytes, LARGEST_COMPACTION_BYTES, keptBytes);
-    return space.fitsCompaction(outputBytes + engine.memtableBytes, isSwept);
+    return space.fitsCompaction(outputBytes + engine.memtableBytes, mayTakeBallast && isSwept);
   };
   return new Compactor({
     tableBytes: () => engine.tableBytes,
-    hasRoom,
+    hasRoom: () => hasRoom(true),
     pressure: () => space.pressure,
-    compact: () => engine.compact(bordersFor(engine.tableBytes)),
+    compact: () => engine.compact(bordersFor(engine.tableBytes), () => hasRoom(false)),
     failed: ({ message }, retryInSeconds) =>
       log.warn(
         { retryInSeconds },

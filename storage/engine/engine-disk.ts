@@ -17,6 +17,9 @@ import { LOGGED_ROW } from './write-behind.js';
  * close the database anyway.
  */
 const MERGES_WITHIN_MS = 20_000;
+/** How long `compact` waits for room before each range, and how often it looks, in ms. */
+const ROOM_WITHIN_MS = 5000;
+const ROOM_POLL_MS = 100;
 /** No row has this key, and all rows come after it. */
 const BEFORE_ALL_ROWS = Buffer.alloc(1);
 
@@ -122,7 +125,7 @@ export class DiskEngine extends LoggedEngine {
    * Compacts all tables, one key range at a time, split at `borders`. Resolves with the error of the first
    * range that failed, or null. `close` waits for the current range and cancels the others.
    */
-  async compact(borders: readonly Buffer[]): Promise<Error | null> {
+  async compact(borders: readonly Buffer[], hasRoom = (): boolean => true): Promise<Error | null> {
     // The commit log empties a long file only after an append, and a full node may get none.
     const batch = this.batch();
     batch.del(BEFORE_ALL_ROWS);
@@ -131,12 +134,23 @@ export class DiskEngine extends LoggedEngine {
     const ends = [BEFORE_ALL_ROWS, ...borders, LOGGED_ROW];
     let failure: Error | null = null;
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
+      if (!(await this.getsRoom(hasRoom))) return failure ?? new Error('the disk has too little free space');
+      if (this.isClosing) break;
       this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });
       const error = await this.merging;
       failure ??= error;
       this.merging = null;
     }
     return failure;
+  }
+
+  /** The tables that the last range has replaced are deleted a moment later, or when their walks end. */
+  private async getsRoom(hasRoom: () => boolean): Promise<boolean> {
+    for (let waitedMs = 0; !this.isClosing && !hasRoom(); waitedMs += ROOM_POLL_MS) {
+      if (waitedMs >= ROOM_WITHIN_MS) return false;
+      await new Promise<void>((resolve) => SYSTEM_CLOCK.setTimer(ROOM_POLL_MS, resolve));
+    }
+    return true;
   }
 
   /** Closes the engine and notifies the watcher first, because RocksDB may hang on the final writes. */

@@ -34,8 +34,10 @@ function disk(sizeBytes: number, tableBytes: number) {
     return space.pressure;
   };
   /** Lets another program take all but so many bytes. */
-  const leave = (bytes: number, isFreeing = false): string =>
+  const leave = (bytes: number, isFreeing = false): string => {
     pressureAfter({ otherBytes: state.otherBytes + freeBytes() - bytes }, isFreeing);
+    return pressureAfter({}, isFreeing);
+  };
   return { space, ballast, pressureAfter, leave };
 }
 
@@ -57,6 +59,12 @@ it('a running compaction and long logs do not make a disk full', () => {
   const { pressureAfter } = disk(2.7 * GB, GB);
   expect(pressureAfter({ draftBytes: GB, logBytes: 4 * MEMTABLE })).toBe('near');
   expect(pressureAfter({ draftBytes: 0, tableBytes: 1.1 * GB })).toBe('full');
+});
+
+it('a table that takes a moment to be deleted does not make a disk full', () => {
+  const { pressureAfter } = disk(2.7 * GB, GB);
+  const pressures = [0, GB, 0, GB, GB].map((otherBytes) => pressureAfter({ otherBytes }));
+  expect(pressures).toEqual(['near', 'near', 'near', 'near', 'full']);
 });
 
 it('a full disk takes data again only with some room to spare', () => {

@@ -56,6 +56,9 @@ export class DiskSpace {
   /** The bytes that may be logged before the next measurement. */
   private unmeasuredBytes = 0;
   private isMeasured = false;
+  /** The free and the own bytes together: at the last measurement, and as of the last tick. */
+  private capacityBytes = 0;
+  private tickedCapacityBytes = 0;
   private holdTicksLeft = 0;
   /** Between two holds a memtable of writes may pass, because only deletes can end the shortage. */
   private bytesSinceHold = 0;
@@ -83,6 +86,7 @@ export class DiskSpace {
     this.holdTicksLeft = isFreeing ? Math.max(0, this.holdTicksLeft - 1) : 0;
     const isAmple = this.isMeasured && this.pressure === 'none' && this.world.reserve() === 'auto';
     if (!isAmple || this.world.freeBytes() < AMPLE_BYTES) this.measure();
+    this.tickedCapacityBytes = this.capacityBytes;
   }
 
   measure(): void {
@@ -96,7 +100,10 @@ export class DiskSpace {
     this.reserveBytes = setting === 'auto' ? neededBytes : setting;
     const spare = use.freeBytes - this.reserveBytes;
     const [before, wasFull] = [this.pressure, this.isFull];
-    const isFull = spare < (wasFull ? RELIEF_SHARE * this.reserveBytes : 0);
+    this.capacityBytes = use.freeBytes + use.tableBytes + use.draftBytes + use.logBytes + held;
+    // A table that is being deleted is neither listed nor free. So a loss of that size counts a tick later.
+    const lostBytes = Math.min(use.tableBytes, Math.max(0, this.tickedCapacityBytes - this.capacityBytes));
+    const isFull = spare < (wasFull ? RELIEF_SHARE * this.reserveBytes : -lostBytes);
     const isOverdrawn = neededBytes - use.freeBytes > LOAN_MEMTABLES * memtableBytes;
     if (!wasFull || before === 'behind') this.bytesSinceHold = 0;
     if (!isFull) this.pressure = spare < this.reserveBytes ? 'near' : 'none';
@@ -119,8 +126,11 @@ export class DiskSpace {
   /** Whether a compaction that writes so many bytes fits. With `mayTakeBallast`, the ballast counts too. */
   fitsCompaction(bytes: number, mayTakeBallast: boolean): boolean {
     const { freeBytes, ballast } = this.world;
-    const free = freeBytes();
-    if (mayTakeBallast && free + ballast.bytes > bytes) this.makeRoomFor(bytes, free);
+    if (mayTakeBallast && freeBytes() <= bytes) {
+      const use = this.world.use();
+      const room = use.freeBytes + use.draftBytes;
+      if (room + ballast.bytes > bytes) this.makeRoomFor(bytes, room);
+    }
     return freeBytes() > bytes;
   }
 
