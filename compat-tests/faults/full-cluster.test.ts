@@ -185,13 +185,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     const isFailing = (info: string): boolean => info.includes('aof_last_write_status:err');
     const fillAndWrite = async (): Promise<string[]> => {
       for (const disk of disks) disk.fillUp();
-      await client.command(
-        'EVAL',
-        "redis.call('del', KEYS[1]) redis.call('set', KEYS[1], ARGV[1])",
-        '1',
-        'k',
-        noise(),
-      );
+      await client.command('EXPIRE', 'key:0', '1000');
       return Promise.all(nodes.map((node) => node.command('INFO', 'persistence')));
     };
     const areStuck = (infos: string[]): boolean =>
@@ -201,7 +195,7 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     for (const disk of disks) disk.fillUp();
     for (const node of nodes) {
       expect(await node.command('SET', 'more', 'x')).toMatch(FULL);
-      expect(await node.command('PERSIST', 'key:0')).toMatch(/^(:0|-MISCONF|-NOQUORUM)/);
+      expect(await node.command('EXPIRE', 'key:0', '1000')).toMatch(/^(:1|-MISCONF|-NOQUORUM)/);
       expect(await node.command('STRLEN', 'key:1')).toBe(':50000\r\n');
       expect(Number((await node.command('DBSIZE')).slice(1))).toBeGreaterThanOrEqual(taken.length);
       expect(await node.command('SCAN', '0', 'COUNT', '1000')).toContain('key:1\r\n');

@@ -12,6 +12,7 @@ import { CLUSTERS, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { RingNode, temporaryFolder } from '../harness/servers.js';
+import { until } from '../harness/waiting.js';
 
 /** Longer than the disk is large, all in all. */
 const MAX_WRITES = 6000;
@@ -281,7 +282,11 @@ describe.skipIf(!mounted).each(CLUSTERS)(`a disk of %s that stays full${note}`, 
       }
       connection.close();
     });
-    await full.process.says(/the disk refuses writes/);
+    // The node compacts when its disk is full, and its few keys may fit into what that frees.
+    await until(() => {
+      spawnSync('dd', ['if=/dev/zero', `of=${rest}`, 'bs=4k', 'oflag=append', 'conv=notrunc']);
+      return full.process.output.includes('the disk refuses writes');
+    });
     await setTimeout(FULL_MS);
     isOver = true;
     await Promise.all(clients);
