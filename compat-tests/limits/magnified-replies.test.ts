@@ -108,7 +108,7 @@ describe.each([
   });
 
   it('replaces the replies of commands without keys once they no longer fit', async () => {
-    const docs = times(600, ['COMMAND', 'DOCS']);
+    const docs = times(1000, ['COMMAND']);
     const reply = (await client.pipeline([['MULTI'], ...docs, ['PING'], ['EXEC']])).at(-1)!;
     expect(reply.slice(-300)).toMatch(/\n-ERR this needs at least [^\r]*\r\n\+PONG\r\n$/);
   });

@@ -170,6 +170,8 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
 
   later(): LateReply {
     if (this.isInner && this.keys.count > 0) throw new Error('a command with keys must answer at once');
+    // The answer may come before the handler has returned, from code that no exception may stop.
+    this.reply.meter = undefined;
     return { reply: this.reply, done: this.call!.finishLater() };
   }
 
