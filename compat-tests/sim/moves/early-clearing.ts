@@ -56,8 +56,10 @@ export function walksOverDroppedRows(seed: number): readonly string[] {
   const undos = ['scan', 'size'].map((walk) =>
     around(LocalKeyspace.prototype, walk, (_, run, ...given) => held.push(() => run(...given))),
   );
-  const sizes = nodes.map((node) => scene.send(node, 'DBSIZE'));
-  const lists = nodes.map((node) => scene.send(node, 'KEYS *'));
+  // The default level asks the leaders, and ONE asks any replica.
+  const send = (walk: string): (() => string)[] =>
+    nodes.flatMap((node) => [scene.send(node, walk), scene.send(node, `KV.AT ONE ${walk}`)]);
+  const [sizes, lists] = [send('DBSIZE'), send('KEYS *')];
   try {
     scene.reach('stable');
   } finally {
