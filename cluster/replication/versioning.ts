@@ -26,8 +26,8 @@ import {
 } from '../versions/index.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import type { Operation } from './operation.js';
+import { WatchedAbsences } from './reads/watched-absences.js';
 import type { SerialOperations } from './serial-operations.js';
-import { WatchedAbsences } from './watched-absences.js';
 
 /**
  * Creates the versions that running operations write. It assigns their dots, and decides which versions they

@@ -1,4 +1,4 @@
-import type { StoredKey } from './request-keys.js';
+import type { StoredKey } from '../request-keys.js';
 
 /** The memory for absences, in bytes. Beyond it the older half is forgotten, and counts as written. */
 const ABSENCE_BYTES_MAX = 8 << 20;
