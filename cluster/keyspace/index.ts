@@ -3,7 +3,6 @@
 export { ClusterKeyspace } from './keyspace.js';
 export { numbers, parse } from './keyspace-questions.js';
 export { hasLeaderWalks, type Walker } from './leader-walks.js';
-export type { ScanFilter } from './listed-scan.js';
 export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';
 export {

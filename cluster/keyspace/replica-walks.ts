@@ -41,8 +41,8 @@ export class ReplicaWalks implements Walks {
   ) {}
 
   /**
-   * With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has too few keys
-   * and no type is given, the following slots are requested from their nodes in parallel.
+   * With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has too few
+   * keys and no type is given, the following slots are requested from their nodes in parallel.
    */
   scan(db: number, cursor: number, count: number, end: Scanned, filter: ScanFilter = {}): void {
     if (filter.slots?.includes(0)) {

@@ -41,7 +41,9 @@ interface ShareWorld {
   readonly holds: Pick<Holds, 'current'>;
 }
 
-/** Promise: a `list` or `size` shows the share at one moment, at which no step or long command is half done. */
+/**
+ * Promise: a `list` or `size` shows the share at one moment, at which no step or long command is half done.
+ */
 export class ShareWalks {
   constructor(private readonly world: ShareWorld) {}
 

@@ -70,7 +70,9 @@ function levelSetting(settings: Settings, name: SettingName, text: () => string)
   return () => level;
 }
 
-/** A node that answers as a Redis Cluster refuses keys of several slots anyway, so it loses nothing by shards. */
+/**
+ * A node that answers as a Redis Cluster refuses keys of several slots anyway, so it loses nothing by shards.
+ */
 function shardingOf({ sharding, clusterRedirects }: Settings['values']): Sharding {
   return sharding === 'auto' && clusterRedirects === 'yes' ? 'yes' : sharding;
 }

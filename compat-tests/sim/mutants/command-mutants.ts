@@ -2,12 +2,13 @@ import { Sequencer } from '../../../cluster/replication/sequencer.js';
 import { IncomingCalls } from '../../../cluster/rpc/incoming-calls.js';
 import { Lane } from '../../../cluster/rpc/lanes.js';
 import { PendingSlots } from '../../../server/connections/net/pending-slots.js';
-import type { CommandCall } from '../../../server/execution/exec/command-call.js';
+import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { Executor } from '../../../server/execution/exec/executor.js';
 import { ExecRun } from '../../../server/execution/exec/transactions/exec-run.js';
 import { firstAnswerLost, firstTryLate, playPipelines } from '../commands/pipeline-scenes.js';
+import { unknowingCoordinator } from '../rounds/flush-scenes.js';
 import { keylessAnswerLost } from '../shards/scenes.js';
-import { around, inScene, type Mutant, replace } from './mutant.js';
+import { around, inScene, type Mutant, replace, replaceGetter } from './mutant.js';
 
 /** Mistakes on the way of a client's command through the server. */
 export const commandMutants: readonly Mutant[] = [
@@ -63,4 +64,10 @@ export const commandMutants: readonly Mutant[] = [
           },
       ),
   },
+  inScene(
+    'edit without a read',
+    'a plain APPEND trusts its verified record',
+    unknowingCoordinator('APPEND {06S}key new'),
+    () => replaceGetter(CommandCall.prototype, 'carriesValues', () => false),
+  ),
 ];

@@ -4,7 +4,6 @@ import { KeptMarks } from '../../../cluster/flush/kept-marks.js';
 import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
 import { Hold } from '../../../cluster/replication/holds/hold.js';
 import { stateOf } from '../../../cluster/versions/replica-entry.js';
-import { CommandCall } from '../../../server/execution/exec/command-call.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import * as scenes from './flush-scenes.js';
 
@@ -27,12 +26,6 @@ export const flushMutants: readonly Mutant[] = [
     "a flush leaves a slot's missed leader alone",
     scenes.unknowingLeader('dynamo'),
     withoutFences,
-  ),
-  inScene(
-    'edit without a read',
-    'a plain APPEND trusts its verified record',
-    scenes.unknowingCoordinator('APPEND {06S}key new'),
-    () => replaceGetter(CommandCall.prototype, 'carriesValues', () => false),
   ),
   inScene('flush beside a quorum', 'a flush does without any number of nodes', scenes.unknowingPair, () =>
     replace(FlushCut.prototype, 'lackOf', () => () => null),

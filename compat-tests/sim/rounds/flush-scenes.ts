@@ -62,7 +62,9 @@ export const unknowingLeader =
     return expectNothingOld(scene);
   };
 
-/** In Dynamo mode, a coordinator that the flush has missed gets a plain write that builds on the old value. */
+/**
+ * In Dynamo mode, a coordinator that the flush has missed gets a plain write that builds on the old value.
+ */
 export const unknowingCoordinator =
   (...commands: string[]): Scene =>
   (seed) => {

@@ -1,5 +1,6 @@
-// Remembers estimates, so that an unchanged HyperLogLog is not counted twice. That serves unions, and reads that
-// may not save the estimate in the value. A change makes a new `Value`, so no estimate is ever out of date.
+// Remembers estimates, so that an unchanged HyperLogLog is not counted twice. That serves unions, and reads
+// that may not save the estimate in the value. A change makes a new `Value`, so no estimate is ever out of
+// date.
 
 import type { Value } from '../../services/table/index.js';
 

@@ -528,7 +528,7 @@ export class ExecRun extends AtomicRun {
           server.scripts.take(definedBody(command)!, this.rights);
           ended();
         });
-      // The handler of a flush runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
+      // A flush's handler runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
       if (isTaken && !row.isFlush) continue;
       this.unfinished++;
       inOrder((ended) =>
