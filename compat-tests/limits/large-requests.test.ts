@@ -21,6 +21,15 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
   });
   afterAll(() => ring.stop());
 
+  /** A single node deletes any number of values at once. A cluster refuses a step that cannot hold them. */
+  async function expectDeleted(keys: string[], existing: number): Promise<void> {
+    const reply = await client.command('DEL', ...keys);
+    if (count === 1) return expect(reply).toBe(`:${existing}\r\n`);
+    expect(reply).toContain(LIMIT);
+    const replies = await client.pipeline(keys.map((key) => ['DEL', key]));
+    expect(replies.filter((one) => one === ':1\r\n')).toHaveLength(existing);
+  }
+
   it('refuse a long command in its place in the pipeline, and name its size', SLOW, async () => {
     const replies = await client.pipeline([
       ['INCR', 'n'],
@@ -74,7 +83,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
       expect(await client.command('EVAL', script, '0')).toContain(LIMIT);
       const lengths = (await client.pipeline(gets)).map(({ length }) => length);
       expect(lengths).toEqual(keys.map(() => 60_010));
-      expect(await client.command('DEL', 'half', ...keys)).toBe(':520\r\n');
+      await expectDeleted(['half', ...keys], 520);
     },
   );
 
@@ -113,7 +122,7 @@ describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
       "local t = {} for i = 1, ARGV[1] do t[i] = 'hidden' .. i - 1 end return redis.call('del', unpack(t))";
     expect(await client.command('EVAL', script, '0', '700')).toContain(LIMIT);
     expect(await client.command('EVAL', script, '0', '300')).toBe(':300\r\n');
-    expect(await client.command('DEL', ...keys)).toBe(':400\r\n');
+    await expectDeleted(keys, 400);
   });
 
   it('refuse to pass a long string to a script, but not a part of it', SLOW, async () => {

@@ -39,7 +39,12 @@ async function deleteKeys(target: Target, db: number): Promise<void> {
     const left = Number(await target.ask(db, 'DBSIZE'));
     if (left === 0) return;
     if (left < fewest) [fewest, idleWalks] = [left, 0];
-    for await (const keys of pages(target, db, ['SCAN'], [])) await target.repeat(db, [['DEL', ...keys]]);
+    // A cluster would refuse one DEL of very many long values.
+    for await (const keys of pages(target, db, ['SCAN'], []))
+      await target.repeat(
+        db,
+        keys.map((key) => ['DEL', key]),
+      );
     await wait(LOOK_EVERY_MS);
   }
   throw new Error(
