@@ -21,7 +21,7 @@ import { textOf, visible } from '../../storage/values/record.js';
 import { isCollection, isKind, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../execution/node/saved-rows.js';
-import { encodeDump } from '../services/rdb/index.js';
+import { type DumpedText, decodeDump, encodeDump } from '../services/rdb/index.js';
 import { Filter } from '../types/bloom/filter.js';
 import { BLOOM_FILTER } from '../types/bloom/layout.js';
 import { JSON_DOCUMENT } from '../types/json/documents/index.js';
@@ -215,7 +215,12 @@ it.each(['collections', 'format-3'])('a recount of %s measures collections as a 
 
 function dumped({ key, record }: RecordEntry, writers: WriterTable): unknown {
   const { type, payload } = visible(record ?? null, Date.now(), writers)!;
-  return isKind(type) ? encodeDump(payload, type, { key, isWholeFile: false }) : payload;
+  if (isKind(type)) return encodeDump(payload, type, { key, isWholeFile: false });
+  if (key !== 'dump:series:short') return payload;
+  // That release wrote every series in the newest encoding, which this one does not need.
+  const name = key.slice('dump:'.length);
+  const series = decodeDump(payload, Infinity, undefined, name) as Required<DumpedText>;
+  return encodeDump(series.payload, series.kind, { key: name, isWholeFile: false });
 }
 
 /** A set's dump has a graph, whose links may change from one version to the next. */
