@@ -56,3 +56,12 @@ it('a WATCH notices a write that SWAPDB has moved away', () => {
   expect(watcher.ask('WATCH k', 'SWAPDB 1 2', ...EXEC)).toContain(RAN);
   expect(watcher.ask('DEL k', 'WATCH k', 'SET k 1', 'SWAPDB 1 2', ...EXEC)).toContain(ABORTED);
 });
+
+it('a WATCH holds whatever bytes the names of the nodes have', () => {
+  const scene = new SeriesScene(LAYOUTS[0]);
+  const { writers } = scene.world.nodes[0].instance!.assembly.store;
+  const bytes = String.fromCharCode(...Array(256).keys());
+  writers.id = () => `${bytes}?1,2,3,`;
+  for (const before of ['SET k 1', 'DEL k'])
+    expect(scene.ask('WATCH other k', before, 'WATCH k', 'UNWATCH', 'WATCH k', ...EXEC)).toContain(RAN);
+});

@@ -22,17 +22,15 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
 const ALIVE = '+';
 const GONE = '-';
 
-/** Separates a fingerprint from the absence of a missing key: its database, flush mark and id. */
-const ABSENT = '|';
+/** The database, flush mark and absence of a missing key. Its fingerprint, of any bytes, follows. */
+const ABSENCE = /^\?(\d+),(\d+),([^,]+),/;
 
 /** Returns what EXEC needs to tell whether the operation's `index`th key has changed. */
 function stateOf({ coordinator, node }: ExecHost, operation: Operation, index: number): string {
   const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
   if (print.startsWith(ALIVE) || node.topology.clusterLevel < ClusterLevel.WatchedAbsences) return print;
   const place = operation.places[index];
-  return [print, place.db, coordinator.store.flushedUpTo(place.db), coordinator.absences.note(place)].join(
-    ABSENT,
-  );
+  return `?${place.db},${coordinator.store.flushedUpTo(place.db)},${coordinator.absences.note(place)},${print}`;
 }
 
 /**
@@ -45,10 +43,11 @@ export function hasChanged(
   index: number,
   state: string,
 ): boolean {
-  const [then, db, mark, absence] = state.split(ABSENT);
+  const [head = '', db, mark, absence] = ABSENCE.exec(state) ?? [];
+  const then = state.slice(head.length);
   const now = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
   if (then !== now && !(now === '' && then.startsWith(GONE))) return true;
-  if (absence === undefined) return false;
+  if (head === '') return false;
   const place = operation.places[index];
   // A flush or a SWAPDB hides the tombstone that would show a write.
   const showsWrites =
