@@ -31,3 +31,13 @@ describe.each(LAYOUTS.slice(0, 3))('PFCOUNT on $name', (layout) => {
     expect(watcher.ask('MULTI', 'EXEC')).toBe('OK []');
   });
 });
+
+it.each(LAYOUTS.slice(0, 2))('PFCOUNT answers on $name while the disks refuse writes', (layout) => {
+  const scene = new SeriesScene(layout);
+  scene.ask('PFADD k a b');
+  scene.world.runFor(1000);
+  for (const { disk } of scene.world.nodes) disk.full = true;
+  expect(scene.ask('SET other 1')).not.toBe('OK');
+  scene.world.runFor(1000);
+  expect(scene.ask('PFCOUNT k')).toBe('2');
+});

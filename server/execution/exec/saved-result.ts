@@ -16,7 +16,10 @@ export function mustSaveResult(
   levels: Levels,
 ): boolean {
   if (row.savesResult === undefined || argv.length !== 2 || !node.ready) return false;
-  if (server.fullDisks.isOwnFull || server.fullDisks.refusedSlots > 0) return false;
+  // A read must not fail for a disk, nor change the copy of another server's data.
+  const { fullDisks, followed } = server;
+  if (fullDisks.isOwnFull || fullDisks.refusedSlots > 0 || followed.isOn) return false;
+  if (node.coordinator.store.writeError !== null || node.topology.failingDisks.length > 0) return false;
   return node.topology.alone || isStepEitherWay(node, levels);
 }
 
