@@ -56,8 +56,8 @@ export class MemberView {
       this.whenDecided(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
     if (!this.mayRunLongCommands) return begin();
-    // Wait for a running long command to end. It must appear atomic, although its pieces are logged one by
-    // one.
+    // Wait for a running long command to end. Its pieces are logged together, so a pause between them would
+    // never see them logged.
     holds.take(false, (hold) => {
       this.hold = hold;
       if (this.isCutting) return begin();

@@ -43,9 +43,6 @@ export const snapshotMutants: readonly Mutant[] = [
   inScene('snapshot trusts its pause', 'writes between the views go unnoticed', scenes.pauseTooShort, () =>
     replace(MemberView.prototype, 'changes', () => () => 0),
   ),
-  inScene('snapshot between pieces', 'a long command is not waited for', scenes.amidLongCommand, () =>
-    replaceGetter(MemberView.prototype, 'mayRunLongCommands', () => false),
-  ),
   inScene('snapshot without flush marks', 'flushed rows count', scenes.rightAfterFlush, () =>
     replace<Snapshots, [Views, unknown], unknown>(
       Snapshots.prototype,

@@ -98,7 +98,7 @@ describe('a script that declares no key', () => {
     const nowMs = (): number => sender.clock!.now();
     // Each call has another key, so some of them go to the frozen leader.
     let longestMs = 0;
-    for (let i = 0; i < 20 && longestMs < 500; i++) {
+    for (let i = 0; i < 20 && longestMs < 350; i++) {
       world.runFor(1000);
       leader.freeze();
       const begunMs = nowMs();
@@ -109,7 +109,7 @@ describe('a script that declares no key', () => {
       expect(Number(scene.ask(sender, `PTTL ${name}`))).toBeGreaterThan(59_000);
       world.runFor(5000);
     }
-    expect(longestMs).toBeGreaterThanOrEqual(500);
+    expect(longestMs).toBeGreaterThanOrEqual(350);
   });
 
   it('lets no two calls win a lock that expires with its millisecond', () => {

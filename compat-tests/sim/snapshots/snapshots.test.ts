@@ -5,7 +5,7 @@ import { simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimWorld } from '../world/sim-world.js';
-import { askedAtStaleNode, Nodes, names } from './snapshot-scenes.js';
+import { amidLongCommand, askedAtStaleNode, Nodes, names } from './snapshot-scenes.js';
 import { Taking } from './taking.js';
 
 const viewsIn = ({ nodes }: SimWorld): number[] =>
@@ -17,6 +17,10 @@ const having = (keys: readonly string[], value: string): Map<string, string> =>
   new Map(keys.map((key) => [key, value]));
 
 describe('a snapshot', () => {
+  it('has all of a long command that was under way', () => {
+    expect(amidLongCommand(1)).toEqual([]);
+  });
+
   it.each(snapshotMutants.map(({ name }) => name))('the scene passes, and finds "%s"', (name) => {
     expect(hunt(name, 1)).toMatchObject({ seed: 1, without: '' });
   });
