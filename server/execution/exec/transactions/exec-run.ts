@@ -28,7 +28,7 @@ import { returnsManyValues, stepBytes, WorkingSet } from '../working-set.js';
 import { definedBody } from './definitions.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { isOnOnlyNode, prepareCommit } from './irreversible.js';
-import { CallSequence, isWalk } from './keyless.js';
+import { CallSequence, isWalk, walksNeedKey } from './keyless.js';
 
 /** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
 const KEYS_TO_ROUTE = 64;
@@ -120,7 +120,7 @@ export class ExecRun extends AtomicRun {
     }
     this.physical = this.firstPhysical;
     this.walks = input.alsoTakes !== undefined && this.withKeys.some(isWalk);
-    if (flushes || (this.walks && this.keys.count === 0)) this.addKeys([FLUSH_KEY]);
+    if (flushes || (this.walks && walksNeedKey(executor.server, this.keys.count))) this.addKeys([FLUSH_KEY]);
     this.isKeyless = this.keys.count === 0;
     if (this.isKeyless && this.mayReach && executor.server.topology()?.allowsCrossSlot === false)
       needs.draws ??= new Draws(executor.server.random, input.drawn);

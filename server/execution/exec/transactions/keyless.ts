@@ -24,6 +24,14 @@ export function stepsTakeKeyless(server: ServerContext): boolean {
   return topology !== null && (topology.alone || topology.clusterLevel >= ClusterLevel.KeylessInSteps);
 }
 
+/**
+ * Whether a run with walks takes the flush key, so that it has a key to be routed by. With shards that would
+ * tie it to one slot, and keep its scripts from all others.
+ */
+export function walksNeedKey(server: ServerContext, keys: number): boolean {
+  return keys === 0 && server.topology()?.allowsCrossSlot === true;
+}
+
 /** Returns a test for the keyless commands that run in the step, other than flushes. */
 export function keylessInStep(
   { server, client }: ServerCall,
