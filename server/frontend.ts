@@ -352,8 +352,8 @@ export class Frontend {
   }
 
   private makeSharedEvents(): SharedEvents {
-    const { cluster, saved, settings, clock } = this.host;
-    const events = new SharedEvents(saved.events, cluster, settings, clock.now);
+    const { cluster, saved, settings, clock, log } = this.host;
+    const events = new SharedEvents(saved.events, cluster, settings, clock.now, log);
     cluster.node.addPart(events.fact);
     return events;
   }

@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, vi } from 'vitest';
 import type { FactWorld } from '../../../cluster/facts/index.js';
 import { Settings } from '../../settings/config/index.js';
 import { type EventsSetting, SharedEvents } from './shared-events.js';
@@ -10,9 +13,26 @@ const WORLD = {
   store: { putSynced: () => 0, whenOver: (_: unknown, done: (error: null) => void) => done(null) },
 } as unknown as FactWorld;
 
-function start(configured: string, nowMs: number, saved?: EventsSetting): [Settings, SharedEvents] {
-  const settings = Settings.load({ flags: { [NAME]: configured }, env: {} });
-  return [settings, new SharedEvents(saved, WORLD, settings, () => nowMs)];
+const folder = mkdtempSync(join(tmpdir(), 'ringkv-shared-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const log = { info: vi.fn(), warn: vi.fn() };
+
+function start(
+  configured: string,
+  nowMs: number,
+  saved?: EventsSetting,
+  { env = {}, world = WORLD } = {},
+): [Settings, SharedEvents] {
+  const config = join(folder, 'ringkv.conf');
+  writeFileSync(config, `${NAME} ${configured}\n`);
+  const settings = Settings.load({ flags: { config }, env });
+  const row = saved && (JSON.parse(JSON.stringify(saved)) as EventsSetting);
+  return [settings, new SharedEvents(row, world, settings, () => nowMs, log)];
+}
+
+function configSet([settings, shared]: [Settings, SharedEvents], name: string, text: string): void {
+  settings.set([[name, text]]);
+  shared.share([name], () => {});
 }
 
 it('a changed setting outlasts a restart, unless the config has been edited since', () => {
@@ -21,6 +41,55 @@ it('a changed setting outlasts a restart, unless the config has been edited sinc
   shared.share([NAME], () => {});
   const restarted = ['1', '3'].map((configured) => start(configured, 2000, shared.fact.value)[0].print(NAME));
   expect(restarted).toEqual(['2', '3']);
+});
+
+it('a config that is edited back after CONFIG REWRITE wins, also on the other nodes', () => {
+  const node = start('0', 1000);
+  configSet(node, NAME, '1000');
+  expect(node[0].rewrite()).toBeNull();
+  const [settings, shared] = start('0', 2000, node[1].fact.value);
+  expect(settings.print(NAME)).toBe('0');
+  expect(log.info).toHaveBeenLastCalledWith(
+    { setting: NAME, value: '0', before: '1000' },
+    expect.any(String),
+  );
+
+  const [ofPeer, peer] = start('1000', 1500, node[1].fact.value);
+  peer.answer(`0  ${JSON.stringify(shared.fact.value.changes)}`, () => {});
+  expect(ofPeer.print(NAME)).toBe('0');
+  expect(start('1000', 3000, peer.fact.value)[0].print(NAME)).toBe('0');
+  expect(log.warn).toHaveBeenLastCalledWith(
+    { setting: NAME, value: '0', configured: '1000' },
+    expect.any(String),
+  );
+});
+
+it('an edit counts once, and does not undo a later change', () => {
+  const first = start('1', 1000);
+  configSet(first, NAME, '2');
+  const second = start('3', 2000, first[1].fact.value);
+  configSet(second, NAME, '4');
+  expect(start('3', 3000, second[1].fact.value)[0].print(NAME)).toBe('4');
+});
+
+it('a rewritten value that the environment overrides is no edit', () => {
+  const env = { RINGKV_TS_RETENTION_POLICY: '1' };
+  const node = start('1', 1000, undefined, { env });
+  configSet(node, NAME, '2');
+  expect(node[0].rewrite()).toContain('the file is rewritten');
+  expect(start('2', 2000, node[1].fact.value, { env })[0].print(NAME)).toBe('2');
+});
+
+it('a single node forgets its event classes, also if it keeps a change of another setting', () => {
+  const member = start('1', 1000);
+  configSet(member, NAME, '2');
+  const world = {
+    ...WORLD,
+    node: { ready: true, topology: { alone: true, peers: [] } },
+  } as unknown as FactWorld;
+  const single = start('1', 2000, member[1].fact.value, { world });
+  configSet(single, 'notify-keyspace-events', 'Ed');
+  expect(start('1', 3000, single[1].fact.value)[0].print('notify-keyspace-events')).toBe('');
 });
 
 it('a message that names only the event classes leaves the other changes alone', () => {

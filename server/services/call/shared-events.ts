@@ -1,3 +1,4 @@
+import type { Log } from '../../../cluster/environment.js';
 import { type FactWorld, SharedFact } from '../../../cluster/facts/index.js';
 import { metaKey } from '../../../storage/records/index.js';
 import { SETTINGS, type SettingName, type Settings } from '../../settings/config/index.js';
@@ -16,10 +17,9 @@ interface Change {
   /** When the value was set, in Unix ms. It is higher than that of any earlier value that the node knew. */
   readonly setAt: number;
   readonly text: string;
-  /** The values that the configs of the setting nodes had, at this change and at earlier ones. */
-  readonly overrides: readonly string[];
 }
 type Changes = Readonly<Partial<Record<SettingName, Change>>>;
+type Texts = Readonly<Partial<Record<SettingName, string>>>;
 
 export interface EventsSetting {
   /** Like `Change.setAt`, for `notify-keyspace-events`. It is 0 if that setting was never changed. */
@@ -27,9 +27,11 @@ export interface EventsSetting {
   readonly classes: string;
   /** The last change of each other setting. */
   readonly changes?: Changes | undefined;
+  /** The values in this node's config at its last start or CONFIG REWRITE. They are not sent to peers. */
+  readonly configured?: Texts | undefined;
 }
 
-function isLater(told: Omit<Change, 'overrides'>, own: Omit<Change, 'overrides'> | undefined): boolean {
+function isLater(told: Change, own: Change | undefined): boolean {
   return own === undefined || (told.setAt === own.setAt ? told.text > own.text : told.setAt > own.setAt);
 }
 
@@ -38,9 +40,11 @@ function merged(own: EventsSetting, told: EventsSetting): EventsSetting {
     isLater(change, own.changes?.[name as SettingName]),
   );
   const hasLaterEvents = isLater({ ...told, text: told.classes }, { ...own, text: own.classes });
-  if (!hasLaterEvents && later.length === 0) return own;
+  const configured = told.configured ?? own.configured;
+  const hasSameConfig = NAMES.every((name) => configured?.[name] === own.configured?.[name]);
+  if (!hasLaterEvents && later.length === 0 && hasSameConfig) return own;
   const { setAt, classes } = hasLaterEvents ? told : own;
-  return { setAt, classes, changes: { ...own.changes, ...Object.fromEntries(later) } };
+  return { setAt, classes, changes: { ...own.changes, ...Object.fromEntries(later) }, configured };
 }
 
 /**
@@ -48,11 +52,11 @@ function merged(own: EventsSetting, told: EventsSetting): EventsSetting {
  * them when it stops, as Redis does.
  *
  * A node that starts later adds the event classes of its own config. It takes the other values too, unless
- * its config has been edited to a value that the change did not override.
+ * its config has been edited since. Such an edit counts as a new change, so all nodes get its value.
  */
 export class SharedEvents {
   readonly fact: SharedFact<EventsSetting>;
-  private readonly configured: ReadonlyMap<SettingName, string>;
+  private readonly configuredEvents: string;
   private readonly startedMs: number;
   private applied: EventsSetting = { setAt: 0, classes: '' };
 
@@ -61,8 +65,10 @@ export class SharedEvents {
     private readonly world: FactWorld,
     private readonly settings: Settings,
     private readonly nowMs: () => number,
+    private readonly log: Pick<Log, 'info' | 'warn'>,
   ) {
-    this.configured = new Map([EVENTS, ...NAMES].map((name) => [name, settings.print(name)] as const));
+    const configured: Texts = Object.fromEntries(NAMES.map((name) => [name, settings.print(name)]));
+    this.configuredEvents = settings.print(EVENTS);
     this.startedMs = nowMs();
     this.fact = new SharedFact(
       world,
@@ -75,8 +81,10 @@ export class SharedEvents {
           world.node.query(peer, TELL_EVENTS, payload, (answer) => done(answer === '1'));
         },
       },
-      saved ?? this.applied,
+      saved ?? { ...this.applied, configured },
     );
+    this.fact.take({ ...this.fact.value, changes: this.edits(), configured }, () => {});
+    settings.onRewritten = (texts) => this.noteRewritten(texts);
     this.fact.onChange = () => this.apply();
     this.apply();
   }
@@ -87,14 +95,15 @@ export class SharedEvents {
    */
   share(names: readonly string[], done: () => void): void {
     const { fact, world, settings } = this;
-    const isNamed = (name: string): boolean => names.some((one) => one.toLowerCase() === name);
-    const isSingle = world.node.ready && world.node.topology.alone && !isChanged(fact.value);
-    if (isSingle || ![EVENTS, ...NAMES].some(isNamed)) return done();
-    const changes = Object.fromEntries(NAMES.filter(isNamed).map((name) => [name, this.changeOf(name)]));
-    const events = isNamed(EVENTS)
+    const isSingle = world.node.ready && world.node.topology.alone;
+    const isShared = (name: SettingName): boolean =>
+      names.some((one) => one.toLowerCase() === name) && (!isSingle || wasChanged(fact.value, name));
+    if (![EVENTS, ...NAMES].some(isShared)) return done();
+    const changes = Object.fromEntries(NAMES.filter(isShared).map((name) => [name, this.changeOf(name)]));
+    const events = isShared(EVENTS)
       ? { setAt: Math.max(this.nowMs(), fact.value.setAt + 1), classes: settings.values.notifyKeyspaceEvents }
       : fact.value;
-    const value = { ...events, changes };
+    const value = { setAt: events.setAt, classes: events.classes, changes };
     // The value applies on this node even without a majority. The other members get it when they return.
     fact.take(value, () => (world.node.ready ? fact.change(value, done) : done()));
   }
@@ -105,32 +114,60 @@ export class SharedEvents {
     this.fact.take(told, (failure) => reply(failure === null ? '1' : '0'));
   }
 
+  /** The changes that replace earlier ones, because the config has been edited while the node was down. */
+  private edits(): Changes {
+    const { changes, configured } = this.fact.value;
+    const edits: Partial<Record<SettingName, Change>> = {};
+    for (const name of NAMES) {
+      const [change, known, text] = [changes?.[name], configured?.[name], this.settings.print(name)];
+      if (change === undefined || known === undefined || text === known || text === change.text) continue;
+      edits[name] = this.changeOf(name);
+      this.log.info(
+        { setting: name, value: text, before: change.text },
+        'a shared setting was edited in the config, so all nodes take its new value',
+      );
+    }
+    return edits;
+  }
+
+  private noteRewritten(texts: ReadonlyMap<string, string>): void {
+    const { value } = this.fact;
+    const configured = Object.fromEntries(
+      NAMES.map((name) => [name, texts.get(name) ?? value.configured?.[name]]),
+    );
+    this.fact.take({ ...value, configured }, () => {});
+  }
+
   private changeOf(name: SettingName): Change {
     const before = this.fact.value.changes?.[name];
-    return {
-      setAt: Math.max(this.nowMs(), (before?.setAt ?? 0) + 1),
-      text: this.settings.print(name),
-      overrides: [...new Set([...(before?.overrides ?? []), this.configured.get(name)!])],
-    };
+    return { setAt: Math.max(this.nowMs(), (before?.setAt ?? 0) + 1), text: this.settings.print(name) };
   }
 
   private apply(): void {
-    const { applied, configured, startedMs } = this;
-    const { setAt, classes, changes } = this.fact.value;
+    const { applied, startedMs } = this;
+    const { setAt, classes, changes, configured } = this.fact.value;
     this.applied = this.fact.value;
     if (setAt !== applied.setAt || classes !== applied.classes)
-      this.put(EVENTS, setAt < startedMs ? classes + configured.get(EVENTS) : classes);
+      this.put(EVENTS, setAt < startedMs ? classes + this.configuredEvents : classes);
     for (const name of NAMES) {
       const change = changes?.[name];
       if (change === undefined || change === applied.changes?.[name]) continue;
-      if (change.setAt >= startedMs || change.overrides.includes(configured.get(name)!))
-        this.put(name, change.text);
+      if (change.setAt < startedMs && change.text !== configured?.[name])
+        this.log.warn(
+          { setting: name, value: change.text, configured: configured?.[name] },
+          "the cluster's value of a shared setting overrides this node's config: use CONFIG SET to change it",
+        );
+      this.put(name, change.text);
     }
   }
 
   private put(name: SettingName, text: string): void {
     if (text !== this.settings.print(name)) this.settings.set([[name, text]]);
   }
+}
+
+function wasChanged({ setAt, changes }: EventsSetting, name: SettingName): boolean {
+  return name === EVENTS ? setAt > 0 : changes?.[name] !== undefined;
 }
 
 function isChanged({ setAt, changes = {} }: EventsSetting): boolean {

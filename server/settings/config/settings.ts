@@ -61,6 +61,8 @@ export class Settings {
   readonly notes: string[] = [];
   /** Receives a warning at the first CONFIG SET of each setting that has no effect. */
   warn: (text: string) => void = () => {};
+  /** Called after CONFIG REWRITE, with the values that the next start will give the settings it has saved. */
+  onRewritten: (texts: ReadonlyMap<string, string>) => void = () => {};
 
   private constructor(private readonly inputs: SettingInputs) {
     this.values = {} as SettingValues;
@@ -344,19 +346,21 @@ export class Settings {
       !lines.has('user') &&
       !this.values.user.some((user) => user.name === 'default');
     const ofLine = (line: ConfigLine): string => (isRepetition(line) ? 'requirepass' : ownName(line.name));
-    let undone: string[] = [];
+    const texts = new Map<string, string>();
     try {
       rewriteConfigFile(config, lines, ofLine, (path) => {
         const next = Settings.load({ ...this.inputs, flags: { ...this.inputs.flags, config: path } });
-        // Find changes that the next start would override. `replicas` is exempt, because its value comes from
-        // the ring.
-        undone = [...this.changed].filter(
-          (name) => name !== 'replicas' && next.text(name) !== this.text(name),
-        );
+        for (const name of this.changed) texts.set(name, next.text(name));
       });
     } catch (error) {
       return `ERR Rewriting config file: ${(error as Error).message.replaceAll('\n', '; ')}`;
     }
+    this.onRewritten(texts);
+    // Find changes that the next start would override. `replicas` is exempt, because its value comes from the
+    // ring.
+    const undone = [...texts.keys()].filter(
+      (name) => name !== 'replicas' && texts.get(name) !== this.text(name),
+    );
     if (undone.length === 0) return null;
     return `ERR the file is rewritten, but the next start will not use its values for some settings. Change these where they are overridden (environment, command line or an included file): ${undone.join(', ')}`;
   }
