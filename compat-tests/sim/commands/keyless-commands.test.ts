@@ -14,3 +14,25 @@ it.each(LAYOUTS)('a walk leaves the slot to the first key of a script: $name', (
   expect(scene.ask('MULTI', ['EVAL', 'return 7', '0'], 'DBSIZE', 'EXEC')).toBe('OK QUEUED QUEUED [7 2]');
   scene.expectSound();
 });
+
+it.each(['DBSIZE', 'KEYS *'])('a lone %s in a transaction sees no half of a long MSET', (walk) => {
+  const scene = new SeriesScene(LAYOUTS[0], { cacheBytes: 64 << 20 });
+  const keys = Array.from({ length: 5000 }, (_, i) => `k${i}`);
+  const { queue, nodes } = scene.world;
+  const { node, server } = nodes[0].instance!;
+  const { holds } = node.coordinator;
+  // Pieces take no simulated time, so nothing would run between them.
+  server!.frontend.executor.disk.pace = (piece) => void queue.at(queue.now + 10, piece);
+  const write = scene.connect().start(['MSET', ...keys.flatMap((key) => [key, '1'])]);
+  expect(scene.world.runUntil(() => (holds.current?.entries.length ?? 0) > 0)).toBe(true);
+  const seen = scene.ask('MULTI', walk, 'EXEC');
+  expect([write.replies(), seen]).toEqual(['OK', `OK QUEUED [${scene.ask(walk)}]`]);
+});
+
+it('a lone walk in a transaction answers while the disk is full', () => {
+  const scene = new SeriesScene(LAYOUTS[0]);
+  scene.ask('SET a 1');
+  scene.world.nodes[0].disk.full = true;
+  expect(scene.ask('SET b 1')).toContain('MISCONF');
+  expect(scene.ask('MULTI', 'KEYS a', 'EXEC')).toBe('OK QUEUED [[a]]');
+});

@@ -42,8 +42,10 @@ export function keylessInStep(
   const swaps = alone && !client.isOnClusterPort;
   const seesKeys = (command: QueuedCommand): boolean =>
     isWalk(command) || erases(command) || (swaps && isSwap(command));
-  // A master of a Redis Cluster walks only its own slots, which no other node knows.
+  // On a single node even one walk must hold all keys, or it would see half of a long write. A master of a
+  // Redis Cluster walks only its own slots, which no other node knows.
   const walks =
+    alone ||
     queued.some(usesRecords) ||
     (allowsCrossSlot && !client.isOnClusterPort && queued.filter(seesKeys).length > 1);
   // Otherwise the client's node publishes, which keeps the order with the connection's other messages.
