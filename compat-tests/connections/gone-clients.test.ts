@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type CertificateFiles, certificates } from '../harness/certificates.js';
@@ -216,6 +217,44 @@ describe.each([
       expect([await limitCloses(), await backlog()]).toEqual([before + 1, 0]);
       client.socket.destroy();
     });
+
+    it.each(['LPOP jobs', 'MULTI\r\nLPOP jobs\r\nEXEC'])('does the same behind a paused %j', async (pop) => {
+      const client = await open(server);
+      await server.admin.command('DEL', 'jobs', 'applied');
+      await server.admin.command('RPUSH', 'jobs', 'job');
+      await server.admin.command('CLIENT', 'PAUSE', '600000', 'WRITE');
+      client.socket.end(`${pop}\r\n${pipelineOf(40 * MB)}`);
+      await isForgotten(server, client).finally(() => server.admin.command('CLIENT', 'UNPAUSE'));
+      expect(await afterPush(server)).toEqual([':2\r\n', '$-1\r\n']);
+      client.socket.destroy();
+    });
+
+    it.each(['WAIT', 'CLIENT PAUSE'])(
+      'stops reading behind %s, and serves the whole pipeline',
+      async (cause) => {
+        const before = await limitCloses();
+        const client = await open(server);
+        await server.admin.command('DEL', 'applied');
+        if (cause === 'WAIT') await block(server, client, 'WAIT', '5', '600000');
+        else await server.admin.command('CLIENT', 'PAUSE', '600000', 'WRITE');
+        client.connection.send(pipelineOf(30 * MB));
+        try {
+          await settles(backlog, (bytes) => bytes > 10.6 * MB);
+          await sleep(300);
+          expect(await backlog()).toBeLessThan(11 * MB);
+        } finally {
+          await server.admin.command('CLIENT', 'UNPAUSE');
+          await server.admin.command('CLIENT', 'UNBLOCK', client.id);
+        }
+        if (cause === 'WAIT') expect(await client.connection.next()).toMatch(/^:\d/);
+        for (let i = 1; i <= writesOf(30 * MB); i++)
+          expect((await client.connection.next()) + (await client.connection.next())).toBe(
+            `+OK\r\n:${i}\r\n`,
+          );
+        expect([await limitCloses(), await backlog()]).toEqual([before, 0]);
+        client.socket.destroy();
+      },
+    );
 
     it('disconnects the client that holds most, and serves the other in order', async () => {
       const greedy = await blockedWith(18 * MB, 'other jobs');

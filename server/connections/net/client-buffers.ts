@@ -16,10 +16,13 @@ const LAST_TICKS = 400;
 const UNASKED_SHARE = 1 / 2;
 /**
  * Input that is read ahead may take this share of `backlog`, or the smaller one while slow clients have
- * filled it. Beyond that the client with the most is disconnected: unread input could hide its close.
+ * filled it. Beyond that, of the clients that wait to pop, the one with the most is disconnected: unread
+ * input could hide its close, and it would take a job.
  */
 const READ_AHEAD_SHARE = 1 / 2;
 const READ_AHEAD_SHARE_WHEN_FULL = 1 / 16;
+/** Other clients are read ahead only until this share of that room is used. The rest is kept for pops. */
+const SPARE_SHARE = 1 / 2;
 
 /** The part of a connection that `ClientBuffers` uses. */
 interface Buffered extends Waiter {
@@ -107,6 +110,15 @@ export class ClientBuffers implements ReadAheadRoom {
     return true;
   }
 
+  private get readAheadRoom(): number {
+    const { backlog, isBackedUp } = this.ledger;
+    return backlog.share * (isBackedUp ? READ_AHEAD_SHARE_WHEN_FULL : READ_AHEAD_SHARE);
+  }
+
+  get hasSpareRoom(): boolean {
+    return this.readAheadBytes < this.readAheadRoom * SPARE_SHARE;
+  }
+
   noteReadAhead(inbox: Inbox, bytes: number): void {
     const { readAhead, ledger } = this;
     const more = bytes - (readAhead.get(inbox) ?? 0);
@@ -114,9 +126,9 @@ export class ClientBuffers implements ReadAheadRoom {
     else readAhead.set(inbox, bytes);
     this.readAheadBytes += more;
     ledger.backlog.bytes += more;
-    const room = ledger.backlog.share * (ledger.isBackedUp ? READ_AHEAD_SHARE_WHEN_FULL : READ_AHEAD_SHARE);
-    if (more <= 0 || this.readAheadBytes <= room) return;
-    const [fullest] = [...readAhead].reduce((most, one) => (one[1] > most[1] ? one : most));
+    if (more <= 0 || inbox.readsAhead !== 'always' || this.readAheadBytes <= this.readAheadRoom) return;
+    const popping = [...readAhead].filter(([one]) => one.readsAhead === 'always');
+    const [fullest] = popping.reduce((most, one) => (one[1] > most[1] ? one : most));
     fullest.overflow();
   }
 

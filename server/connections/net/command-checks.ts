@@ -101,6 +101,13 @@ export function mayReplicate(command: CommandRun): boolean {
   );
 }
 
+/** The commands that remove an element or a job, and hand it to their client alone. */
+const POPS = /^(b?([lr]pop|[lz]mpop|zpop(min|max)|rpoplpush|lmove)|spop|getdel|xreadgroup|x(auto)?claim)$/;
+
+export function pops(command: CommandRun): boolean {
+  return carriedBy(command).some(({ row }) => POPS.test(row.name));
+}
+
 /** Returns the commands inside an EXEC or KV.AT, or else the command itself. */
 export function carriedBy(command: CommandRun): readonly Command[] {
   const { carries } = command.row.spec;

@@ -6,7 +6,7 @@ import type { ClientState } from '../../services/client/index.js';
 import type { OutputLimit, OutputLimits } from '../../settings/config/index.js';
 import type { Bursts } from './bursts.js';
 import { BEHIND_BYTES, ClientBuffer, type ClientBuffers, COUNTED_INPUT_BYTES } from './client-buffers.js';
-import { Inbox } from './inbox.js';
+import { Inbox, type ReadAhead } from './inbox.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
@@ -136,33 +136,39 @@ export class Connection {
   /** Resumes reading if the next command needs more input, and there is room for it. */
   retry(): void {
     if (!this.inbox.isPaused) return;
-    if (this.session.blocked || !this.buffers.mayRead(this.input)) return this.inbox.pause(this.mustSeeClose);
+    if (this.session.blocked || !this.buffers.mayRead(this.input)) return this.inbox.pause(this.readAhead);
     this.buffers.paused.delete(this);
     this.inbox.resume();
   }
 
   /** Called in each tick while the inbox is paused. */
   watch(): void {
-    if (!this.closeIfGone()) this.inbox.pause(this.mustSeeClose);
+    if (!this.closeIfGone()) this.inbox.pause(this.readAhead);
   }
 
   /**
-   * Whether the client's close would cancel its commands, so that the socket must be read ahead. While they
-   * only wait for this node, a close cancels nothing: Redis would have run them already.
+   * The socket is read ahead if the client's close would cancel its commands, and always if an unnoticed
+   * close would lose a job. While the commands only wait for this node, a close cancels nothing: Redis
+   * would have run them already.
    */
-  private get mustSeeClose(): boolean {
+  private get readAhead(): ReadAhead {
+    const { session } = this;
     const { blocked } = this.client;
-    if (blocked === null) return this.session.isPaused;
-    const waitsForElement = blocked.isBlocked && blocked.firstSlot !== undefined;
-    const startedAt = this.session.blockedCommand?.startedAt ?? 0;
-    return waitsForElement || this.server.preciseNow() - startedAt >= BRIEF_WAIT_MS;
+    if (blocked === null) {
+      if (!session.isPaused) return 'never';
+      return session.popsNext ? 'always' : 'while there is room';
+    }
+    const waitedMs = this.server.preciseNow() - (session.blockedCommand?.startedAt ?? 0);
+    const isBrief = waitedMs < BRIEF_WAIT_MS;
+    if (blocked.firstSlot === undefined) return isBrief ? 'never' : 'while there is room';
+    return isBrief && !blocked.isBlocked ? 'never' : 'always';
   }
 
   /** Closes the connection if it has broken behind input that is not read. Returns true if it has ended. */
   closeIfGone(): boolean {
     const { client, inbox } = this;
     // A Unix socket also breaks at a normal close, which cancels only blocked and paused commands.
-    const mayCancel = client.via !== 'unixsocket' || inbox.readsAhead;
+    const mayCancel = client.via !== 'unixsocket' || inbox.readsAhead !== 'never';
     const isInDoubt =
       client.blocked === null ? inbox.isPaused && mayCancel : inbox.isPaused || client.hasLeft;
     if (this.socket.destroyed || (isInDoubt && isBroken(this.socket))) this.destroy();
@@ -202,7 +208,7 @@ export class Connection {
   private pause(): void {
     if (this.inbox.isPaused || this.ended) return;
     this.buffers.paused.add(this);
-    this.inbox.pause(this.mustSeeClose);
+    this.inbox.pause(this.readAhead);
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
   }
 

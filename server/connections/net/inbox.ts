@@ -3,9 +3,16 @@ import type { Socket } from 'node:net';
 /** Input that is read ahead is packed into blocks of this size, however small its chunks are. */
 const BLOCK_BYTES = 64 * 1024;
 
+/**
+ * How far a paused inbox reads ahead. To see a close `always`, it goes on until it finds one or overflows.
+ */
+export type ReadAhead = 'never' | 'while there is room' | 'always';
+
 /** The memory for input that is read ahead. All connections share it. */
 export interface ReadAheadRoom {
-  /** Records the memory that the inbox holds. If that has grown, any inbox may `overflow` at once. */
+  /** Whether there is room for inboxes that may also stop reading. */
+  readonly hasSpareRoom: boolean;
+  /** Records the memory that the inbox holds. Any inbox that always reads ahead may `overflow` at once. */
   noteReadAhead(inbox: Inbox, bytes: number): void;
 }
 
@@ -15,7 +22,7 @@ export interface ReadAheadRoom {
  */
 export class Inbox {
   isPaused = false;
-  readsAhead = false;
+  readsAhead: ReadAhead = 'never';
   /** The number of bytes that were read ahead, and are not passed on yet. */
   bytes = 0;
   private readonly blocks: Buffer[] = [];
@@ -32,7 +39,7 @@ export class Inbox {
 
   /** Handles a chunk from the socket. Its memory is used again afterwards. */
   receive(chunk: Buffer): void {
-    if (this.bytes === 0 && !this.readsAhead) return this.take(chunk);
+    if (this.bytes === 0 && this.readsAhead === 'never') return this.take(chunk);
     for (let at = 0; at < chunk.length; ) {
       const used = this.bytes % BLOCK_BYTES;
       if (used === 0) this.blocks.push(Buffer.allocUnsafeSlow(BLOCK_BYTES));
@@ -44,8 +51,8 @@ export class Inbox {
     this.noteMemory();
   }
 
-  /** Stops passing bytes on. Call it again to change `readsAhead`. */
-  pause(readsAhead: boolean): void {
+  /** Stops passing bytes on. Call it again to change `readsAhead`, or to use room that became free. */
+  pause(readsAhead: ReadAhead): void {
     this.isPaused = true;
     this.readsAhead = readsAhead;
     this.steerSocket();
@@ -53,7 +60,8 @@ export class Inbox {
 
   /** The bytes come in a later turn, as those of a socket do. */
   resume(): void {
-    this.isPaused = this.readsAhead = false;
+    this.isPaused = false;
+    this.readsAhead = 'never';
     if (this.bytes > 0) this.defer(() => this.passOn());
     this.steerSocket();
   }
@@ -78,8 +86,12 @@ export class Inbox {
     this.steerSocket();
   }
 
+  private get mayReadAhead(): boolean {
+    return this.readsAhead === 'while there is room' ? this.room.hasSpareRoom : this.readsAhead === 'always';
+  }
+
   private steerSocket(): void {
-    const reads = this.isPaused ? this.readsAhead : this.bytes === 0;
+    const reads = this.isPaused ? this.mayReadAhead : this.bytes === 0;
     if (reads === this.isReading) return;
     this.isReading = reads;
     if (reads) this.socket.resume();

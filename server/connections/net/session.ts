@@ -15,7 +15,7 @@ import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { ArrivalTimes } from './arrival-times.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
-import { hasWrites, isWebBrowser, lackOfRoom, mayReplicate, objectionTo } from './command-checks.js';
+import { hasWrites, isWebBrowser, lackOfRoom, mayReplicate, objectionTo, pops } from './command-checks.js';
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
@@ -159,6 +159,11 @@ export class Session implements Pipeline, Applicant, Reader {
 
   get isPaused(): boolean {
     return this.waiting !== null && this.pauses(this.waiting.call.command);
+  }
+
+  /** Whether the command that waits to start is a pop. */
+  get popsNext(): boolean {
+    return this.waiting !== null && pops(this.waiting.call.command);
   }
 
   private pauses(command: CommandRun): boolean {
