@@ -5,6 +5,7 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import type { Coordinator } from '../replication/index.js';
 import type { Peers } from '../rpc/index.js';
 import { ExpiredKeys } from './expired-keys.js';
+import { guardedWalks } from './guarded-walks.js';
 import { Query } from './keyspace-questions.js';
 import { LeaderWalks, type LeaderWalksWorld, type Walker } from './leader-walks.js';
 import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
@@ -37,6 +38,7 @@ export class ClusterKeyspace implements NodePart {
   private readonly ofMajority: MajorityWalks;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
+  private readonly store: RecordStore;
   private readonly world: LeaderWalksWorld;
 
   constructor(
@@ -54,6 +56,7 @@ export class ClusterKeyspace implements NodePart {
     const shares = new ShareWalks({ store, counts, local, clock, topology, holds: node.coordinator.holds });
     leaderReads.jobs.walk = (job) => shares.run(job);
     this.parts = parts;
+    this.store = store;
     this.stale = new StaleReplicas(() => parts.gossip);
     this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
     this.ofMajority = new MajorityWalks({ node, local, registers: parts.registers, clock, random });
@@ -62,9 +65,12 @@ export class ClusterKeyspace implements NodePart {
 
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
+    if (!this.node.topology.alone) return new LeaderWalks(this.world, walker);
+    const { guard } = this.store;
     // The walk of a single node's own rows tells what is wrong with its disk.
-    const world = this.node.topology.alone ? { ...this.world, withoutLeader: this.ofReplicas } : this.world;
-    return new LeaderWalks(world, walker);
+    const world = { ...this.world, withoutLeader: this.ofReplicas };
+    const isWanted = (): boolean => !guard.isRefused && walker.isWanted();
+    return guardedWalks(new LeaderWalks(world, { ...walker, isWanted }), guard);
   }
 
   answer(kind: number, payload: string, reply: (answer: string) => void): void {

@@ -536,6 +536,7 @@ export class GroupCommit {
         if (error === null || !this.guard.keeps(seq, attempt)) return written(error);
         this.writeError = error;
         this.host.listener.commitRefused(seq, error);
+        this.guard.failWaiters(error);
         this.host.plan();
       });
     attempt();

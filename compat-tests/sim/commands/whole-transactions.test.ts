@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { SimWorld } from '../world/sim-world.js';
 import { ClientLink, type Command, type Reply } from './client-link.js';
+import { SECOND_DB } from './sim-server.js';
 
 const KEYS = Array.from({ length: 2100 }, (_, i) => `k${i}`);
 /** Longer than the pause between two attempts to write to a disk that refuses. */
@@ -139,4 +140,36 @@ it('a SWAPDB that the disk refuses takes effect with the other writes of its tra
   one.node.disk.full = false;
   one.world.runFor(RETRIED_MS);
   expect(one.ask(['MGET', 'old', 'new'])).toEqual([null, '1']);
+});
+
+describe('while a refused flush waits for the disk', () => {
+  const FLUSH = [['SELECT', String(SECOND_DB)], ...multi(['FLUSHDB'], ['SET', 'new', '1'])];
+  const WALKS = [['DBSIZE'], ['KEYS', '*'], ['SCAN', '0'], ['RANDOMKEY']];
+  const MSET = ['MSET', ...KEYS.flatMap((key) => [key, 'new'])];
+  const REQUESTS = [
+    ...WALKS.map((walk) => [walk]),
+    [MSET],
+    multi(...KEYS.map((key) => ['SET', key, 'new'])),
+    multi(['DBSIZE']),
+  ];
+
+  it.each([
+    ['come later', RETRIED_MS],
+    ['wait already', 10],
+  ])('walks and long writes fail if they %s', (_, afterMs) => {
+    const one = new OneNode();
+    one.ask(['SET', KEYS[0], 'old']);
+    one.node.disk.delay = () => 50;
+    one.node.disk.full = true;
+    const flush = one.send(...FLUSH);
+    one.world.runFor(afterMs);
+    expect(flush() === undefined).toBe(afterMs < RETRIED_MS);
+    const replies = REQUESTS.map((request) => one.send(...request));
+    one.world.runFor(500);
+    for (const reply of [flush, ...replies]) expect(String(reply())).toContain('MISCONF');
+    expect(one.ask(['MGET', ...KEYS])).toEqual(KEYS.map((_, i) => (i === 0 ? 'old' : null)));
+    one.node.disk.full = false;
+    one.world.runFor(RETRIED_MS);
+    expect([one.ask(['DBSIZE']), one.ask(MSET), one.ask(['DBSIZE'])]).toEqual([1, 'OK', KEYS.length]);
+  });
 });

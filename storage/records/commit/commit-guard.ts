@@ -2,6 +2,7 @@
 interface Commits {
   readonly currentSeq: number;
   readonly gathering: readonly unknown[];
+  readonly writeError: Error | null;
   hurry(): void;
   start(): void;
   whenOver(seq: number, run: () => void): void;
@@ -21,6 +22,7 @@ export class CommitGuard {
   /** The last commit that must not fail. Earlier ones must not either, because it may build on them. */
   private insistedSeq = 0;
   private writeAgain: (() => void) | null = null;
+  private readonly waiters = new Set<(error: Error) => void>();
 
   constructor(private readonly commits: Commits) {}
 
@@ -60,6 +62,31 @@ export class CommitGuard {
   /** Whether a refused commit waits for `retry`. */
   get isRefused(): boolean {
     return this.writeAgain !== null;
+  }
+
+  /**
+   * Runs `start`, which waits for commits and then calls `done`. A kept commit may never end, so `refused` is
+   * called instead as soon as there is one.
+   */
+  unlessRefused<Result extends unknown[]>(
+    start: (done: (...result: Result) => void) => void,
+    done: (...result: Result) => void,
+    refused: (error: Error) => void,
+  ): void {
+    if (this.isRefused) return refused(this.commits.writeError!);
+    const waiter = (error: Error): void => refused(error);
+    this.waiters.add(waiter);
+    start((...result) => {
+      if (this.waiters.delete(waiter)) done(...result);
+    });
+  }
+
+  /** Called each time that the disk refuses a kept commit. */
+  failWaiters(error: Error): void {
+    for (const waiter of this.waiters) {
+      this.waiters.delete(waiter);
+      waiter(error);
+    }
   }
 
   retry(): void {

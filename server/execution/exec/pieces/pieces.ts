@@ -63,11 +63,16 @@ export abstract class Pieces {
   protected beginWrites(): void {
     const { store } = this.executor.coordinator;
     this.hold!.delaysAllWrites = true;
-    store.whenSettled(() => {
+    const settled = (): void => {
       store.guard.hold();
       this.hasOpenCommit = true;
       this.goOn();
-    });
+    };
+    const refused = (error: Error): void => {
+      this.failure = Failure.of(`MISCONF Errors writing to disk: ${error.message}`, Effect.NotApplied);
+      this.executor.work.soon(() => this.end());
+    };
+    store.guard.unlessRefused((done) => store.whenSettled(done), settled, refused);
   }
 
   private closeCommit(): void {

@@ -1,0 +1,36 @@
+import type { RecordStore } from '../../storage/records/index.js';
+import type { Walks } from './walks.js';
+
+/**
+ * Makes the walks fail while the store keeps a commit that its disk has refused. They show only what is
+ * logged, and so would wait until the disk recovers.
+ */
+export function guardedWalks(walks: Walks, guard: RecordStore['guard']): Walks {
+  const lineOf = (error: Error): string => `MISCONF Errors writing to disk: ${error.message}`;
+  return {
+    scan: (db, cursor, count, done, filter) =>
+      guard.unlessRefused(
+        (end) => walks.scan(db, cursor, count, end, filter),
+        done,
+        (error) => done(lineOf(error), 0, []),
+      ),
+    list: (db, list, done, filter) =>
+      guard.unlessRefused(
+        (end) => walks.list(db, list, end, filter),
+        done,
+        (error) => done(lineOf(error)),
+      ),
+    size: (db, done, slots) =>
+      guard.unlessRefused(
+        (end) => walks.size(db, end, slots),
+        done,
+        (error) => done(lineOf(error), 0),
+      ),
+    randomKey: (db, done, slots) =>
+      guard.unlessRefused(
+        (end) => walks.randomKey(db, end, slots),
+        done,
+        (error) => done(lineOf(error), undefined),
+      ),
+  };
+}
