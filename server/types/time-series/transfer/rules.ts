@@ -74,6 +74,7 @@ function readState(data: ModuleData, version: number, aggregator: Aggregator, to
       break;
     default:
       totals.sum = totals.first = totals.last = first;
+      totals.scaledSum = first * SCALE;
   }
   const hasFlag = version >= SINCE.duplicatePolicy && (version < SINCE.fewerFlags || aggregator === 'first');
   if (hasFlag && data.unsigned() !== 0) totals.count = 0;
@@ -85,6 +86,7 @@ function readState(data: ModuleData, version: number, aggregator: Aggregator, to
  */
 function readWeighted(data: ModuleData, totals: Totals): Sample | undefined {
   totals.area = data.double();
+  totals.scaledArea = totals.area * SCALE;
   const previous = { time: timeIn(data), value: data.double() };
   data.list(() => data.bits(), 2);
   totals.firstTime = timeIn(data);
