@@ -1,6 +1,8 @@
 // A command without keys runs in its place in a transaction, or the transaction is refused.
 import { expect, it } from 'vitest';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { LAYOUTS, SeriesScene } from '../series/scene.test-support.js';
+import { ThreeNodes } from '../unsharded/three-nodes.js';
 
 it.each(LAYOUTS)('a walk leaves the slot to the first key of a script: $name', (layout) => {
   const scene = new SeriesScene(layout);
@@ -35,4 +37,14 @@ it('a lone walk in a transaction answers while the disk is full', () => {
   scene.world.nodes[0].disk.full = true;
   expect(scene.ask('SET b 1')).toContain('MISCONF');
   expect(scene.ask('MULTI', 'KEYS a', 'EXEC')).toBe('OK QUEUED [[a]]');
+});
+
+it('a walk before a flush is refused until all nodes can run it in the step', () => {
+  const walkFirst = ['MULTI', 'KEYS *', 'DBSIZE', 'FLUSHALL', 'EXEC'];
+  const old = new ThreeNodes(1, {}, ClusterLevel.KeylessInSteps - 1);
+  expect(old.ask(old.second, ...walkFirst)).toMatch(/EXECABORT.*KEYS cannot precede a flush/);
+  expect(old.ask(old.second, 'GET begun')).toBe('1');
+  expect(old.ask(old.second, 'MULTI', 'FLUSHALL', 'DBSIZE', 'EXEC')).toBe('OK QUEUED QUEUED [OK 0]');
+  const upgraded = new ThreeNodes(1);
+  expect(upgraded.ask(upgraded.second, ...walkFirst)).toBe('OK QUEUED QUEUED QUEUED [[begun] 1 OK]');
 });

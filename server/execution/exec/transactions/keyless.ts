@@ -6,7 +6,7 @@ import { hasPeers, type ServerCall, type ServerContext } from '../../../services
 import type { QueuedCommand } from '../../../services/client/index.js';
 import { LOOKS_AT_ALL } from '../../../services/scripts/index.js';
 import type { Queue } from '../call-codec.js';
-import { erases, isSwap } from '../flush.js';
+import { erases, flushesInside, isSwap } from '../flush.js';
 
 const usesRecords = ({ row }: QueuedCommand): boolean => row.usesRecords;
 
@@ -54,6 +54,14 @@ export function keylessInStep(
   );
   return (command) =>
     (walks && isWalk(command)) || (publishes && isPublish(command)) || (swaps && isSwap(command));
+}
+
+/** Returns an error line if a walk precedes a flush of the step, but would run after it and miss the keys. */
+export function walkRefusal(call: ServerCall, queued: Queue): string | null {
+  if (stepsTakeKeyless(call.server) || !flushesInside(call, queued)) return null;
+  const walk = queued.slice(0, queued.findLastIndex(erases)).find(isWalk);
+  if (walk === undefined) return null;
+  return `ERR ${walk.row.name.toUpperCase()} cannot precede a flush in a transaction until all nodes run 0.37 or later: send it before MULTI`;
 }
 
 /**

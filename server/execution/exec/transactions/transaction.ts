@@ -19,7 +19,7 @@ import { routeAnySize, shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
 import { resolveDefinitions } from './definitions.js';
 import { FailedWatches } from './failed-watches.js';
-import { settingRefusal } from './keyless.js';
+import { settingRefusal, walkRefusal } from './keyless.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
@@ -220,7 +220,9 @@ export class Transaction implements ClientTransaction {
     const { client, executor, commands, spoiled, watched, failedWatches } = this;
     if (!this.active) return command.reply.error('ERR EXEC without MULTI');
     this.refusal ??=
-      searchRefusalAtExec(executor.server, commands) ?? settingRefusal(executor.server, commands);
+      searchRefusalAtExec(executor.server, commands) ??
+      settingRefusal(executor.server, commands) ??
+      walkRefusal(command, commands);
     if (this.refusal !== null) return command.reply.error(this.abort(this.refusal));
     const kept = failedWatches !== undefined || spoiled ? [] : this.kept.splice(0);
     this.discard();
