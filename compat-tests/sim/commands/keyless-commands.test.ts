@@ -48,3 +48,24 @@ it('a walk before a flush is refused until all nodes can run it in the step', ()
   const upgraded = new ThreeNodes(1);
   expect(upgraded.ask(upgraded.second, ...walkFirst)).toBe('OK QUEUED QUEUED QUEUED [[begun] 1 OK]');
 });
+
+it.each(LAYOUTS.slice(0, 2))(
+  "a module's setting takes effect in its place, or is refused: $name",
+  (layout) => {
+    const scene = new SeriesScene(layout);
+    const settings = [
+      'ts-retention-policy 0',
+      'BF-error-rate 0.1',
+      'cf-bucket-size 4',
+      'search-default-dialect 2',
+    ];
+    for (const [i, setting] of settings.entries()) {
+      const [set, add] = [`CONFIG SET maxclients 100 ${setting}`, `TS.ADD u${i} 1 1`];
+      const name = setting.split(' ')[0].toLowerCase();
+      expect(scene.ask('MULTI', set, add, 'EXEC', `EXISTS u${i}`)).toMatch(
+        layout.nodes === 1 ? /\[OK 1\] 1$/ : new RegExp(`EXECABORT.*CONFIG SET ${name} cannot precede.* 0$`),
+      );
+      expect(scene.ask('MULTI', `TS.ADD v${i} 1 1`, set, 'EXEC')).toBe('OK QUEUED QUEUED [1 OK]');
+    }
+  },
+);

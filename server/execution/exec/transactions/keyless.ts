@@ -8,6 +8,9 @@ import { LOOKS_AT_ALL } from '../../../services/scripts/index.js';
 import type { Queue } from '../call-codec.js';
 import { erases, flushesInside, isSwap } from '../flush.js';
 
+/** The settings that change what a command with keys does. */
+const SETTINGS_OF_KEYS = /^(notify-keyspace-events|(ts|bf|cf|search)-[a-z-]+)$/i;
+
 const usesRecords = ({ row }: QueuedCommand): boolean => row.usesRecords;
 
 export function isWalk({ row }: QueuedCommand): boolean {
@@ -79,9 +82,9 @@ export function settingRefusal(server: ServerContext, queued: Queue): string | n
 function settingOf({ row, argv }: QueuedCommand): string | undefined {
   const { name } = row.spec;
   if (name === 'client|tracking' && argv[2].toLowerCase() === 'on') return 'CLIENT TRACKING ON';
-  const setsEvents =
-    name === 'config|set' && argv.some((word, i) => i % 2 === 0 && /^notify-keyspace-events$/i.test(word));
-  return setsEvents ? 'CONFIG SET notify-keyspace-events' : undefined;
+  if (name !== 'config|set') return undefined;
+  const setting = argv.find((word, i) => i % 2 === 0 && SETTINGS_OF_KEYS.test(word));
+  return setting && `CONFIG SET ${setting.toLowerCase()}`;
 }
 
 /** Starts calls one after the other. In a cluster, a keyless command may take effect only with its reply. */
