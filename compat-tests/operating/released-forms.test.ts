@@ -52,7 +52,8 @@ describe.runIf(OLDER).each([1, 3])('with %i nodes, 0.25.0 and this release', (co
   let clusters: RingCluster[] = [];
   beforeAll(async () => {
     for (const main of [resolve(OLDER!, 'dist/server/main.js'), MAIN]) {
-      const cluster = await RingCluster.start(count, {}, undefined, main);
+      // The releases have different defaults for this setting.
+      const cluster = await RingCluster.start(count, { appendfsync: 'always' }, undefined, main);
       clusters = [...clusters, cluster];
       await becomes(cluster.nodes[0], ['KV.AT', 'ALL', 'SET', 'key', 'value'], /^\+OK/);
     }

@@ -17,10 +17,10 @@ export const importCommand: ServerCommandSpec = {
   since: '0.11.0',
   group: 'ringkv',
   summary: 'Prepare this connection for an import, and show the limits of the node',
-  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it. `EVICTIONS` only counts the evicted keys of each member, and `ROOM` only shows how full each is',
+  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it. `EVICTIONS` only counts the evicted keys of each member, `ROOM` only shows how full each is, and `SETTINGS` only lists the settings of data types',
   complexity: 'O(N) where N is the number of nodes',
   extraCategories: ['@connection'],
-  syntax: 'KV.IMPORT [EVICTIONS | ROOM]',
+  syntax: 'KV.IMPORT [EVICTIONS | ROOM | SETTINGS]',
   run(call) {
     const { client, reply, server } = call;
     if (client.isOnClusterPort)
@@ -29,7 +29,10 @@ export const importCommand: ServerCommandSpec = {
       );
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
-    if (call.argv.length === 2 && call.argv[1].toUpperCase() === 'ROOM') return tellRoom(call, topology);
+    const question = call.argv.length === 2 ? call.argv[1].toUpperCase() : undefined;
+    if (question === 'ROOM') return tellRoom(call, topology);
+    if (question === 'SETTINGS')
+      return reply.value(SHARED_TYPE_SETTINGS.flatMap((name) => [name, server.settings.print(name)]));
     if (call.argv.length > 1) return tellEvictions(call);
     client.isImporting = true;
     if (client.readLevel === SERIAL) client.readLevel = DEFAULT;
@@ -48,7 +51,6 @@ export const importCommand: ServerCommandSpec = {
       'max-siblings': maxSiblings,
       'maxmemory-policy': maxmemoryPolicy,
       'slot-prefixes': toWire(slotPrefixes),
-      'type-settings': SHARED_TYPE_SETTINGS.flatMap((name) => [name, server.settings.print(name)]),
       members: nodes.map(({ host, port }) => `${host}:${port}`).join(' '),
     });
   },

@@ -203,7 +203,13 @@ export class Target {
 
   private async prepared(link: NodeLink, db: number): Promise<NodeLink> {
     try {
-      this.note(fieldsOf(await link.command('KV.IMPORT')));
+      const fields = await link.command('KV.IMPORT');
+      const settings = await link.command('KV.IMPORT', 'SETTINGS').catch((error: Error) => {
+        // A target before 0.37.0 lacks this question.
+        if (error.message.startsWith('ERR')) return [];
+        throw error;
+      });
+      this.note(fieldsOf(fields), fieldsOf(settings));
       for (const argv of this.greeting) await link.command(...argv);
       if (db !== 0) await link.command('SELECT', String(db));
       return link;
@@ -220,7 +226,7 @@ export class Target {
     }
   }
 
-  private note(fields: ReadonlyMap<string, Reply>): void {
+  private note(fields: ReadonlyMap<string, Reply>, typeSettings: ReadonlyMap<string, Reply>): void {
     const { address } = this;
     this.limits = {
       mode: fields.get('mode') as Limits['mode'],
@@ -229,7 +235,7 @@ export class Target {
       siblings: Number(fields.get('max-siblings')),
       evicts: /-l[rf]u$/.test(String(fields.get('maxmemory-policy'))),
       slotPrefixes: String(fields.get('slot-prefixes')),
-      typeSettings: fieldsOf(fields.get('type-settings') ?? []) as Limits['typeSettings'],
+      typeSettings: typeSettings as Limits['typeSettings'],
     };
     const members = String(fields.get('members')).split(' ').filter(Boolean);
     if (typeof address !== 'function') this.others = members.map((one) => addressOfMember(address, one));
