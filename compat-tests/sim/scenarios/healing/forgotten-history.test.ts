@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SERIAL } from '../../../../cluster/ring/levels.js';
+import { ONE, SERIAL } from '../../../../cluster/ring/levels.js';
 import { messagesOf } from '../../world/rough-frames.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
@@ -36,13 +36,18 @@ describe('a lock taken just before its leader is cut off', () => {
     a.start();
     world.runUntil(() => world.whole, 20_000);
     world.runFor(5000);
+    if (how === 'flushed') {
+      // A flush does without one node at most, and that node can then write only at the level ONE.
+      part([c], [a, b, d, e]);
+      world.runFor(8000);
+      expect(world.ask(a, { kind: 'flush', keys: [] }).failure).toBe(null);
+    }
     part([c, d], [a, b, e]);
-    world.runFor(8000);
-    if (how === 'flushed') expect(world.ask(a, { kind: 'flush', keys: [] }).failure).toBe(null);
-    world.runFor(1000);
+    world.runFor(9000);
+    const level = how === 'flushed' ? { level: ONE } : {};
     const put = how === 'collected' ? { kind: 'put' as const, seen } : { kind: 'set' as const };
-    expect(world.ask(c, { ...put, keys: [KEY], value: 'x' }).failure).toBe(null);
-    world.ask(c, { kind: 'del', keys: [KEY] });
+    expect(world.ask(c, { ...put, ...level, keys: [KEY], value: 'x' }).failure).toBe(null);
+    expect(world.ask(c, { kind: 'del', ...level, keys: [KEY] }).failure).toBe(null);
 
     let isCut = false;
     world.watchers.add((from, to, parcel) => {
