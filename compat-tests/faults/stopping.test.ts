@@ -84,7 +84,15 @@ describe('a node that stops', { timeout: 60_000 }, () => {
 
   it('goes on syncing every second until its clients are gone', async () => {
     const [folder, [port]] = [temporaryFolder(), await freePorts(1)];
-    const server = ['server', '--port', String(port), '--dir', join(folder.path, 'data')];
+    const server = [
+      'server',
+      '--port',
+      String(port),
+      '--dir',
+      join(folder.path, 'data'),
+      '--appendfsync',
+      'everysec',
+    ];
     const node = new TestProcess(process.execPath, [
       '--import',
       SAYS_SYNCS,
