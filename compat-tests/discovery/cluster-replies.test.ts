@@ -343,5 +343,7 @@ function shape({ type, text, elements }: Reply): unknown {
     .replace(/^\d+$/, 'number')
     .replace(/^[0-9a-f]{40}$/, 'id')
     .replace(/^7\.\d+\.\d+$/, 'version')
-    .replace(/^(to|from)$/, 'to or from')}`;
+    .replace(/^(to|from)$/, 'to or from')
+    // A link has the event "w" only in the moments in which it has bytes to send.
+    .replace(/^rw?$/, 'r or rw')}`;
 }
