@@ -30,6 +30,7 @@ beforeEach(() => {
     elapsedMs: () => elapsed,
     requestTimeout: () => 2000,
     isHeldUp: (peer: number) => heldUp.has(peer),
+    diskDelays: () => {},
   };
   time = new RoundTime(world, SLOT, voted, new Set([4]));
 });

@@ -12,7 +12,9 @@ let bench: TestBench;
 beforeEach(() => {
   // Only FREQ and IDLETIME ask for a server: `compat-tests/differential/known-differences.ts`.
   const object = objectCommand as unknown as CommandSpec;
-  bench = new TestBench([...dumpCommands, ...ttlCommands, object, stored]);
+  // DUMP asks for one only for a long value.
+  const dumps = dumpCommands as unknown as CommandSpec[];
+  bench = new TestBench([...dumps, ...ttlCommands, object, stored]);
   bench.run(['stored', 'k', 'v']);
 });
 

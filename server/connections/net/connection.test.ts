@@ -236,7 +236,7 @@ describe('a long reply that waits for its client', () => {
     connection.take(Buffer.from('SET k a\r\n'));
     const call = bench.started.pop()!;
     const next = () => ({ done: false, value: call.command.reply.raw('slice') });
-    if (isLong) call.command.restOfReply = { slices: { next }, records: [], bytes };
+    if (isLong) call.command.restOfReply = { slices: { next }, records: [], bytes, workingBytes: 0 };
     else call.command.reply.raw('x'.repeat(bytes));
     call.finish(null);
   }
