@@ -9,6 +9,7 @@ const LISTED: Readonly<Record<string, readonly RegExp[]>> = {
     /\/large-requests\.test.* > (refuse an MGET that the leader|count only the new|let a long script keep)/,
     /\/long-scripts\.test.*(sharded|Dynamo) nodes > (many changes are those|may be part of a transaction)/,
     /\/long-scripts\.test.*one node > the keys of one command are read together/,
+    /\/magnified-replies\.test.*(three nodes|shards) > counts (those replies over all|the series that a)/,
     /\/sort\.test.* > (stores what it has sorted by any|stores only where|refuses what a Redis Cluster)/,
     /\/cold-pages\.test.* > reads the pages of \w+ together/,
   ],
