@@ -33,6 +33,8 @@ export const ClusterLevel = {
   SavedResults: 27,
   /** From this level, a step may have walks, messages and unstored libraries (`transactions/keyless.ts`). */
   KeylessInSteps: 27,
+  /** From this level, a cluster that a switch has left refuses writes (`call/followed-import.ts`). */
+  Retirement: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

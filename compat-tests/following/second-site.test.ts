@@ -91,12 +91,21 @@ it(
     const ended = Promise.allSettled(writers);
     await becomes(site, ['EXISTS', 'count'], /^:1/);
     const said = await stopped(Move.of(others[0], site)).ends(0, 'switch');
-    expect(said).toMatch(new RegExp(`are equal\nswitch now.*are not paused.*:${leader.port}`, 's'));
+    expect(said).toMatch(/are equal\nswitch now.*\n.*even if its nodes restart/);
     expect(await importer.ended()).toBe(0);
     expect(await send(site, ...reads)).toEqual(expected);
     await Promise.all(others.map(({ process }) => process.stop('SIGKILL')));
     await ended;
     expect(await site.command('INCRBY', 'count', '0')).toBe(`:${acknowledged}\r\n`);
+
+    // The leader was down during the switch. The first site comes back, and becomes the standby.
+    const back = [leader, others[0]];
+    await Promise.all(back.map((node) => node.start()));
+    for (const node of back) await becomes(node, ['GET', 'count'], /^\$/);
+    for (const node of back) expect(await node.command('INCR', 'count')).toMatch(/^-READONLY.*has moved/);
+    await send(site, 'SET later 1');
+    await stopped(Move.of(site, leader)).follow('--replace');
+    await becomes(leader, ['EXISTS', 'later'], /^:1/);
   },
 );
 
@@ -199,6 +208,7 @@ it('a switch is cancelled if a new copy begins after the comparison', SLOW, asyn
   expect(await move.ends(1, 'switch', '--pause', '777')).toMatch(
     /are equal.*new copy.*accepts writes again/s,
   );
+  await send(source, 'SET kept 2');
 });
 
 it('a write that exceeds the memory of the site arrives in parts', LONG, async () => {

@@ -132,6 +132,61 @@ describe('a followed import', () => {
   });
 });
 
+describe.each(['auto', 'consensus'] as const)('a source after a switch, with sharding %s', (sharding) => {
+  const WRITES = [
+    ['INCR count'],
+    ['MULTI', 'INCR count', 'EXEC'],
+    ["EVAL return(redis.call('INCR',KEYS[1])) 1 count"],
+  ];
+  const RETIRE = 'KV.FOLLOW RETIRE 600000';
+
+  it('refuses writes on every node, and serves reads, until the switch is undone', () => {
+    const scene = new Import(1, { sharding });
+    const { world, first, second } = scene;
+    expect(scene.ask(first, 'INCR count', RETIRE)).toBe('1 OK');
+    for (const node of world.nodes) {
+      for (const lines of [...WRITES, ['FLUSHALL']])
+        expect(scene.ask(node, ...lines)).toMatch(/READONLY.*ringkv switch has moved the writes/);
+      expect(scene.ask(node, 'GET count', "EVAL return(redis.call('GET',KEYS[1])) 1 count")).toBe('1 1');
+    }
+    expect(scene.ask(second, 'KV.FOLLOW END')).toBe('OK');
+    expect(world.nodes.map((node) => scene.ask(node, 'INCR count'))).toEqual(['2', '3', '4']);
+  });
+
+  it.each([0, 1, 2])('refuses the writes of node %i, which was cut off during the switch', (number) => {
+    const scene = new Import(1, { sharding });
+    const { world } = scene;
+    const [absent, other] = [world.nodes[number], world.nodes[(number + 1) % 3]];
+    scene.isolate(absent);
+    world.runFor(NOTICED_MS);
+    expect(scene.ask(other, RETIRE)).toBe('OK');
+    world.network.healAll();
+    const replies = WRITES.map((lines) => scene.send(absent, ...lines));
+    for (const reply of replies) expect(reply()).toMatch(/READONLY|NOQUORUM/);
+    world.runFor(NOTICED_MS);
+    expect(scene.ask(absent, 'GET count', 'INCR count')).toMatch(/^nil READONLY/);
+  });
+
+  it('holds writes while it is paused, and refuses them when the pause ends', () => {
+    const scene = new Import(1, { sharding });
+    const { world, first } = scene;
+    scene.ask(first, RETIRE, 'CLIENT PAUSE 5000 WRITE');
+    const before = world.queue.now;
+    expect(scene.ask(first, 'INCR count')).toContain('READONLY');
+    expect(world.queue.now - before).toBeGreaterThan(4000);
+  });
+
+  it('takes writes again when its time is over, and those of an import', () => {
+    const scene = new Import(1, { sharding });
+    const { world, first, second } = scene;
+    expect(scene.ask(first, 'KV.FOLLOW RETIRE 3000', 'INCR count')).toContain('OK READONLY');
+    world.runFor(3000);
+    expect(scene.ask(second, 'INCR count', RETIRE)).toBe('1 OK');
+    scene.begin(first);
+    expect(scene.batch(second, 1, 'INCR {t}count')()).toBe('[OK 1]');
+  });
+});
+
 describe('a source that is paused for a switch', () => {
   it.each([
     [['INCR count']],

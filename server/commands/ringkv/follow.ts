@@ -1,3 +1,6 @@
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { parseInteger } from '../../protocol/formats/index.js';
+import { Errors } from '../../protocol/resp/index.js';
 import {
   clusterNode,
   container,
@@ -53,8 +56,8 @@ const end: ServerCommandSpec = {
   ...ROW,
   name: 'kv.follow|end',
   arity: 2,
-  summary: 'End a followed import, so that expired keys are deleted again',
-  note: '`ringkv switch` sends it. Send it yourself to give up an import',
+  summary: 'End a followed import or a KV.FOLLOW RETIRE, so that clients may write again',
+  note: '`ringkv switch` sends it. Send it yourself to give up an import, or to undo a switch on its source',
   syntax: 'KV.FOLLOW END',
   run(call) {
     if (call.server.followed.state.run === 0) call.reply.ok();
@@ -151,7 +154,27 @@ const drain: ServerCommandSpec = {
   },
 };
 
-const SUBCOMMANDS = [status, begin, join, bookmark, end, describe, drain];
+const retire: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|retire',
+  arity: 3,
+  since: '0.37.0',
+  summary: 'Refuse writes on all nodes for this long, also after a restart',
+  note: '`ringkv switch` sends it to a RingKV whose writes it has moved elsewhere',
+  syntax: 'KV.FOLLOW RETIRE milliseconds',
+  run(call) {
+    const { argv, reply, server } = call;
+    const ms = parseInteger(argv[2]);
+    if (ms === undefined || ms < 0) return reply.error(Errors.notInteger);
+    const topology = server.topology();
+    if (topology === null) return reply.error(server.formingText());
+    if (topology.clusterLevel < ClusterLevel.Retirement)
+      return reply.error('ERR KV.FOLLOW RETIRE needs RingKV 0.37 or later on all nodes');
+    server.followed.retire(ms, okLater(call));
+  },
+};
+
+const SUBCOMMANDS = [status, begin, join, bookmark, end, describe, drain, retire];
 
 /** The server's side of `ringkv import --follow`. */
 export const followCommand: ServerCommandSpec = {

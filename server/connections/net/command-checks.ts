@@ -11,6 +11,7 @@ import {
   isRefusedBy,
   LOADING_FILES,
   NO_REPLICAS,
+  RETIRED,
   type ServerContext,
 } from '../../services/call/index.js';
 import { needsMemory } from '../../services/scripts/index.js';
@@ -48,8 +49,13 @@ export function isWebBrowser(command: string): boolean {
   return /^(post|host:)$/i.test(command);
 }
 
+/** Returns the error line if the command may not start now that its wait is over, and otherwise null. */
+export function lateObjection(command: CommandRun): string | null {
+  return command.server.followed.isRetired && isSureWrite(command) ? RETIRED : lackOfRoom(command);
+}
+
 /** Returns the error line if `maxmemory` or full disks refuse the command, and otherwise null. */
-export function lackOfRoom(command: CommandRun): string | null {
+function lackOfRoom(command: CommandRun): string | null {
   if (isOutOfMemory(command)) return Errors.outOfMemory;
   return isOutOfDisk(command) ? DISK_FULL : null;
 }

@@ -15,7 +15,7 @@ import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { ArrivalTimes } from './arrival-times.js';
 import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
-import { hasWrites, isWebBrowser, lackOfRoom, mayReplicate, objectionTo, pops } from './command-checks.js';
+import { hasWrites, isWebBrowser, lateObjection, mayReplicate, objectionTo, pops } from './command-checks.js';
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
@@ -480,7 +480,7 @@ export class Session implements Pipeline, Applicant, Reader {
       );
     if (this.alone !== null || this.isHeldUp(command)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
-    if (runsAlone(call) || lackOfRoom(command) !== null) return this.underWay === 1;
+    if (runsAlone(call) || lateObjection(command) !== null) return this.underWay === 1;
     if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
     const { executor } = this.host;
     call.isPipelined = (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, executor);
@@ -516,7 +516,7 @@ export class Session implements Pipeline, Applicant, Reader {
     const { command } = call;
     this.hasLaunched = true;
     if (this.underWay === 1) this.sharedWait = this.sharedWaitOf(command);
-    const refusal = entry.refusal ?? lackOfRoom(command);
+    const refusal = entry.refusal ?? lateObjection(command);
     if (refusal !== null) return reject(call, refusal);
     if (runsAlone(call)) this.alone = entry;
     else endCaching(command);

@@ -23,6 +23,7 @@ it('a handler that throws gives its client an error reply and is logged', () => 
     physicalDatabases: () => [0],
     syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
+    followed: { isRetired: false },
     memory: { uses: { isOn: false } },
     topology: () => null,
     nowMs: () => 0,

@@ -3,7 +3,7 @@
 import { hasLargeValue, NotAtHand } from '../../../cluster/replication/index.js';
 import { STAGED_VALUE_LOST } from '../../commands/index.js';
 import { CommandError, Refusal, type ReplyMeter, type ReplyWriter } from '../../protocol/resp/index.js';
-import { HIDDEN_DB, runCommand, type ServerCall } from '../../services/call/index.js';
+import { HIDDEN_DB, RETIRED, runCommand, type ServerCall } from '../../services/call/index.js';
 import { textIn } from '../../services/table/index.js';
 import type { KeyAccess } from './key-access.js';
 import { STAGE_FIRST } from './staging.js';
@@ -47,7 +47,9 @@ function handleAsDraft(call: RunningCall): void {
 }
 
 function handle(call: RunningCall): void {
-  const { keyEvents, memory } = call.server;
+  const { keyEvents, memory, followed } = call.server;
+  // A node that was away during the switch may have admitted the write before it heard of that.
+  if (followed.isRetired && call.row.isWrite && !call.row.isScript) throw new Refusal(RETIRED);
   if (memory.uses.isOn && call.row.usesKeys) noteUses(call);
   if (call.isStaged) handleStaged(call);
   else if (keyEvents.isOn && call.keys.count > 0) keyEvents.run(call);

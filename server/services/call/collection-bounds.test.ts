@@ -47,6 +47,7 @@ function run(...argv: string[]): unknown {
     topology: () => ({ alone: false, missesReplica: () => false }),
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },
+    followed: { isRetired: false },
     memory: { uses: { isOn: false } },
     policies: new ConflictPolicies(
       [],

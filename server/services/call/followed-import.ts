@@ -16,6 +16,10 @@ export const HIDDEN_DB: number = MAX_DATABASES;
 export const FOLLOWING =
   "READONLY You can't write against a read only replica. An import with --follow is running: end it with ringkv switch, or with KV.FOLLOW END.";
 
+/** The server that has taken over would never get this write. */
+export const RETIRED =
+  "READONLY You can't write against a read only replica. ringkv switch has moved the writes to another server: use that one, or undo the switch with KV.FOLLOW END";
+
 export interface ImportState {
   /**
    * Identifies the importer that may write. It is a time in Unix ms, higher than any earlier run that the
@@ -24,13 +28,15 @@ export interface ImportState {
   readonly run: number;
   /** The address of the followed Redis, or empty if no import is in progress. */
   readonly source: string;
+  /** After a switch away from this cluster, the Unix ms until which it refuses writes. */
+  readonly retiredUntil?: number;
 }
 
 export const NO_IMPORT: ImportState = { run: 0, source: '' };
 
 export function isImportState(value: unknown): value is ImportState {
-  const { run, source } = (value ?? {}) as Partial<ImportState>;
-  return Number.isSafeInteger(run) && typeof source === 'string';
+  const { run, source, retiredUntil = 0 } = (value ?? {}) as Partial<ImportState>;
+  return Number.isSafeInteger(run) && typeof source === 'string' && Number.isSafeInteger(retiredUntil);
 }
 
 /** Extends a map of database numbers, so that `HIDDEN_DB` refers to the internal database. */
@@ -44,6 +50,9 @@ export function withInternal(physical: readonly number[]): readonly number[] {
  * During the import, keys expire as on a Redis replica. Clients do not see an expired key, but no node
  * deletes it, and the importer's commands still find it: its renewal may be on the way, and otherwise the
  * source sends a DEL. The stored expiries are the true ones, so ending the import changes no key.
+ *
+ * The same fact says that this cluster was the source of a switch, and is *retired*. Unlike CLIENT PAUSE,
+ * that outlasts a restart, and reaches the nodes that were down. Any later state ends it.
  */
 export class FollowedImport {
   readonly fact: SharedFact<ImportState>;
@@ -74,13 +83,28 @@ export class FollowedImport {
     return this.state.source !== '';
   }
 
+  get isRetired(): boolean {
+    const { retiredUntil } = this.state;
+    return retiredUntil !== undefined && this.nowMs() < retiredUntil;
+  }
+
   /**
    * Begins a new run, or ends the import if `source` is empty. `done` gets an error line, or null when a
    * majority has the change on disk.
    */
   change(source: string, done: (failure: string | null, run: number) => void): void {
-    const run = Math.max(this.nowMs(), this.state.run + 1);
+    const run = this.nextRun();
     this.fact.change({ run, source }, (failure) => done(failure, run));
+  }
+
+  /** Makes the cluster refuse writes for `ms`. `done` is called as by `change`. */
+  retire(ms: number, done: (failure: string | null) => void): void {
+    const retiredUntil = Math.min(this.nowMs() + ms, Number.MAX_SAFE_INTEGER);
+    this.fact.change({ run: this.nextRun(), source: '', retiredUntil }, done);
+  }
+
+  private nextRun(): number {
+    return Math.max(this.nowMs(), this.state.run + 1);
   }
 
   /** Merges the import state that a peer has sent, and replies whether it was stored. */
@@ -92,7 +116,9 @@ export class FollowedImport {
 }
 
 function isLater(one: ImportState, other: ImportState): boolean {
-  return one.run === other.run ? one.source > other.source : one.run > other.run;
+  if (one.run !== other.run) return one.run > other.run;
+  if (one.source !== other.source) return one.source > other.source;
+  return (one.retiredUntil ?? 0) > (other.retiredUntil ?? 0);
 }
 
 function parse(text: string): unknown {

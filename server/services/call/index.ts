@@ -18,6 +18,7 @@ export {
   type ImportState,
   isImportState,
   NO_IMPORT,
+  RETIRED,
   TELL_IMPORT,
   withInternal,
 } from './followed-import.js';

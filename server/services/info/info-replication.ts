@@ -46,5 +46,6 @@ export function replication({ runId, followed, replicas }: ServerContext): InfoF
     repl_backlog_histlen: 0,
     ...replicas.figures(),
     ...(followed.isOn && { import_source: followed.state.source }),
+    ...(followed.isRetired && { retired_by_switch: 1 }),
   };
 }

@@ -1,11 +1,19 @@
 import { Unreachable } from '../../protocol/link/index.js';
 import { factsAt, type SourceNode } from './ring-source.js';
 import { nameOf } from './source-address.js';
-import { SourceLink } from './source-link.js';
-import { unpause, type WritePause } from './source-pause.js';
+import { asking, SourceLink } from './source-link.js';
+import { FOR_GOOD_MS, pauseRemark, unpause, type WritePause } from './source-pause.js';
 
-/** Pauses writes on a RingKV. Every node takes writes, and CLIENT PAUSE holds only one node's clients. */
+/** How a cluster with nodes of an earlier release refuses KV.FOLLOW RETIRE. */
+const TOO_OLD = /unknown subcommand|needs RingKV 0\.37/i;
+
+/**
+ * Pauses writes on a RingKV. Every node takes writes, and CLIENT PAUSE holds only one node's clients, until
+ * that node restarts. So in the end the cluster is also retired, which it stores.
+ */
 export class RingPause implements WritePause {
+  private mayBeRetired = false;
+
   private constructor(
     private readonly links: readonly SourceLink[],
     private readonly unreached: readonly string[],
@@ -33,7 +41,27 @@ export class RingPause implements WritePause {
     return new RingPause(links, unreached);
   }
 
-  get remarks(): string[] {
+  /** A node that has restarted has lost its pause, but also its connection, so a second call rejects. */
+  async hold(ms: number): Promise<void> {
+    await Promise.all(this.links.map((node) => node.ask('CLIENT', 'PAUSE', String(ms), 'WRITE')));
+    await Promise.all(this.links.map((node) => node.ask('KV.FOLLOW', 'DRAIN')));
+  }
+
+  async keep(ms: number | undefined): Promise<string[]> {
+    this.mayBeRetired = true;
+    await this.links[0].ask('KV.FOLLOW', 'RETIRE', String(ms ?? FOR_GOOD_MS)).catch((error: Error) => {
+      if (!TOO_OLD.test(error.message)) throw error;
+      this.mayBeRetired = false;
+    });
+    // This comes second, so that it notices a node that has restarted before the cluster was retired.
+    await this.hold(ms ?? FOR_GOOD_MS);
+    if (!this.mayBeRetired) return [pauseRemark(ms), ...this.gaps];
+    const end = ms === undefined ? 'until it gets KV.FOLLOW END' : `for ${ms / 1000} seconds`;
+    return [`The old cluster takes no writes ${end}, even if its nodes restart. You can shut it down.`];
+  }
+
+  /** What CLIENT PAUSE alone does not cover. */
+  private get gaps(): string[] {
     const names = this.links.map(({ address }) => nameOf(address));
     const remarks = [`A restart ends a node's pause. These nodes are paused: ${names.join(', ')}`];
     if (this.unreached.length > 0)
@@ -43,14 +71,19 @@ export class RingPause implements WritePause {
     return remarks;
   }
 
-  /** A node that has restarted has lost its pause, but also its connection, so a second call rejects. */
-  async hold(ms: number): Promise<void> {
-    await Promise.all(this.links.map((node) => node.ask('CLIENT', 'PAUSE', String(ms), 'WRITE')));
-    await Promise.all(this.links.map((node) => node.ask('KV.FOLLOW', 'DRAIN')));
+  async lift(): Promise<string> {
+    // The paused writes would be refused if they started before this.
+    const isOpen = !this.mayBeRetired || (await this.endRetirement());
+    const outcome = await unpause(this.links);
+    return isOpen
+      ? outcome
+      : 'the source may still refuse writes, so send KV.FOLLOW END to one of its nodes, and CLIENT UNPAUSE to each';
   }
 
-  lift(): Promise<string> {
-    return unpause(this.links);
+  /** Asks each node, since one that has missed the retirement cannot be sure to outdate it. */
+  private async endRetirement(): Promise<boolean> {
+    const ends = this.links.map(({ address }) => asking(address, (node) => node.ask('KV.FOLLOW', 'END')));
+    return (await Promise.allSettled(ends)).some(({ status }) => status === 'fulfilled');
   }
 
   /** Rejects if a live one of these nodes is not paused, since it has joined or come back meanwhile. */

@@ -12,15 +12,20 @@ const LOOK_EVERY_MS = 10;
  * time to catch up because the importer may be following that replica.
  */
 const MOST_LOOKS = 30;
+/** CLIENT PAUSE needs a time. After it the old server would acknowledge writes that nobody copies. */
+export const FOR_GOOD_MS: number = 100 * 365 * 86_400_000;
 const WITHOUT_SENTINELS =
   'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
 
 /** A pause of all writes of a source. */
 export interface WritePause {
-  /** Sentences for the user about the servers that are paused, or are not. */
-  readonly remarks: readonly string[];
   /** Resolves when the source completes no further write for `ms`. */
   hold(ms: number): Promise<void>;
+  /**
+   * The last `hold` of a switch, for `ms` or else for good. Returns sentences for the user about what can end
+   * it, and about the servers that it does not cover.
+   */
+  keep(ms: number | undefined): Promise<string[]>;
   /** Returns a sentence for the user that says whether the source accepts writes again. */
   lift(): Promise<string>;
 }
@@ -86,8 +91,9 @@ export class SourcePause implements WritePause {
     return new SourcePause(masters, standbys, unreached);
   }
 
-  get remarks(): string[] {
-    const remarks: string[] = [];
+  async keep(ms: number | undefined): Promise<string[]> {
+    await this.hold(ms ?? FOR_GOOD_MS);
+    const remarks = [pauseRemark(ms)];
     const names = this.standbys.map(({ replica }) => nameOf(replica.address));
     if (this.unreached.length > 0)
       remarks.push(
@@ -127,6 +133,13 @@ export class SourcePause implements WritePause {
       this.standbys.map(({ replica }) => replica),
     );
   }
+}
+
+/** Tells the user how long a CLIENT PAUSE of `WritePause.keep` lasts. */
+export function pauseRemark(ms: number | undefined): string {
+  return ms === undefined
+    ? 'Writes stay paused on the old server until it restarts or gets CLIENT UNPAUSE. Shut it down: later writes there are not copied.'
+    : `Writes stay paused on the old server for ${ms / 1000} seconds. Shut it down before then: later writes there are not copied.`;
 }
 
 /**

@@ -23,8 +23,6 @@ const LOOK_EVERY_MS = 20;
  * then resumes by itself.
  */
 const SPARE_MS = 5000;
-/** CLIENT PAUSE needs a time. After it the old server would acknowledge writes that nobody copies. */
-const FOR_GOOD_MS = 100 * 365 * 86_400_000;
 
 export interface SwitchOptions {
   readonly source: SourceAddress;
@@ -130,6 +128,7 @@ export async function moveWrites(
   await inTime(caughtUp(source, successor));
   const pause = await inTime(source.pause());
   let isOver = false;
+  let remarks: readonly string[];
   try {
     const stage = { beganMs: performance.now() };
     const hold = (): Promise<void> => {
@@ -152,7 +151,7 @@ export async function moveWrites(
     };
     await inTime(check(), stage);
     await source.mustBeUnchanged();
-    await pause.hold(pauseMs ?? FOR_GOOD_MS);
+    remarks = await pause.keep(pauseMs);
     await inTime(successor.keepCopy());
     await successor.promote();
   } catch (error) {
@@ -160,12 +159,7 @@ export async function moveWrites(
     throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
   }
   say(`switch now: point your applications at ${successor.name}`);
-  say(
-    pauseMs === undefined
-      ? 'Writes stay paused on the old server until it restarts or gets CLIENT UNPAUSE. Shut it down: later writes there are not copied.'
-      : `Writes stay paused on the old server for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
-  );
-  for (const remark of pause.remarks) say(remark);
+  for (const remark of remarks) say(remark);
 }
 
 async function late(stage: { readonly beganMs: number }, ms: number, advice: string): Promise<never> {

@@ -41,6 +41,7 @@ beforeEach(() => {
     physicalDatabases: () => physical,
     syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
+    followed: { isRetired: false },
     memory: { uses: { isOn: false } },
     topology: () => core.topology,
     preciseNow: () => performance.now(),

@@ -91,6 +91,7 @@ function start(): {
     hotReads: { written: () => {} },
     syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
+    followed: { isRetired: false },
     memory: { uses: { isOn: false } },
     topology: () => ({ members: [1, 2, 3] }),
     nowMs: () => NOW,
