@@ -24,17 +24,17 @@ import { route } from '../router.js';
 import { mustSaveResult } from '../saved-result.js';
 import { beginAnew, beginTry, repeatTime } from '../scripts/first-key.js';
 import { callerToForward } from '../scripts/script-caller.js';
+import { excessBytes, makeRoom, mayRestartLarge } from '../scripts/script-room.js';
 import { returnsManyValues, stepBytes, WorkingSet } from '../working-set.js';
-import { definedBody } from './definitions.js';
 import { type AttemptEnd, ExecAttempt, PAUSED, Trial } from './exec-attempt.js';
 import { isOnOnlyNode, prepareCommit } from './irreversible.js';
-import { CallSequence, isWalk, walksNeedKey } from './keyless.js';
+import { isWalk, walksNeedKey } from './keyless.js';
+import { KeylessCalls } from './keyless-calls.js';
 
 /** A long script that starts anew takes only this many of its keys along, which decide where it runs. */
 const KEYS_TO_ROUTE = 64;
-/** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
+/** The outcome of a trial, or of a run whose replies `KeylessCalls` has. */
 const NO_REPLIES: ReplyBytes[] = [];
-const CLIENT_LEFT = 'ERR the client left while its script waited for memory; nothing was applied';
 
 const isStrayed = (end: unknown): end is Failure => end instanceof Failure && end.reason === STRAYED;
 
@@ -76,14 +76,11 @@ export class ExecRun extends AtomicRun {
    * the attempt lacked data and had no effect.
    */
   private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
-  private readonly replies: ReplyBytes[] = [];
+  private ownCalls: KeylessCalls | undefined;
   /** The reports of scripts that ran on another node. */
   private remoteReports: readonly ScriptReport[] | undefined;
-  /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
-  private unfinished = 1;
   /** The number of `notices` that are sent. It is infinite until the run has taken effect. */
   private toldNotices = Number.POSITIVE_INFINITY;
-  private indexFailure: Failure | undefined;
   /** The attempt of the operation's suspension. Its drafts may be large, so it goes when that ends. */
   private long: ExecAttempt | undefined;
 
@@ -240,7 +237,7 @@ export class ExecRun extends AtomicRun {
   private joinCommit(outcome: ReplyBytes[]): void {
     if (outcome === NO_REPLIES || !this.hasHandlersLeft(outcome)) return;
     this.outcome = NO_REPLIES;
-    this.runRest(outcome);
+    this.keylessCalls.startAfter(outcome);
   }
 
   private hasHandlersLeft(outcome: readonly ReplyBytes[]): boolean {
@@ -249,9 +246,12 @@ export class ExecRun extends AtomicRun {
     return this.incoming === undefined && (this.hasFlushed || queued.some(isSwap));
   }
 
-  private runRest(outcome: readonly ReplyBytes[]): void {
-    if (this.dropsIndexes) this.dropIndexes();
-    this.runAll(outcome);
+  private get keylessCalls(): KeylessCalls {
+    this.ownCalls ??= new KeylessCalls(this, (outcome) => {
+      this.done(outcome, this.remoteReports ?? this.reports, this.uses);
+      this.tellNotices();
+    });
+    return this.ownCalls;
   }
 
   /**
@@ -293,54 +293,23 @@ export class ExecRun extends AtomicRun {
   }
 
   expectRoom(moreBytes: number): void {
-    const { executor, workingSet, input } = this;
-    const excess =
-      workingSet.scriptBytes * COPIES.value + moreBytes - executor.coordinator.ledger.bytesWithoutTurn;
+    const excess = excessBytes(this, moreBytes);
     if (excess <= 0 || !this.mayRestartLarge) return;
     // Admission has counted the arguments.
-    this.sentBytes ??= input.queued.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
+    this.sentBytes ??= this.input.queued.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
     if (excess > this.sentBytes * COPIES.argument) throw new NeedsRoom((done) => this.makeRoom(done));
   }
 
-  /** Whether the run can start again as a large request. Those must take turns on all nodes in its reach. */
   get mayRestartLarge(): boolean {
-    if (this.operation!.mayWait ? this.step === undefined : this.input.call === undefined) return false;
-    const topology = this.executor.server.topology();
-    if (topology === null) return false;
-    return (topology.alone || topology.hasSteps) && !this.isTrial && !this.isTried && !this.needs.hasRoom;
+    return !this.isTrial && mayRestartLarge(this);
   }
 
   get outgrowsStep(): boolean {
     return this.outcome instanceof NeedsRoom;
   }
 
-  /**
-   * On the client's node, makes the call a large request until it finishes. While a connection has a script
-   * under way it begins no other large request, so the script never waits for one that is behind it.
-   *
-   * `done` gets false if the client has left after a long wait. It may have read its keys to learn the
-   * outcome, so the script must not run.
-   */
   override makeRoom(done: (isWanted: boolean) => void): void {
-    const { executor, needs, input } = this;
-    if (needs.hasRoom || input.call === undefined) return done(true);
-    const { client, server, startedAt } = input.call.command;
-    const goOn = (): void => {
-      const isWanted =
-        !client.hasLeft || server.preciseNow() - startedAt < server.settings.values.requestTimeout;
-      needs.hasRoom = true;
-      if (!isWanted) needs.killed = CLIENT_LEFT;
-      this.now = server.nowMs();
-      done(isWanted);
-    };
-    // The session books a call only after it has started.
-    executor.defer(() => {
-      if (client.largeCalls > 0) return executor.coordinator.ledger.whenTurn(goOn);
-      executor.coordinator.ledger.reserveAll((release) => {
-        input.call!.onFinish = release;
-        goOn();
-      });
-    });
+    makeRoom(this, done);
   }
 
   restartAsLong(): NotAtHand {
@@ -367,8 +336,8 @@ export class ExecRun extends AtomicRun {
     if (!this.hasHandlersLeft(outcome))
       this.done(outcome, this.remoteReports ?? this.reports, this.uses, this.dropsIndexes);
     else {
-      if (outcome !== NO_REPLIES) this.runRest(outcome);
-      this.finishOne();
+      if (outcome !== NO_REPLIES) this.keylessCalls.startAfter(outcome);
+      this.keylessCalls.stepEnded();
     }
     this.toldNotices = told;
     this.tellNotices();
@@ -407,7 +376,7 @@ export class ExecRun extends AtomicRun {
     if (outcome !== NO_REPLIES) return outcome;
     const failure = prepareCommit(this);
     this.physical = this.firstPhysical;
-    if (failure === null) this.runAll();
+    if (failure === null) this.keylessCalls.startAll();
     return failure ?? NO_REPLIES;
   }
 
@@ -504,60 +473,5 @@ export class ExecRun extends AtomicRun {
       next.keys.count === 0 || (next.keys.inOneSlot && topology?.isReplica[next.keys.slot] === 1);
     if (this.isJoint && this.staysJoint && isHere) next.makeJoint(topology);
     next.start();
-  }
-
-  /**
-   * Runs the commands in order and collects their replies. If `withKeys` is given, the commands with keys
-   * have already run, and these are their replies.
-   */
-  private runAll(withKeys?: readonly ReplyBytes[]): void {
-    const { server } = this.executor;
-    const sequence = hasPeers(server) ? new CallSequence() : undefined;
-    const inOrder = (start: (ended: () => void) => void): void =>
-      sequence ? sequence.add(start) : start(() => {});
-    let taken = 0;
-    let hasFlushedScripts = false;
-    for (const [i, command] of this.input.queued.entries()) {
-      const { row } = command;
-      const isTaken = this.takes(command);
-      if (isTaken) this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
-      hasFlushedScripts ||= row.spec.name === 'script|flush';
-      // An EVAL behind a SCRIPT FLUSH leaves its script cached.
-      if (hasFlushedScripts && row.isScript && definedBody(command) !== undefined)
-        inOrder((ended) => {
-          server.scripts.take(definedBody(command)!, this.rights);
-          ended();
-        });
-      // A flush's handler runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
-      if (isTaken && !row.isFlush) continue;
-      this.unfinished++;
-      inOrder((ended) =>
-        this.startCall(command, this.input.settings.resp, (reply) => {
-          // Searches count their own replies.
-          this.replies[i] = row.spec.group === 'search' ? reply : this.workingSet.keepReply(reply);
-          this.finishOne();
-          ended();
-        }),
-      );
-    }
-  }
-
-  /** Runs the handler of a script's flush. If that fails, so does the request, with an error that says so. */
-  private dropIndexes(): void {
-    this.unfinished++;
-    this.startCall(
-      { argv: ['flushdb'], row: this.executor.server.table.named('flushdb')!, db: 0 },
-      2,
-      (reply) => {
-        this.indexFailure = Failure.inReply(reply);
-        this.finishOne();
-      },
-    );
-  }
-
-  private finishOne(): void {
-    if (--this.unfinished > 0) return;
-    this.done(this.indexFailure ?? this.replies, this.remoteReports ?? this.reports, this.uses);
-    this.tellNotices();
   }
 }

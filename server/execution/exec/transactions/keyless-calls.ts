@@ -1,0 +1,82 @@
+import { Failure } from '../../../../cluster/rpc/index.js';
+import type { ReplyBytes } from '../../../protocol/resp/index.js';
+import { hasPeers } from '../../../services/call/index.js';
+import type { AtomicRun } from '../atomic-run.js';
+import { definedBody } from './definitions.js';
+import { CallSequence } from './keyless.js';
+
+/**
+ * Runs the commands of a transaction that its step has left out, on the client's node, and gathers the
+ * replies of all commands in their order. These calls act at once, so they start only when the transaction is
+ * certain to take effect.
+ */
+export class KeylessCalls {
+  private readonly replies: ReplyBytes[] = [];
+  /** The number of calls that have not replied yet, plus one until `stepEnded`. */
+  private unfinished = 1;
+  private failure: Failure | undefined;
+
+  constructor(
+    private readonly run: AtomicRun,
+    private readonly done: (outcome: Failure | ReplyBytes[]) => void,
+  ) {}
+
+  /** Starts the calls behind the commands with keys, whose replies these are. */
+  startAfter(withKeys: readonly ReplyBytes[]): void {
+    if (this.run.dropsIndexes) this.dropIndexes();
+    this.startAll(withKeys);
+  }
+
+  /** Starts each call in its place. Without `withKeys` it runs the commands with keys too. */
+  startAll(withKeys?: readonly ReplyBytes[]): void {
+    const { run } = this;
+    const { server } = run.executor;
+    const sequence = hasPeers(server) ? new CallSequence() : undefined;
+    const inOrder = (start: (ended: () => void) => void): void =>
+      sequence ? sequence.add(start) : start(() => {});
+    let taken = 0;
+    let hasFlushedScripts = false;
+    for (const [i, command] of run.input.queued.entries()) {
+      const { row } = command;
+      const isTaken = run.takes(command);
+      if (isTaken) this.replies[i] = withKeys?.[taken++] ?? run.runCommand(command);
+      hasFlushedScripts ||= row.spec.name === 'script|flush';
+      // An EVAL behind a SCRIPT FLUSH leaves its script cached.
+      if (hasFlushedScripts && row.isScript && definedBody(command) !== undefined)
+        inOrder((ended) => {
+          server.scripts.take(definedBody(command)!, run.rights);
+          ended();
+        });
+      // A flush's handler runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
+      if (isTaken && !row.isFlush) continue;
+      this.unfinished++;
+      inOrder((ended) =>
+        run.startCall(command, run.input.settings.resp, (reply) => {
+          // Searches count their own replies.
+          this.replies[i] = row.spec.group === 'search' ? reply : run.workingSet.keepReply(reply);
+          this.finishOne();
+          ended();
+        }),
+      );
+    }
+  }
+
+  /** Call once the commands with keys have taken effect. */
+  stepEnded(): void {
+    this.finishOne();
+  }
+
+  /** Runs the handler of a script's flush. If that fails, so does the request, with an error that says so. */
+  private dropIndexes(): void {
+    const row = this.run.executor.server.table.named('flushdb')!;
+    this.unfinished++;
+    this.run.startCall({ argv: ['flushdb'], row, db: 0 }, 2, (reply) => {
+      this.failure = Failure.inReply(reply);
+      this.finishOne();
+    });
+  }
+
+  private finishOne(): void {
+    if (--this.unfinished === 0) this.done(this.failure ?? this.replies);
+  }
+}
