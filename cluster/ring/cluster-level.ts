@@ -35,6 +35,10 @@ export const ClusterLevel = {
   KeylessInSteps: 27,
   /** From this level, a cluster that a switch has left refuses writes (`call/followed-import.ts`). */
   Retirement: 27,
+  /** From this level, a forwarded command may have its user's rights (`CommandSpec.checksRights`). */
+  ForwardedRights: 27,
+  /** From this level, a step may delete the documents of a search index (`transactions/document-step.ts`). */
+  DocumentSteps: 27,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */

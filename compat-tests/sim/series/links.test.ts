@@ -21,6 +21,32 @@ describe.each(LAYOUTS)('on $name', (layout) => {
     return scene;
   }
 
+  it('no node lets a user write through a rule to a destination that the user may not change', () => {
+    const scene = withRule();
+    scene.ask(
+      `ACL SETUSER half on >secret ~${raw} %R~${sums} +@all`,
+      `ACL SETUSER both on >secret ~${raw} ~${sums} +@all`,
+    );
+    const add = `TS.ADD ${raw} 11 6`;
+    for (const node of scene.world.nodes)
+      for (const lines of [
+        [add],
+        [`TS.MADD ${raw} 11 6`],
+        [`TS.INCRBY ${raw} 1 TIMESTAMP 11`],
+        [`TS.DEL ${raw} 0 5`],
+        ['MULTI', add, 'EXEC'],
+        [['EVAL', SCRIPT, '1', raw, add]],
+      ])
+        expect(scene.askAt(node, 'AUTH half secret', ...lines)).toContain(
+          'NOPERM TSDB: the series has a compaction',
+        );
+    expect(scene.ask(all(raw), all())).toBe('[[1 5]] []');
+    for (const [i, node] of scene.world.nodes.entries())
+      expect(scene.askAt(node, 'AUTH both secret', `TS.ADD ${raw} ${11 + i} 6`)).toBe(`OK ${11 + i}`);
+    expect(scene.ask(all(), `DEL ${sums}`)).toBe('[[0 5]] 1');
+    expect(scene.ask('AUTH half secret', `TS.ADD ${raw} 21 6`)).toBe('OK 21');
+  });
+
   it('each way of writing reaches a destination that is not cached, in the order of its pipeline', () => {
     const scene = withRule();
     const last = `TS.GET ${sums}`;

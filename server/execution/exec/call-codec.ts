@@ -43,6 +43,8 @@ export interface RemoteSettings {
    * travels instead of the time, so that only one node's clock decides.
    */
   readonly waitedMs?: number | undefined;
+  /** The rights of a limited user, for a command that `checksRights`. */
+  readonly rights?: Rights | undefined;
 }
 
 /**
@@ -127,9 +129,9 @@ const HOLDING = 'h';
 const LIBRARY = 'l';
 const WATCH = 'w';
 const VISIT = 'b';
-/** `isStaged`, `isReplayed`, `noTouch` and `traceMode`, then database, protocol, levels, stage, wait. */
+/** The flags and `traceMode`, then database, protocol, levels, stage, wait and rights. */
 const SETTINGS =
-  /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?$/;
+  /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?(?: =(.*))?$/s;
 
 export function encodeCommand(settings: RemoteSettings, argv: readonly string[], visit?: Visit): Payload {
   if (visit === undefined) return packInParts([COMMAND, encodeSettings(settings), ...argv]);
@@ -228,9 +230,9 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const renames = pairsOf(names);
   const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
   const diskLack = flags.includes('s') ? 'spent' : flags.includes('f') ? 'full' : undefined;
-  try {
-    const rights = rules === '' ? ALL_RIGHTS : rightsFrom(rules);
-    return {
+  const rights = decodeRights(rules);
+  return (
+    rights && {
       userName,
       rights,
       renames,
@@ -239,9 +241,15 @@ function decodeCaller(text: string): ScriptCaller | undefined {
       lacksReplicas,
       isMonitored,
       reads: 'ignored',
-    };
+    }
+  );
+}
+
+/** Returns undefined if this node cannot parse the ACL rules. It must then not run the request. */
+function decodeRights(rules: string): Rights | undefined {
+  try {
+    return rules === '' ? ALL_RIGHTS : rightsFrom(rules);
   } catch {
-    // This node cannot parse the ACL rules, so it must not run the request.
     return undefined;
   }
 }
@@ -325,7 +333,8 @@ function encodeSettings(settings: RemoteSettings): string {
   const flags = (isStaged ? 's' : '') + (isReplayed ? 'f' : '') + (noTouch ? 'n' : '');
   const levels = `${flags}${settings.traceMode ?? ''}${db} ${resp} ${readLevel} ${writeLevel}`;
   const text = stage === undefined ? levels : `${levels} ${stage}`;
-  return settings.waitedMs === undefined ? text : `${text} +${settings.waitedMs}`;
+  const timed = settings.waitedMs === undefined ? text : `${text} +${settings.waitedMs}`;
+  return settings.rights === undefined ? timed : `${timed} =${settings.rights.text}`;
 }
 
 /**
@@ -339,7 +348,10 @@ function decodeSettings(text = ''): RemoteSettings | undefined {
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const stage = words[4] as Stage | undefined;
+  const rights = words[6] === undefined ? undefined : decodeRights(words[6]);
+  if (words[6] !== undefined && rights === undefined) return undefined;
   const flags = {
+    rights,
     noTouch: noTouch === 'n',
     isReplayed: replayed === 'f',
     isStaged: staged === 's',

@@ -8,6 +8,7 @@ import { ClusterLevel, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes, TOO_LONG } from '../../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { Rights } from '../../services/acl/index.js';
 import { hasPeers, type ServerContext } from '../../services/call/index.js';
 import type { ClientState } from '../../services/client/index.js';
 import {
@@ -121,6 +122,7 @@ export class CommandCall extends Routable implements OwnCall {
   private held: HeldValue | undefined;
   /** On the node that runs the step for another: the name of the value that the sender holds. */
   heldName: string | undefined;
+  forwardedRights: Rights | undefined;
   private isLate = false;
   /** Undefined until a command has something to count. Most commands have nothing. */
   private ownWorkingSet: WorkingSet | undefined;
@@ -198,6 +200,7 @@ export class CommandCall extends Routable implements OwnCall {
     command.noTouch = settings.noTouch === true;
     this.isReplayed = settings.isReplayed === true;
     this.traceMode = settings.traceMode;
+    this.forwardedRights = settings.rights;
     if (this.traceMode === 'reads') command.remembered = true;
     this.takeLevels(settings);
     if (settings.isStaged) command.makeStaged();
@@ -362,9 +365,17 @@ export class CommandCall extends Routable implements OwnCall {
       this.held ??= valueToHold(store.peek(db, key)?.record, row.spec.shows(argv), writers);
       if (this.held !== undefined) return encodeHolding(this.settings, argv, nameOf(this.held));
     }
-    if (row.spec.stampsTime)
-      return encodeCommand({ ...this.settings, waitedMs: this.waitedMs(this.server) }, argv);
+    if (row.spec.stampsTime || row.spec.checksRights) {
+      const waitedMs = row.spec.stampsTime && this.waitedMs(this.server);
+      return encodeCommand({ ...this.settings, waitedMs, rights: this.rightsToForward }, argv);
+    }
     return encodeCommand(this.settings, argv);
+  }
+
+  private get rightsToForward(): Rights | undefined {
+    const { row, rights } = this.command;
+    const areKnown = this.server.topology()!.clusterLevel >= ClusterLevel.ForwardedRights;
+    return row.spec.checksRights && !rights.isAll && areKnown ? rights : undefined;
   }
 
   holds(shown: Shown, texts: Texts): boolean {

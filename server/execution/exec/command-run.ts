@@ -165,7 +165,8 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
   }
 
   get rights(): ServerCall['rights'] {
-    return (this.whole.input?.caller ?? this.client.user).rights;
+    const { forwardedRights, input } = this.whole;
+    return forwardedRights ?? (input?.caller ?? this.client.user).rights;
   }
 
   later(): LateReply {

@@ -13,6 +13,8 @@ import type { WorkingSet } from './working-set.js';
  */
 export interface Whole extends WholeRequest {
   readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
+  /** The rights that came with a single forwarded command, whose `client` is a stand-in. */
+  readonly forwardedRights?: Rights | undefined;
   /**
    * True if a trial run has passed the size limits. They are not checked again, because other parts of the
    * transaction may already be applied.

@@ -89,6 +89,11 @@ export class Rights {
     return this.isAll || this.grants.some(({ keys }) => keys[READ](key));
   }
 
+  /** Whether the selectors let the user read and write the key, whichever commands they allow. */
+  mayChange(key: string): boolean {
+    return this.isAll || (this.mayRead(key) && this.grants.some(({ keys }) => keys[WRITE](key)));
+  }
+
   /** Whether a selector that allows the command also grants this access to all keys with these prefixes. */
   allowsPrefixes(row: CommandRow, prefixes: readonly string[], access: number): boolean {
     if (this.isAll) return true;

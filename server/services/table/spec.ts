@@ -344,6 +344,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly followsLinks?: true | ((argv: readonly string[]) => boolean);
   /** Set if the handler reads `WholeRequest.receivedAt`, which then travels with a forwarded command. */
   readonly stampsTime?: true;
+  /** Set if the handler reads `ServerCall.rights`, which then travel with a forwarded command. */
+  readonly checksRights?: true;
   /** Set if the handler publishes its keyspace events itself, by `ServerCall.notify`. */
   readonly notifies?: true;
   /** Set by `queryCommand`: the command names no keys, and finds them in the index of a kind. */

@@ -7,6 +7,9 @@ import { type Label, type Options, type Rule, TIME_SERIES } from './layout.js';
 import type { Sample } from './samples.js';
 import { addSample } from './writes.js';
 
+export const RULE_DENIED =
+  'NOPERM TSDB: the series has a compaction rule, and the user may not read and write its destination key';
+
 /** The series that one command works on. Each is opened once, and `store` writes those that have changed. */
 export class Drafts<C extends Call = ServerCall> {
   private readonly opened = new Map<string, SeriesDraft>();
@@ -47,6 +50,18 @@ export class Drafts<C extends Call = ServerCall> {
     const draft = SeriesDraft.create(options, labels);
     this.opened.set(key, draft);
     return draft;
+  }
+
+  /**
+   * Returns an error line unless the user may change the destinations of the series. Redis would take the
+   * sample and skip the rule, whose next result would then cover several buckets.
+   */
+  denialOf(this: Drafts, key: string): string | undefined {
+    const { rights } = this.call;
+    if (rights.isAll) return undefined;
+    const isDenied = (rule: Rule): boolean =>
+      !rights.mayChange(rule.destination) && destinationOf(rule, key, this.follow) !== undefined;
+    return this.expect(key).links.rules.some(isDenied) ? RULE_DENIED : undefined;
   }
 
   destinationsOf(this: Drafts, key: string): Destinations {

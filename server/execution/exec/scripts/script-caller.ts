@@ -30,8 +30,8 @@ const MAX_OBJECT_CHARS = 4096;
 type OfClient = ExecRequest & { readonly client: ClientState };
 
 /**
- * Captures the caller of a request. Returns undefined if the request has no script, or if its scripts need
- * neither limits nor reports. `remembers` says whether CLIENT TRACKING applies.
+ * Captures the caller of a request. Returns undefined if its commands need neither limits nor reports while
+ * they run. `remembers` says whether CLIENT TRACKING applies.
  */
 export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): ScriptCaller | undefined {
   const { server, client } = call;
@@ -50,7 +50,7 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
   const diskLack = mayLackDisk ? diskLackOf(keysOf(queued), server) : undefined;
   const isFree = rights.isAll && !lacksReplicas && renames.length === 0 && !isOverBound && !diskLack;
   if (isFree && !isMonitored && client.tracking === null) return undefined;
-  if (!queued.some(({ row }) => row.reaches)) return undefined;
+  if (!queued.some(({ row }) => row.reaches || (row.spec.checksRights && !rights.isAll))) return undefined;
   const reads = !remembers ? 'ignored' : hasPeers(server) ? 'traced' : 'remembered';
   const isOutOfMemory = isOverBound && queued.some(isWritingScript);
   return { userName: name, rights, renames, isOutOfMemory, diskLack, lacksReplicas, isMonitored, reads };
@@ -65,7 +65,8 @@ function isWritingScript({ row }: Queue[number]): boolean {
  * needs none, because the client's node checks its rights.
  */
 export function callerToForward({ caller, queued }: ExecRequest): ScriptCaller | undefined {
-  if (caller === undefined || !queued.some(({ row }) => row.isScript || row.spec.isQuery)) return undefined;
+  if (caller === undefined) return undefined;
+  if (!queued.some(({ row }) => row.isScript || row.spec.isQuery || row.spec.checksRights)) return undefined;
   const lacksRoom = caller.isOutOfMemory || caller.diskLack !== undefined;
   const isLimited = !caller.rights.isAll || caller.lacksReplicas || lacksRoom || caller.renames.length > 0;
   return isLimited || caller.isMonitored ? caller : undefined;

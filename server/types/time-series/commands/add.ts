@@ -4,14 +4,14 @@ import type { ServerCall, ServerCommandSpec } from '../../../services/call/index
 import { wrongType } from '../access.js';
 import { parseCreateOptions, parsePolicy } from '../create-options.js';
 import type { SeriesDraft } from '../draft.js';
-import { Drafts } from '../drafts.js';
+import { Drafts, RULE_DENIED } from '../drafts.js';
 import type { Label } from '../layout.js';
 import type { Sample } from '../samples.js';
 import { serverTime } from '../server-time.js';
 import { parseTime, type Time } from '../time.js';
 import { fail, indexOfOption, wrongArity } from '../words.js';
 import { addSample } from '../writes.js';
-import { CREATE_OPTIONS, LABELS_OPTION, WRITE } from './row.js';
+import { CREATE_OPTIONS, LABELS_OPTION, RUNS_RULES, WRITE } from './row.js';
 
 const NO_SERIES = 'ERR TSDB: the key is not a TSDB key';
 /** A value is a number as JSON has them, or NaN. */
@@ -36,15 +36,20 @@ function writeOutcome(reply: ReplyWriter, outcome: Time | string): void {
 function createdBySample(drafts: Drafts, key: string, optionsAt: number): SeriesDraft {
   const { call } = drafts;
   const { options, labels = [] } = parseCreateOptions(call.argv, optionsAt);
-  const series = drafts.create(key, options, labels);
-  for (const { retention, ...rule } of call.server.settings.values.tsCompactionPolicy) {
+  const rules = call.server.settings.values.tsCompactionPolicy.flatMap(({ retention, ...rule }) => {
     const name = rule.aggregator.toUpperCase();
     const destination = `${key}_${name}_${rule.duration}${rule.alignment === 0 ? '' : `_${rule.alignment}`}`;
     // Like Redis, leave out a rule whose key is taken, or lies in another slot.
-    if (!call.reach([destination]) || call.exists(destination) || drafts.find(destination)) continue;
+    if (!call.reach([destination]) || call.exists(destination)) return [];
+    if (!call.rights.mayChange(destination)) throw new CommandError(RULE_DENIED);
+    return { name, retention, rule: { ...rule, destination } };
+  });
+  const series = drafts.create(key, options, labels);
+  for (const { name, retention, rule } of rules) {
+    if (drafts.find(rule.destination)) continue;
     const own: Label[] = [...labels, ['aggregation', name], ['time_bucket', `${rule.duration}`]];
-    drafts.create(destination, { retention, ignoreTime: 0, ignoreValue: 0 }, own).setSource(key);
-    series.addRule({ ...rule, destination });
+    drafts.create(rule.destination, { retention, ignoreTime: 0, ignoreValue: 0 }, own).setSource(key);
+    series.addRule(rule);
   }
   return series;
 }
@@ -59,14 +64,16 @@ function add(drafts: Drafts): Time | string {
   if (old === undefined && call.exists(key)) return NO_SERIES;
   const series = old ?? createdBySample(drafts, key, 4);
   const policy = (old && parsePolicy(argv, 'on_duplicate', 4)) ?? series.options.duplicatePolicy;
-  return addSample(series, sample.time, sample.value, policy, drafts.destinationsOf(key));
+  return (
+    drafts.denialOf(key) ?? addSample(series, sample.time, sample.value, policy, drafts.destinationsOf(key))
+  );
 }
 
 export const addCommand: ServerCommandSpec = {
   ...WRITE,
   name: 'ts.add',
   arity: -4,
-  followsLinks: true,
+  ...RUNS_RULES,
   stampsTime: true,
   summary: 'Adds a sample to a time series, and creates the series if needed',
   complexity: 'O(M) for M rules; a late sample also reads its bucket of each rule',
@@ -90,7 +97,7 @@ export const maddCommand: ServerCommandSpec = {
   name: 'ts.madd',
   arity: -4,
   keys: { first: 1, last: -1, step: 3 },
-  followsLinks: true,
+  ...RUNS_RULES,
   stampsTime: true,
   summary: 'Adds samples to time series that exist',
   complexity: 'O(N * M) for N samples and M rules',
@@ -114,7 +121,8 @@ export const maddCommand: ServerCommandSpec = {
       else {
         const { duplicatePolicy } = series.options;
         const destinations = drafts.destinationsOf(argv[at]);
-        outcomes.push(addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
+        const denial = drafts.denialOf(argv[at]);
+        outcomes.push(denial ?? addSample(series, sample.time, sample.value, duplicatePolicy, destinations));
       }
     }
     // Redis replicates only the samples that it has taken, so an importer must not go on without one.
@@ -140,6 +148,8 @@ function increment(call: ServerCall, name: string, sign: 1 | -1): void {
       ? serverTime(call, [old])
       : (parseTime(argv[at + 1]) ?? fail('invalid timestamp'));
   const series = old ?? createdBySample(drafts, key, 3);
+  const denial = drafts.denialOf(key);
+  if (denial !== undefined) throw new CommandError(denial);
   const last = series.last ?? { time: 0, value: 0 };
   if (time < last.time)
     throw new CommandError('TSDB: timestamp must be equal to or higher than the maximum existing timestamp');
@@ -157,7 +167,7 @@ function incrementCommand(name: string, sign: 1 | -1, summary: string): ServerCo
     ...WRITE,
     name,
     arity: -3,
-    followsLinks: true,
+    ...RUNS_RULES,
     stampsTime: true,
     summary,
     complexity: 'O(M) for M rules',

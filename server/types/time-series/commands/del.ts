@@ -1,14 +1,15 @@
+import { CommandError } from '../../../protocol/resp/index.js';
 import type { ServerCommandSpec } from '../../../services/call/index.js';
 import { Drafts } from '../drafts.js';
 import { parseRange } from '../range-options.js';
 import { deleteSamples } from '../writes.js';
-import { DELETION } from './row.js';
+import { DELETION, RUNS_RULES } from './row.js';
 
 export const delCommand: ServerCommandSpec = {
   ...DELETION,
   name: 'ts.del',
   arity: 4,
-  followsLinks: true,
+  ...RUNS_RULES,
   summary: 'Deletes the samples between two times, and corrects the compactions',
   complexity: 'O(N) for N deleted samples',
   syntax: 'TS.DEL key from to',
@@ -17,6 +18,8 @@ export const delCommand: ServerCommandSpec = {
     const { from, to } = parseRange(call.argv, 2);
     const drafts = new Drafts(call);
     const series = drafts.expect(key);
+    const denial = drafts.denialOf(key);
+    if (denial !== undefined) throw new CommandError(denial);
     drafts.prune(series, key);
     const count = deleteSamples(series, from, to, drafts.destinationsOf(key));
     drafts.store();
