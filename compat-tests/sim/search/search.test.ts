@@ -162,10 +162,10 @@ it('a node without a majority refuses to search and to create an index', () => {
   expect(scene.ask(scene.first, 'FT.CREATE other SCHEMA a TAG')).toMatch(/^NOQUORUM .*nothing was changed$/);
 });
 
-it('a node without a majority shows its own definitions, which an export needs', () => {
+it('a node without a majority lists no indexes, but shows an export its own definitions', () => {
   const scene = new SearchScene(1).indexed();
   scene.isolate(scene.first);
-  expect(scene.ask(scene.first, 'FT._LIST')).toBe('[idx]');
+  expect(scene.ask(scene.first, 'FT._LIST')).toMatch(/^NOQUORUM /);
   expect(scene.ask(scene.first, 'KV.INDEXES')).toContain('FT.CREATE idx');
 });
 

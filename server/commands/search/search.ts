@@ -8,7 +8,7 @@ import { alteringCommands, creatingCommands } from './definitions.js';
 import { dropCommands } from './drop.js';
 import { indexRead } from './index-read.js';
 import { infoCommand } from './info.js';
-import { replyInOrder, SEARCH_ROW } from './search-row.js';
+import { replyInOrder, SEARCH_ROW, statusReply } from './search-row.js';
 
 const search = indexRead({
   name: 'ft.search',
@@ -55,12 +55,13 @@ const list: ServerCommandSpec = {
   arity: 1,
   flags: ['readonly', 'module'],
   summary: 'Lists the names of the search indexes',
-  note: "Without a majority it shows this node's copy, so that a survivor can be exported",
+  note: 'It needs a majority at every level',
   complexity: 'O(N) for N indexes',
   syntax: 'FT._LIST',
   run: (call) =>
     replyInOrder(call, (done) =>
-      call.server.search.refresh(() => {
+      call.server.search.refresh((failure) => {
+        if (failure !== null) return done(statusReply(failure));
         const reply = new ReplyWriter(call.reply.resp);
         const names = call.server.search.catalog.indexes.map(({ definition }) => definition.name);
         writeSet(reply, names);

@@ -8,8 +8,8 @@ it.each([
 ])('an export names the indexes that it cannot read: %s', async (line, due) => {
   const bytes = vi
     .fn()
-    .mockResolvedValueOnce([Buffer.from('idx')])
-    .mockRejectedValue(new Error(line));
+    .mockRejectedValueOnce(new Error(line))
+    .mockResolvedValue([Buffer.from('idx')]);
   const notes: string[] = [];
   await searchCommands(
     { bytes } as unknown as NodeLink,

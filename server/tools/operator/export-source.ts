@@ -80,20 +80,19 @@ export async function searchCommands(
   lacks: (what: string) => void,
   warn: (what: string) => void,
 ): Promise<readonly Buffer[]> {
+  const commands = await replyOrRefusal(link, 'KV.INDEXES');
+  if (!(commands instanceof Error))
+    return (commands as Buffer[][]).map(([name, ...words]) =>
+      commandBytes([String(name) === 'FT.CREATE' ? 'FT._CREATEIFNX' : 'FT.ALIASUPDATE', ...words]),
+    );
   const names = await replyOrRefusal(link, 'FT._LIST');
-  if (names instanceof Error && names.message.startsWith('NOPERM'))
+  if (names instanceof Error && /^NO(PERM|QUORUM)/.test(names.message))
     warn(`search indexes, if there are any, are left out: ${names.message}`);
   if (!Array.isArray(names) || names.length === 0) return [];
-  const commands = await replyOrRefusal(link, 'KV.INDEXES');
-  if (commands instanceof Error) {
-    const gap = `the search indexes ${names.map(shownKey).join(', ')} are left out`;
-    if (UNKNOWN_COMMAND.test(commands.message)) warn(`${gap}: create them yourself, or use ringkv import`);
-    else lacks(`${gap}: ${commands.message}`);
-    return [];
-  }
-  return (commands as Buffer[][]).map(([name, ...words]) =>
-    commandBytes([String(name) === 'FT.CREATE' ? 'FT._CREATEIFNX' : 'FT.ALIASUPDATE', ...words]),
-  );
+  const gap = `the search indexes ${names.map(shownKey).join(', ')} are left out`;
+  if (UNKNOWN_COMMAND.test(commands.message)) warn(`${gap}: create them yourself, or use ringkv import`);
+  else lacks(`${gap}: ${commands.message}`);
+  return [];
 }
 
 /**
