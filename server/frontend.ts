@@ -419,6 +419,7 @@ export class Frontend {
       drainWrites: (done) => this.listener.drainWrites(done),
       sleep: (untilMs) => this.sleep.until(untilMs, false),
       execute: (client, argv, at, done) => this.executor.execute(client, argv, at, done),
+      executeAsStep: (client, argv, done) => this.executor.executeAsStep(client, argv, done),
       formingText: () => this.executor.formingText,
       topology: () => (node.ready ? node.topology : null),
       repair: () => (node.ready ? cluster.repair : null),

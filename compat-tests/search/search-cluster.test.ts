@@ -297,6 +297,12 @@ describe.each([1, 3])('the commands of search on %i nodes', (count) => {
     await talk(node, 'MSET doc:text 1 other 2 -> OK\nFT.DROPINDEX idx DD -> OK\nDBSIZE -> 2\nFT._LIST -> []');
   });
 
+  it('DD deletes documents that together exceed max-command-memory', async () => {
+    const node = cluster.nodes.at(-1)!;
+    await fill(node, 200, ` text ${'x'.repeat(100_000)}`);
+    await talk(node, 'FT.DROP idx -> OK\nDBSIZE -> 0');
+  });
+
   if (count === 1)
     it('an index follows SWAPDB', () =>
       everywhere(

@@ -11,6 +11,7 @@ export { openTwins } from './open-twins.js';
 export { isVersionText } from './ringkv/dots.js';
 export { STAGED_VALUE_LOST } from './ringkv/stage.js';
 export { previewLibraries } from './scripts/functions.js';
+export { deletesDocuments, parsePage } from './search/drop.js';
 export { checkSearchInScript, searchRefusalAtExec, searchRefusalInMulti } from './search/enclosed.js';
 export { runIndexRead } from './search/index-read.js';
 export { SEARCH_NEEDS_ROOM } from './search/read-sizes.js';

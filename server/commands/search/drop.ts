@@ -1,21 +1,26 @@
-import { QUORUM } from '../../../cluster/ring/index.js';
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { packStrings, unpackStrings } from '../../../storage/values/index.js';
-import { CommandError, Errors, isError, joined } from '../../protocol/resp/index.js';
+import { CommandError, Errors, isError, joined, type ReplyBytes } from '../../protocol/resp/index.js';
 import { READ, WRITE } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import type { Catalog, ListedIndex } from '../../services/search/catalog/index.js';
-import { UNSEARCHABLE } from '../../services/search/indexes/index.js';
-import { parseSearch } from '../../services/search/query/index.js';
+import { storedBytesOf, UNSEARCHABLE } from '../../services/search/indexes/index.js';
+import { type Hit, parseSearch } from '../../services/search/query/index.js';
+import { commandBytes } from '../../settings/config/index.js';
 import { CHANGE_ROW, replicated } from './definitions.js';
 import { askLeader, type IndexRead, type ReadingSpec } from './index-read.js';
 import { checkRights, replyInOrder, statusReply } from './search-row.js';
 
 /** redis-om compares this text, with its capital letter. */
 const UNKNOWN = 'Unknown Index name';
-/** Documents are deleted in pages, which end at either bound. */
-const PAGE = { keys: 10_000, bytes: 1 << 20 };
+/** A step deletes one page, which ends at any of these bounds. `share` is of `max-command-memory`. */
+const PAGE = { keys: 10_000, nameBytes: 1 << 20, share: 1 / 4 };
 /** The first character of a page says whether more may follow. */
 const [MORE, LAST] = ['+', '.'];
+/** The reply of a step whose page was not the last. */
+const HAS_MORE = '+MORE\r\n';
+const NEEDS_UPGRADE =
+  'ERR the documents of an index cannot be deleted with it until all nodes run 0.37 or later; nothing was changed';
 
 type Done = (failure: string | null) => void;
 
@@ -30,11 +35,13 @@ export function deletesDocuments(name: string, argv: readonly string[]): boolean
 function drop(call: ServerCall, excused?: string): void {
   const { argv, reply, server } = call;
   const { name } = call.row.spec;
+  const withDocuments = deletesDocuments(name, argv);
+  // No client can put this form into a transaction or script, so the caller is a step of `deletePages`.
+  if (withDocuments && call.isInner) return askForPage(call);
   if (argv.length > 3) return reply.error(Errors.arity(name));
   // Older versions of redis-py send an empty argument in place of a missing option.
   if (argv[2] && !['_FORCEKEEPDOCS', isDropIndex(name) ? 'DD' : 'KEEPDOCS'].includes(argv[2].toUpperCase()))
     return reply.error('Unknown argument');
-  const withDocuments = deletesDocuments(name, argv);
   if (withDocuments && call.db !== 0)
     return reply.error('ERR the documents of an index can be deleted only from database 0');
   let index: ListedIndex | undefined;
@@ -54,21 +61,57 @@ function drop(call: ServerCall, excused?: string): void {
 
 /** Deletes the documents first, so that the command can be repeated after a failure. */
 function dropWithDocuments(call: ServerCall, index: ListedIndex, done: Done): void {
-  const { server, client } = call;
+  const { server } = call;
+  if (server.topology()!.clusterLevel < ClusterLevel.DocumentSteps) return done(NEEDS_UPGRADE);
   const end: Done = (failure) => done(failure && withAdvice(failure));
-  const dropIndex = (): void => server.search.change((catalog) => catalog.without(index.id), end);
-  askLeader(call, [call.argv[0], index.definition.name, index.id], (answer) => {
-    const page = joined(answer);
-    if (page === statusReply(UNKNOWN)) return dropIndex();
-    if (isError(page)) return end(page.slice(1, -2));
-    const keys = unpackStrings(page.slice(1)) ?? [];
-    if (keys.length === 0) return dropIndex();
-    server.execute(client, ['unlink', ...keys], QUORUM, (reply) => {
-      if (isError(reply)) end(joined(reply).slice(1, -2));
-      else if (page[0] === MORE) dropWithDocuments(call, index, done);
-      else dropIndex();
+  // A step keeps all writers waiting, so the wait for the index's first fill comes before it.
+  askLeader(call, [call.argv[0], index.definition.name], (answer) => {
+    const failure = failureIn(answer);
+    if (failure !== null) return done(failure);
+    deletePages(call, index, (error, wasFirst) => {
+      if (error === null) server.search.change((catalog) => catalog.without(index.id), end);
+      // Another client has dropped the index before any document was deleted.
+      else if (error === UNKNOWN && wasFirst) done(error);
+      else end(error);
     });
   });
+}
+
+/**
+ * Each step lists a page and deletes it, while no other client can write (`document-step.ts`). So it deletes
+ * only keys that are documents at that moment, and the last step leaves none.
+ */
+function deletePages(
+  call: ServerCall,
+  index: ListedIndex,
+  done: (failure: string | null, wasFirst: boolean) => void,
+  isFirst = true,
+): void {
+  const { server, client, row, argv } = call;
+  const step = [row.spec.name, index.definition.name, argv[2] ?? '', index.id];
+  server.executeAsStep(client, step, (reply) => {
+    if (joined(reply) === HAS_MORE) deletePages(call, index, done, false);
+    else done(failureIn(reply), isFirst);
+  });
+}
+
+function failureIn(reply: ReplyBytes): string | null {
+  return isError(reply) ? joined(reply).slice(1, -2) : null;
+}
+
+function askForPage(call: ServerCall): void {
+  const [name, index, , id] = call.argv;
+  const late = call.later();
+  askLeader(call, [name, index, id], (page) => {
+    late.reply.raw(page);
+    late.done();
+  });
+}
+
+/** Returns the keys of a page, and the reply that the step gives after deleting them. */
+export function parsePage(page: string): { readonly keys: readonly string[]; readonly reply: string } {
+  if (isError(page)) return { keys: [], reply: page };
+  return { keys: unpackStrings(page.slice(1)) ?? [], reply: page[0] === MORE ? HAS_MORE : statusReply(null) };
 }
 
 /** A key that cannot be judged is kept, because it may not fit the schema and so be no document. */
@@ -77,16 +120,24 @@ function withAdvice(failure: string): string {
   return `${failure.split(';')[0]}; some documents may have been deleted: ${first}repeat the command`;
 }
 
-/** Answers with a page of the index's keys, unless another index has taken its name. */
-function listPage({ argv: [, name, id], index, reply, server, mostBytes, after }: IndexRead): void {
+/** Answers with a page of keys, unless another index has taken the name. Without an id it only says OK. */
+function listPage({ argv: [, name, id], index, reply, server, mostBytes, after, done }: IndexRead): void {
+  if (id === undefined) {
+    reply.ok();
+    return done();
+  }
   if (server.search.catalog.named(name)?.id !== id) throw new CommandError(UNKNOWN);
   const all = { ...parseSearch(index.definition, ['FT.SEARCH', name, '*', 'NOCONTENT']), scorer: undefined };
   const keys: string[] = [];
-  let bytes = 0;
-  const hasRoom = (): boolean => keys.length < PAGE.keys && bytes < PAGE.bytes;
-  const take = ({ key }: { readonly key: string }): boolean => {
+  let valueBytes = 0;
+  let nameBytes = 0;
+  const valueRoom = PAGE.share * commandBytes(server.settings.values);
+  const nameRoom = Math.min(PAGE.nameBytes, mostBytes / 2);
+  const hasRoom = (): boolean => keys.length < PAGE.keys && nameBytes < nameRoom && valueBytes < valueRoom;
+  const take = ({ key, document }: Hit): boolean => {
     keys.push(key);
-    bytes += key.length;
+    nameBytes += key.length;
+    valueBytes += storedBytesOf(document.source);
     return hasRoom();
   };
   index.each(
@@ -102,7 +153,7 @@ const dropIndex: ReadingSpec = {
   name: 'ft.dropindex',
   arity: -2,
   summary: 'Removes a search index, and with DD its documents',
-  note: 'The documents are deleted in pieces. A transaction cannot delete them',
+  note: 'Up to 10,000 documents are deleted atomically, and more in several steps. A transaction cannot delete them',
   complexity: 'O(N) for N deleted documents',
   extraCategories: ['@dangerous'],
   syntax: 'FT.DROPINDEX index [DD]',

@@ -19,6 +19,7 @@ import { Routable } from './routable.js';
 import { dependsOnTime } from './scripts/first-key.js';
 import type { ReadAhead } from './scripts/read-ahead.js';
 import type { ScriptTrace } from './scripts/script-caller.js';
+import { deleteDocuments } from './transactions/document-step.js';
 import { isWalk } from './transactions/keyless.js';
 import { hasChanged } from './transactions/watch-read.js';
 import type { Whole } from './whole.js';
@@ -130,7 +131,8 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     if (command.row.isFlush) return isSwap(command) ? this.swap(command) : this.flush(command);
-    if (!command.row.usesRecords && isWalk(command)) return runWalk(this, command, resp);
+    if (!command.row.usesRecords && isWalk(command))
+      return command.row.isWrite ? deleteDocuments(this, command) : runWalk(this, command, resp);
     // The handler of a PUBLISH only adds to the `notices`.
     if (!command.row.usesRecords) return this.startCall(command, resp).command.reply.take();
     const refs = command.row.keysOf(command.argv, command.db);

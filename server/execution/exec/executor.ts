@@ -1,5 +1,6 @@
-import { DEFAULT, type Level, parseLevel, replicasNeeded } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, parseLevel, QUORUM, replicasNeeded } from '../../../cluster/ring/index.js';
 import type { ClientState } from '../../services/client/index.js';
+import type { CommandRow } from '../../services/table/index.js';
 import { Redirects } from '../node/index.js';
 import { CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import { ExecHost } from './exec-host.js';
@@ -10,7 +11,7 @@ import { LongStore } from './pieces/long-store.js';
 import { prepareCommand } from './prepare.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
-import { startFlush, startScript } from './transactions/start-run.js';
+import { startAsStep, startFlush, startScript } from './transactions/start-run.js';
 import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, stepRefusal, wayOfCommand } from './ways.js';
 
 /**
@@ -39,13 +40,34 @@ export class Executor extends ExecHost {
    */
   execute(client: ClientState, argv: readonly string[], level: Level, done: ReplyDone): void {
     const row = this.server.table.resolve(argv);
-    const call = this.newCall();
-    call.command.startedAt = this.server.preciseNow();
-    const known = typeof row === 'string' ? this.server.table.none : row;
-    call.init(argv, known, client, replyingTo(done), this.server.nowMs());
-    call.takeLevels({ readLevel: level, writeLevel: level });
+    const call = this.callFor(
+      client,
+      argv,
+      typeof row === 'string' ? this.server.table.none : row,
+      level,
+      done,
+    );
     if (typeof row === 'string') call.fail(row);
     else this.start(call);
+  }
+
+  /** See `ServerContext.executeAsStep`. */
+  executeAsStep(client: ClientState, argv: readonly string[], done: ReplyDone): void {
+    startAsStep(this, this.callFor(client, argv, this.server.table.named(argv[0])!, QUORUM, done));
+  }
+
+  private callFor(
+    client: ClientState,
+    argv: readonly string[],
+    row: CommandRow,
+    level: Level,
+    done: ReplyDone,
+  ): CommandCall {
+    const call = this.newCall();
+    call.command.startedAt = this.server.preciseNow();
+    call.init(argv, row, client, replyingTo(done), this.server.nowMs());
+    call.takeLevels({ readLevel: level, writeLevel: level });
+    return call;
   }
 
   /** The number of replicas that must have a write at this level before it is acknowledged. */

@@ -61,6 +61,8 @@ export class CrossSlotWatch {
     if (keys.count === 0 || keys.inOneSlot) return;
     const { queued, watches, settings } = input;
     const [first] = queued;
+    // The documents of a dropped index say nothing about what a sharded cluster could run.
+    if (queued.length === 1 && first.row.spec.group === 'search') return;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
       if (keepsToOneSlot(first, settings)) this.note(first.row.spec.name, namesOf(keys));
       return;

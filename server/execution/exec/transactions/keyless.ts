@@ -2,6 +2,7 @@
 // commands with keys run among them, in the step. The others run after it, on the client's node.
 
 import { ClusterLevel } from '../../../../cluster/ring/index.js';
+import { deletesDocuments } from '../../../commands/index.js';
 import { hasPeers, type ServerCall, type ServerContext } from '../../../services/call/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
 import { LOOKS_AT_ALL } from '../../../services/scripts/index.js';
@@ -13,8 +14,9 @@ const SETTINGS_OF_KEYS = /^(notify-keyspace-events|(ts|bf|cf|search)-[a-z-]+)$/i
 
 const usesRecords = ({ row }: QueuedCommand): boolean => row.usesRecords;
 
-export function isWalk({ row }: QueuedCommand): boolean {
-  return LOOKS_AT_ALL.has(row.name);
+/** Whether the command goes through all keys. The only write among those is that of `document-step.ts`. */
+export function isWalk({ row, argv }: QueuedCommand): boolean {
+  return LOOKS_AT_ALL.has(row.name) || (row.spec.group === 'search' && deletesDocuments(row.spec.name, argv));
 }
 
 export function isPublish({ row }: QueuedCommand): boolean {

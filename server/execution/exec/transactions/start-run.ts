@@ -61,6 +61,15 @@ export function startFlush(executor: ExecHost, call: CommandCall): void {
   });
 }
 
+/** Starts a command that names no keys as a transaction of one command, in whose step it runs. */
+export function startAsStep(executor: ExecHost, call: CommandCall): void {
+  const { argv, row, db } = call.command;
+  const input = { ...inputOf(call, [{ argv, row, db }], []), alsoTakes: () => true };
+  startExec(executor, input, (outcome) =>
+    outcome instanceof Failure ? call.finish(outcome) : call.answered(outcome![0]),
+  );
+}
+
 /** Starts the transaction of an EXEC. */
 export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
   track(input.call, remembers(input.client, input.queued));

@@ -3,3 +3,4 @@
 export type { Found } from './hits.js';
 export { UNSEARCHABLE } from './reading.js';
 export { type IndexStatistics, type SearchIndex, SearchIndexes } from './search-indexes.js';
+export { storedBytesOf } from './stored-source.js';

@@ -60,7 +60,7 @@ interface Detached {
 class StoredHash implements HashFields {
   constructor(
     private readonly elements: ElementMap,
-    private readonly bytes: number,
+    readonly bytes: number,
     private readonly mostBytes: number,
   ) {}
 
@@ -189,6 +189,11 @@ export function detach(source: Source, fields: readonly string[] | undefined): D
   if ('hash' in source) return (source.hash as StoredHash).detach(fields);
   if (source instanceof LongJson) return { source, bytes: source.detach(fields) };
   return { source, bytes: source.text!.length + treeBytesOf(source.text!) };
+}
+
+/** Returns the size of the stored value that the source was read from. */
+export function storedBytesOf(source: Source): number {
+  return 'hash' in source ? (source.hash as StoredHash).bytes : (source.text?.length ?? 0);
 }
 
 export function tooLarge(mostBytes: number): Refusal {

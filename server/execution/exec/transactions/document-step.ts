@@ -1,0 +1,29 @@
+// One step of `FT.DROPINDEX DD`. It holds all keys while it lists a page of documents and deletes them.
+
+import { parsePage, SEARCH_NEEDS_ROOM } from '../../../commands/index.js';
+import { joined } from '../../../protocol/resp/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+import type { AtomicRun } from '../atomic-run.js';
+import { answersOf, LacksAnswer, prepareRead } from '../enclosed-reads.js';
+
+const PAGE = 'documents';
+
+/** Returns the step's reply. If it throws `NotAtHand`, call it again once that is obtained. */
+export function deleteDocuments(run: AtomicRun, command: QueuedCommand): string {
+  prepareRead(run);
+  const { replies } = answersOf(run);
+  const page = replies.get(PAGE);
+  if (page === SEARCH_NEEDS_ROOM) run.expectRoom(Number.POSITIVE_INFINITY);
+  if (page === undefined)
+    throw new LacksAnswer((done) => {
+      // Like a script, the step must not wait for memory while it holds keys.
+      run.startCall({ ...command, isOfScript: true }, 2, (reply) => {
+        replies.set(PAGE, joined(reply));
+        done();
+      });
+    });
+  const { keys, reply } = parsePage(page);
+  const row = run.executor.server.table.named('unlink')!;
+  if (keys.length > 0) run.runCommand({ argv: ['unlink', ...keys], row, db: command.db });
+  return reply;
+}
