@@ -9,12 +9,13 @@ import {
   visible,
 } from '../../../storage/values/index.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
-import { inSlotOf, type ServerContext } from '../../services/call/index.js';
+import { inSlotOf, quoted, type ServerContext } from '../../services/call/index.js';
 import { writeChange } from '../../services/change-commands/index.js';
-import type { CommandSink, Payload } from '../../services/data-types/index.js';
+import type { CommandSink, Payload, Steps } from '../../services/data-types/index.js';
 import { hasRivals } from '../../services/policies/index.js';
-import { type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
+import { commandBytes, type Feature, USUAL_DATABASES } from '../../settings/config/index.js';
 import { resolveSiblings } from '../backup/index.js';
+import type { EncodingMemory } from './encoding-memory.js';
 import { Neighbours } from './neighbours.js';
 import type { StreamFacts } from './stream-state.js';
 
@@ -110,6 +111,7 @@ export class ChangeSetEncoder implements CommandSink {
   constructor(
     private readonly server: Pick<ServerContext, 'policies' | 'settings' | 'writers'>,
     private readonly grew: (bytes: number) => void,
+    private readonly memory: EncodingMemory,
     private readonly isOfShard = false,
   ) {}
 
@@ -137,6 +139,18 @@ export class ChangeSetEncoder implements CommandSink {
     set.out.add(argv);
     set.writes++;
     this.grew(set.out.bytes - bytes);
+  }
+
+  *withMemory(bytes: number, steps: Steps): Steps {
+    const most = commandBytes(this.server.settings.values);
+    if (bytes > most)
+      throw new Error(
+        `writing ${quoted(this.name)} needs ${bytes} bytes of memory, and max-command-memory is ${most}: raise it`,
+      );
+    this.memory.reserve(bytes);
+    while (this.memory.isAwaited) yield;
+    yield* steps;
+    this.memory.release();
   }
 
   needs(feature: Feature): void {

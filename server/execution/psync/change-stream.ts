@@ -2,6 +2,7 @@ import type { TimerHandle } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import { type ChangeSet, ChangeSetEncoder, joinSets } from './change-set.js';
+import { EncodingMemory } from './encoding-memory.js';
 import type { PsyncHost } from './host.js';
 import type { Inheritance } from './mirror/backlog-mirror.js';
 import { areOwnSteps } from './mirror/bridge.js';
@@ -37,6 +38,7 @@ export class ChangeStream extends Stream {
   private confirmed = 0;
   private setBytes = 0;
   private readonly encoder: ChangeSetEncoder;
+  private readonly memory: EncodingMemory;
   private encoding: Generator<void> | undefined;
   private readonly work: LongWork;
   private isConfirming = false;
@@ -60,7 +62,8 @@ export class ChangeStream extends Stream {
     const grew = (bytes: number): void => {
       this.setBytes += bytes;
     };
-    this.encoder = new ChangeSetEncoder(host.server(), grew, scope.isShard);
+    this.memory = new EncodingMemory(host.cluster.node.coordinator.ledger);
+    this.encoder = new ChangeSetEncoder(host.server(), grew, this.memory, scope.isShard);
     this.work = new LongWork(host.clock);
     this.failedCommits = host.cluster.store.counters.failedCommits;
     const { marks, definitions } = inheritance?.state ?? this.recordedFacts;
@@ -131,6 +134,7 @@ export class ChangeStream extends Stream {
 
   protected close(): void {
     this.recorder.stop();
+    this.memory.release();
     this.sets.splice(0).forEach(abandon);
   }
 
@@ -219,7 +223,7 @@ export class ChangeStream extends Stream {
     this.endIfOverfull();
     if (this.ended !== undefined) return;
     try {
-      if (!this.encoding!.next().done) return this.work.soon(this.encodeSome);
+      if (!this.encoding!.next().done) return this.encodeLater();
     } catch (error) {
       // A page may be unreadable, or a value too long for one string. Clients must not suffer from either.
       return this.end(`a change cannot be sent (${(error as Error).message})`);
@@ -227,6 +231,11 @@ export class ChangeStream extends Stream {
     this.encoding = undefined;
     this.release();
   };
+
+  private encodeLater(): void {
+    if (this.memory.isAwaited) this.memory.onBooked = () => this.work.soon(this.encodeSome);
+    else this.work.soon(this.encodeSome);
+  }
 
   /** Moves the change sets that are encoded and confirmed into the backlog. */
   private release(): void {

@@ -30,6 +30,12 @@ export function* writeKind(out: KeyCommands, kind: Kind, payload: Payload): Step
   if (out.sink.hasSameBytes) return yield* send(out, creatingPatches(out.key, type.kind, payload));
   if (type.changes?.write !== undefined) return yield* type.changes.write(out, payload);
   if (type.changes?.writeEmpty !== undefined && (yield* type.changes.writeEmpty(out, payload))) return;
+  const workingBytes = type.codec.workingBytes?.(payload) ?? 0;
+  const steps = restore(out, kind, payload);
+  yield* workingBytes > 0 && out.sink.withMemory ? out.sink.withMemory(workingBytes, steps) : steps;
+}
+
+function* restore(out: KeyCommands, kind: Kind, payload: Payload): Steps {
   let dump = '';
   const context: WriteContext = {
     key: out.key,

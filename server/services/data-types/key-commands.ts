@@ -18,6 +18,8 @@ export interface CommandSink {
   needs(feature: Feature): void;
   /** Whether this node's `replica-features` names the feature. */
   isDeclared(feature: Feature): boolean;
+  /** Runs the steps once the node has the memory that they need beside their output. It may throw. */
+  withMemory?(bytes: number, steps: Steps): Steps;
   /** Whether every reader has the very bytes that are stored for the present key. The sink may forget it. */
   hasSameBytes: boolean;
 }
