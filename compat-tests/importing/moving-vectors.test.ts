@@ -194,8 +194,11 @@ describe.runIf(process.env['NEWEST_REDIS'])('vector sets', () => {
       ['EXEC'],
       ...swap,
       ['VREM', 'long', '7'],
+      ['VADD', 'single', 'VALUES', '1', '2', 'bare', 'SETATTR', ''],
     ]);
     await mustBeEqual(replica, source);
+    expect(await replica.command('VGETATTR', 'single', 'bare')).toBe('$0\r\n\r\n');
+    await caughtUp('without', [['VREM', 'single', 'bare']]);
     expect(await replica.command('INFO', 'commandstats')).not.toContain('cmdstat_restore');
     const fresh = { ...FORMS[4], key: 'fresh' };
     await caughtUp('whole', [

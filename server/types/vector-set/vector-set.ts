@@ -79,9 +79,9 @@ export class VectorSet {
     this.elements.set(VECTOR + name, encodeVector(vector));
   }
 
-  /** An empty text deletes the attributes. */
-  setAttributes(name: string, text: string): void {
-    if (text === '') this.elements.delete(ATTRIBUTES + name);
+  /** An empty text deletes the attributes. As in Redis, a member that `isNew` keeps it instead. */
+  setAttributes(name: string, text: string, isNew = false): void {
+    if (text === '' && !isNew) this.elements.delete(ATTRIBUTES + name);
     else this.elements.set(ATTRIBUTES + name, text);
   }
 

@@ -100,7 +100,7 @@ export const addCommand: ServerCommandSpec = {
     const isNew = !set.has(name);
     set.setVector(name, quantize(reduceTo > 0 ? reduced(values, set) : values, quantization));
     if (reduceTo > 0) noteInput(set, values);
-    if (attributes !== undefined) set.setAttributes(name, attributes);
+    if (attributes !== undefined) set.setAttributes(name, attributes, isNew);
     call.writeElements(call.argv[1], VECTOR_SET, set.elements);
     call.reply.boolean(isNew);
   },

@@ -14,7 +14,7 @@ it('no depth of an expression or of attributes overflows the stack', () => {
 });
 
 it('an element without attributes matches nothing', () => {
-  expect(compileFilter('1').matches('')).toBe(false);
+  expect(compileFilter('1').matches(undefined)).toBe(false);
 });
 
 it('a list in the expression adds no work for an element', () => {

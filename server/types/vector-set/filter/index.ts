@@ -33,9 +33,9 @@ export class Filter {
     return this.ownWork + this.passes * attributes.length;
   }
 
-  /** An element without attributes, given as '', matches no expression. */
-  matches(attributes: string): boolean {
-    if (attributes === '') return false;
+  /** An element without attributes matches no expression. */
+  matches(attributes: string | undefined): boolean {
+    if (attributes === undefined) return false;
     if (this.workOf(attributes) > MOST_WORK)
       throw new Refusal(
         `ERR this FILTER names fields too often for attributes of ${attributes.length} bytes`,

@@ -149,10 +149,10 @@ export class Search {
     set.elements.version?.fetch(names.map((name) => ATTRIBUTES + name));
     const matches: string[] = [];
     for (const name of names) {
-      const attributes = set.attributesOf(name) ?? '';
+      const attributes = set.attributesOf(name);
       if (filter.matches(attributes)) matches.push(name);
       else this.rejected++;
-      if (this.pace.isDueAfter(filter.workOf(attributes))) yield;
+      if (this.pace.isDueAfter(filter.workOf(attributes ?? ''))) yield;
     }
     yield* this.measure(matches);
   }

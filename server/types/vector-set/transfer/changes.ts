@@ -35,7 +35,8 @@ export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payl
   if (before.elements.get(HEADER) !== after.elements.get(HEADER)) return false;
   const { header } = after;
   const inputs = header.inputDimensions > 0 ? yield* reducedInputs(out, before, after) : undefined;
-  const [adds, attributes, removals]: Command[][] = [[], [], []];
+  const [adds, removals]: Command[][] = [[], []];
+  const attributes = new Map<string, string>();
   let [left, bytes] = [CHANGES.always + CHANGES.share * after.size, 0];
   for (const change of after.elements.changesFrom(before.elements)) {
     if (out.shouldPause()) yield;
@@ -43,7 +44,7 @@ export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payl
     const [prefix, member] = [change.name[0], change.name.slice(1)];
     if (prefix === MATRIX_ROW || left < 0 || bytes > CHANGES.bytes) return false;
     if (prefix === ATTRIBUTES && (change.after !== undefined || after.has(member)))
-      attributes.push(['VSETATTR', member, change.after ?? '']);
+      attributes.set(member, change.after ?? '');
     else if (prefix !== VECTOR) continue;
     else if (change.after === undefined) removals.push(['VREM', member]);
     else {
@@ -52,7 +53,10 @@ export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payl
       const isReplaced = change.before !== undefined && add?.[0] === 'VADD';
       // Removing the only member would remove the key, and its expiry.
       if (add === undefined || (isReplaced && before.size === 1)) return false;
-      const kept = isReplaced ? after.attributesOf(member) : undefined;
+      // Only a VADD can give a member empty attributes. The VSETATTR that would follow deletes them.
+      const isEmpty = add[0] === 'VADD' && attributes.get(member) === '' && after.attributesOf(member) === '';
+      if (isEmpty) attributes.delete(member);
+      const kept = isReplaced || isEmpty ? after.attributesOf(member) : undefined;
       if (isReplaced) adds.push(['VREM', member]);
       adds.push(kept === undefined ? add : [...add, 'SETATTR', kept]);
       bytes += kept?.length ?? 0;
@@ -62,8 +66,9 @@ export function* editSet(out: KeyCommands, oldPayload: Payload, newPayload: Payl
     left -= Number(prefix === VECTOR);
     bytes += member.length + (change.after?.length ?? 0);
   }
+  const settings = [...attributes].map((pair): Command => ['VSETATTR', ...pair]);
   // Removals come last, or the replica's key could vanish on the way, and its expiry with it.
-  for (const [name, ...args] of [...adds, ...attributes, ...removals]) {
+  for (const [name, ...args] of [...adds, ...settings, ...removals]) {
     if (name === 'KV.PATCH') out.sink.needs('patches');
     out.send(name, ...args);
     if (out.shouldPause()) yield;

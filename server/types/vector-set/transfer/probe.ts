@@ -11,7 +11,7 @@ export const probe: NonNullable<DataType['probe']> = async (source, key) => {
   const due = await ofEach(source, 'VEMB');
   return async (ask) => [
     await ask(['VCARD', key], ['VDIM', key]),
-    // Redis may hold empty attributes, which RingKV takes for none.
+    // Empty attributes do not survive a dump.
     (await ofEach(ask, 'VGETATTR')).map((attributes) => attributes || null),
     (await ofEach(ask, 'VEMB')).map((vector, i) => areNear(vector, due[i])),
   ];
