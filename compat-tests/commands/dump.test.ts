@@ -125,11 +125,28 @@ it.each(['Redis 7', 'the newest Redis'])(
       const dump = bulk(await from.command('DUMP', 's'));
       expect(await to.command('RESTORE', 's', '0', dump)).toBe('+OK\r\n');
       expect(await seen(to)).toEqual(await seen(from));
+      if (other !== redis) await expectRetriesKnown(from, to);
     }
     peer.close();
     if (other !== redis) await other.stop();
   },
 );
+
+/** Entries that were added with IDMPAUTO before the stream moved are not added again behind it. */
+async function expectRetriesKnown(from: RespConnection, to: RespConnection): Promise<void> {
+  const entries = [
+    ['a', 'b'],
+    ['ab', ''],
+    ['a', 'b', 'a', 'b'],
+    ['\xff\0', 'x'.repeat(5000), 'f'.repeat(300), '1', '', ''],
+  ];
+  const adds = entries.map((texts) => ['XADD', 'auto', 'IDMPAUTO', 'producer', '*', ...texts]);
+  await from.command('DEL', 'auto');
+  const ids = await from.pipeline(adds);
+  await to.command('RESTORE', 'auto', '0', bulk(await from.command('DUMP', 'auto')), 'REPLACE');
+  expect(await to.pipeline(adds)).toEqual(ids);
+  expect(await to.command('XLEN', 'auto')).toBe(`:${entries.length}\r\n`);
+}
 
 it('DUMP and RESTORE exchange a group with more pending entries than a function can take arguments', async () => {
   const fill = `for i = 1, 130000 do redis.call('XADD', 'busy', i, 'f', 'v') end

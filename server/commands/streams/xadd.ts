@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID, STREAM } from '../../../storage/values/index.js';
 import { Errors } from '../../protocol/resp/index.js';
 import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../services/call/index.js';
@@ -15,11 +14,14 @@ import {
   streamOf,
 } from '../../services/streams/index.js';
 import { ONE_KEY } from '../../services/table/index.js';
+import { xxh3 } from '../strings/digest.js';
 import { TOO_LONG } from '../strings/limits.js';
 import { isCut, parseTrimOptions, trimCount, trimmed, trimming } from './trim.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const TOO_SMALL = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
+/** The hash of a pair has the field's length between the field and the value. */
+const LENGTH_BYTES = 8;
 const OWN_RANGE = 2n ** 32n;
 const MOST = 2n ** 64n - 1n;
 
@@ -53,15 +55,29 @@ function following(ms: bigint, { lastId }: Stream): string | undefined {
 }
 
 /**
- * Fills in the idempotent ID for IDMPAUTO, where `name` is empty. It is a hash of the entry's field-value
- * pairs that ignores their order.
+ * Fills in the idempotent ID for IDMPAUTO, where `name` is empty. It is Redis's hash of the field-value pairs,
+ * which ignores their order. So a retry is recognised after the stream has moved between the two servers.
  */
 function named({ producer, name }: Origin, texts: readonly string[]): Origin {
   if (name !== '') return { producer, name };
-  const pairs = texts.flatMap((field, i) => (i % 2 === 0 ? [encodeEntry([field, texts[i + 1]]) ?? ''] : []));
-  const hash = createHash('sha256');
-  for (const pair of pairs.sort()) hash.update(pair, 'latin1');
-  return { producer, name: hash.digest().latin1Slice(0, ID_BYTES) };
+  const [sums, xors] = [new BigUint64Array(2), new BigUint64Array(2)];
+  for (let i = 0; i < texts.length; i += 2) {
+    const { length } = texts[i];
+    const pair = Buffer.allocUnsafe(length + LENGTH_BYTES + texts[i + 1].length);
+    pair.latin1Write(texts[i], 0);
+    pair.latin1Write(texts[i + 1], pair.writeBigUInt64LE(BigInt(length), length));
+    const hash = xxh3().xxh128(pair);
+    for (const [half, bits] of [hash & MOST, hash >> 64n].entries()) {
+      sums[half] += bits;
+      xors[half] ^= bits;
+    }
+  }
+  const id = Buffer.allocUnsafe(ID_BYTES);
+  for (const half of [0, 1]) {
+    const other = xors[1 - half];
+    id.writeBigUInt64LE(sums[half] ^ (((other << 1n) & MOST) | (other >> 63n)), 8 * half);
+  }
+  return { producer, name: id.latin1Slice(0, ID_BYTES) };
 }
 
 export const xaddCommand: ServerCommandSpec = {
