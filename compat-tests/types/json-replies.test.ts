@@ -22,6 +22,19 @@ const RESP2: Readonly<Record<string, string>> = {
     SET k $.o.a[-1] null => +OK
     SET k __proto__ 1.0 => +OK
     GET k => {"a":[0.5],"o":{"a":[null]},"__proto__":1.0}`,
+  'FPHA rounds the numbers of arrays to its type': `
+    SET k $ {"n":0.123456789,"v":[[1,4e3,0.123456789],[65504,-0.3,6e-8],["a",1]]} FPHA fp16 => +OK
+    GET k => {"n":0.123456789,"v":[[1.0,4000.0,0.1235],[65504.0,-0.3,6e-8],["a",1]]}
+    SET k $.v [0.123456789,257] FPHA BF16 => +OK
+    GET k .v => [0.1235,256.0]
+    SET k $.v [0.123456789] XX FPHA FP32 => +OK
+    GET k .v => [0.12345679]
+    SET k $.v [0.123456789,1] FPHA FP64 => +OK
+    SET k $.v [1.5,70000.0] FPHA FP16 => -value out of range for F16 at line 1 column 13
+    SET k $ [1.5,1e39] FPHA FP32 => -value out of range for F32 at line 1 column 10
+    SET k $ [1.5,1e39] FPHA BF16 => -value out of range for BF16 at line 1 column 10
+    SET k $ [1] FPHA FP8 => -ERR invalid FPHA type
+    GET k .v => [0.123456789,1.0]`,
   'GET and MGET answer a legacy path with one value': `
     GET k $ => $-1
     SET k $ {"a":null,"o":{"a":[]}} => +OK

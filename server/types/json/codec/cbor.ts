@@ -3,7 +3,8 @@
 
 import { Damage } from '../../../services/data-types/index.js';
 import { ELEMENTS } from '../../../services/search/query/index.js';
-import { type JsonValue, jsonFloat, jsonInteger } from '../documents/index.js';
+import { type FloatType, type JsonValue, jsonFloat, jsonInteger } from '../documents/index.js';
+import { FLOAT_TYPES } from '../narrow-floats.js';
 import type { JsonOutput } from './json-output.js';
 
 const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
@@ -28,23 +29,14 @@ const TYPED: Readonly<Record<number, Element | undefined>> = {
   77: { bytes: 2, read: (view, at) => view.getInt16(at, true) },
   78: { bytes: 4, read: (view, at) => view.getInt32(at, true) },
   79: { bytes: 8, read: (view, at) => jsonInteger(view.getBigInt64(at, true)) },
-  84: narrow(ELEMENTS.FLOAT16, 3),
-  85: narrow(ELEMENTS.FLOAT32, 6),
+  84: narrow(ELEMENTS.FLOAT16, FLOAT_TYPES.FP16),
+  85: narrow(ELEMENTS.FLOAT32, FLOAT_TYPES.FP32),
   86: { bytes: 8, read: (view, at) => finite(view.getFloat64(at, true)) },
-  65536: narrow(ELEMENTS.BFLOAT16, 2),
+  65536: narrow(ELEMENTS.BFLOAT16, FLOAT_TYPES.BF16),
 };
 
-/**
- * Redis shows a narrow float as the shortest decimal that rounds to it, such as 0.3. The type keeps every
- * decimal of `exactDigits` digits.
- */
-function narrow({ bytes, read, round }: typeof ELEMENTS.FLOAT32, exactDigits: number): Element {
-  const shortest = (float: number, digits: number): number => {
-    if (float === 0 || !Number.isFinite(float)) return float;
-    const decimal = Number(float.toPrecision(digits));
-    return decimal === float || round(decimal) === float ? decimal : shortest(float, digits + 1);
-  };
-  return { bytes, read: (view, at) => finite(shortest(read(view, at), exactDigits)) };
+function narrow({ bytes, read }: typeof ELEMENTS.FLOAT32, { shown }: FloatType): Element {
+  return { bytes, read: (view, at) => finite(shown(read(view, at))) };
 }
 
 /** As in Redis, a float that JSON cannot express becomes null. */

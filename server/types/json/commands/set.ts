@@ -1,7 +1,8 @@
 import { copyOf } from '../../../../storage/values/index.js';
 import { Errors, fail } from '../../../protocol/resp/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../../services/call/index.js';
-import { canonicalJson, type JsonPath, merged, onlyKeyOf } from '../documents/index.js';
+import { canonicalJson, type FloatType, type JsonPath, merged, onlyKeyOf } from '../documents/index.js';
+import { FLOAT_TYPES } from '../narrow-floats.js';
 import { JsonErrors } from './errors.js';
 import { budgetOf, JsonKey } from './json-key.js';
 import { jsonRow } from './json-row.js';
@@ -38,8 +39,9 @@ function place(key: JsonKey, path: JsonPath, json: string, mode: Mode): boolean 
   return draft.isChanged;
 }
 
-function modeOf({ argv, row }: ServerCall, plain: Mode): Mode {
+function optionsOf({ argv, row }: ServerCall, plain: Mode): { mode: Mode; floats: FloatType | undefined } {
   let mode = plain;
+  let floats: FloatType | undefined;
   for (let i = 4; i < argv.length; i++) {
     const word = argv[i].toUpperCase();
     if ((word === 'NX' || word === 'XX') && mode === 'set') {
@@ -48,17 +50,18 @@ function modeOf({ argv, row }: ServerCall, plain: Mode): Mode {
     }
     if (word !== 'FPHA' && word !== 'FORMAT') fail(Errors.syntax);
     const value = argv[++i] ?? fail(Errors.arity(row.spec.name));
-    if (word === 'FPHA' && !/^(bf16|fp(16|32|64))$/i.test(value)) fail('ERR invalid FPHA type');
+    if (word === 'FPHA') floats = FLOAT_TYPES[value.toUpperCase()] ?? fail('ERR invalid FPHA type');
     if (word === 'FORMAT' && !/^(json|string)$/i.test(value)) fail('ERR only FORMAT JSON is supported');
   }
-  return mode;
+  return { mode, floats };
 }
 
 function set(call: ServerCall, plain: Mode): void {
   const { argv, reply } = call;
-  const mode = modeOf(call, plain);
+  const { mode, floats } = optionsOf(call, plain);
   const key = new JsonKey(call);
-  const outcome = place(key, key.path(argv[2]), argv[3], mode);
+  const path = key.path(argv[2]);
+  const outcome = place(key, path, floats ? canonicalJson(argv[3], key.budget, floats) : argv[3], mode);
   if (typeof outcome === 'string') return reply.error(outcome);
   if (!outcome) return reply.null();
   reply.ok();
@@ -90,7 +93,7 @@ export const setCommands: readonly ServerCommandSpec[] = [
     arity: -4,
     serial: (argv) => argv.length > 4 && argv.some((word, i) => i > 3 && /^(nx|xx)$/i.test(word)),
     summary: 'Writes a document, or the values at a path',
-    note: '`FPHA` has no effect: floats keep 64 bits.',
+    note: '`FPHA` rounds the numbers of arrays, but saves no space beyond their shorter digits.',
     run: (call) => set(call, 'set'),
   }),
   jsonRow('grows', {

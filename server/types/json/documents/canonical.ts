@@ -19,7 +19,7 @@ import {
   QUOTE,
   treeBytesOf,
 } from './stored-text.js';
-import { type JsonValue, numberOf } from './value.js';
+import { type JsonValue, jsonFloat, numberOf } from './value.js';
 
 export const NOT_UTF8 = "Couldn't parse as UTF-8 string";
 
@@ -41,10 +41,20 @@ const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
   Number(byte >= SPACE && byte < 0x80 && byte !== QUOTE && byte !== BACKSLASH),
 );
 
-/** Returns the text that is stored for this JSON. Throws a `CommandError` if the JSON is not valid. */
-export function canonicalJson(text: string, budget?: Budget): string {
+/** A type for the numbers of arrays. */
+export interface FloatType {
+  readonly name: string;
+  /** Rounds a number to the type, and returns the decimal to show. It is infinite if it does not fit. */
+  shown(number: number): number;
+}
+
+/**
+ * Returns the text that is stored for this JSON. Throws a `CommandError` if the JSON is not valid. With
+ * `floats`, the numbers at the start of each array become floats of that type.
+ */
+export function canonicalJson(text: string, budget?: Budget, floats?: FloatType): string {
   expectDocumentBytes(text.length);
-  const checker = new TextChecker(text);
+  const checker = new TextChecker(text, floats);
   const checked = checker.document();
   if (!checker.mayRepeatName) return checked;
   budget?.hold(treeBytesOf(checked));
@@ -92,7 +102,10 @@ class TextChecker {
   private names = 0;
   private isAscii = true;
 
-  constructor(private readonly text: string) {
+  constructor(
+    private readonly text: string,
+    private readonly floats: FloatType | undefined,
+  ) {
     this.out = new Rewriter(text);
     this.bytes = this.out.source;
   }
@@ -138,8 +151,16 @@ class TextChecker {
   private array(start: number, depth: number): number {
     let at = this.blanks(start + 1);
     if (at === this.text.length) this.fail('expected value', at, 'a list');
+    if (this.floats !== undefined) at = this.leadingFloats(at, this.floats);
     while (this.bytes[at] !== CLOSE_ARRAY) at = this.separator(this.value(at, depth), CLOSE_ARRAY, 'a list');
     return at + 1;
+  }
+
+  private leadingFloats(start: number, floats: FloatType): number {
+    let at = start;
+    while (this.bytes[at] === MINUS || isDigit(this.bytes[at]))
+      at = this.separator(this.number(at, floats), CLOSE_ARRAY, 'a list');
+    return at;
   }
 
   private object(start: number, depth: number): number {
@@ -235,7 +256,7 @@ class TextChecker {
     return Number.parseInt(digits, 16);
   }
 
-  private number(start: number): number {
+  private number(start: number, floats?: FloatType): number {
     const { bytes } = this;
     const first = bytes[start] === MINUS ? start + 1 : start;
     const point = this.digits(first);
@@ -244,9 +265,9 @@ class TextChecker {
     const end = bytes[point] === DOT ? this.digits(point + 1) : point;
     if ((bytes[end] | 0x20) === LOWER_E) {
       const hasSign = bytes[end + 1] === PLUS || bytes[end + 1] === MINUS;
-      return this.convert(start, this.digits(end + (hasSign ? 2 : 1)));
+      return this.convert(start, this.digits(end + (hasSign ? 2 : 1)), floats);
     }
-    if (end - first > EXACT_DIGITS) return this.convert(start, end);
+    if (floats !== undefined || end - first > EXACT_DIGITS) return this.convert(start, end, floats);
     if (end === point) return isBelowOne && first > start ? this.convert(start, end) : end;
     const isPadded = bytes[end - 1] === ZERO && end > point + 2;
     return isPadded || (isBelowOne && this.text.startsWith('.00000', point)) ? this.convert(start, end) : end;
@@ -259,11 +280,14 @@ class TextChecker {
     return at > start ? at : this.fail('invalid number', at);
   }
 
-  private convert(start: number, end: number): number {
+  private convert(start: number, end: number, floats?: FloatType): number {
     const given = this.text.slice(start, end);
     const number = parseNumber(given);
     if (!Number.isFinite(numberOf(number))) this.fail('number out of range', end - 1);
-    const printed = numberText(number);
+    const float = floats?.shown(numberOf(number));
+    if (float !== undefined && !Number.isFinite(float))
+      this.fail(`value out of range for ${floats!.name}`, end);
+    const printed = numberText(float === undefined ? number : jsonFloat(float));
     if (printed !== given) this.out.replace(start, end, printed);
     return end;
   }

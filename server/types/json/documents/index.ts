@@ -1,6 +1,6 @@
 // JSON documents as RedisJSON has them: values, their canonical text, paths and edits. It knows no keys.
 
-export { canonicalJson } from './canonical.js';
+export { canonicalJson, type FloatType } from './canonical.js';
 export { isSameJson } from './compare.js';
 export { hotDocuments, type JsonDocument, parseArgument } from './documents.js';
 export { Draft, outerFirst } from './draft.js';

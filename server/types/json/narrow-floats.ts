@@ -1,0 +1,34 @@
+// The floats of an array that Redis stores in fewer bits (`JSON.SET ... FPHA`). RingKV stores the decimal
+// that Redis would show.
+
+import { ELEMENTS } from '../../services/search/query/index.js';
+import type { FloatType } from './documents/index.js';
+
+/** Redis shows the shortest decimal that rounds to the float, such as 0.3. None below `digits` is tried. */
+function shortest(float: number, round: (number: number) => number, digits: number): number {
+  if (float === 0 || !Number.isFinite(float)) return float;
+  const decimal = Number(float.toPrecision(digits));
+  return decimal === float || round(decimal) === float ? decimal : shortest(float, round, digits + 1);
+}
+
+/** A whole float of 16 bits is shown with all its digits. */
+function halfType(name: string, { round }: typeof ELEMENTS.FLOAT16): FloatType {
+  return {
+    name,
+    shown(number) {
+      const float = round(number);
+      return Number.isInteger(float) ? float : shortest(float, round, 1);
+    },
+  };
+}
+
+/** A float of 32 bits keeps every decimal of so many digits. */
+const SINGLE_DIGITS = 6;
+
+/** By the word that follows `FPHA`. */
+export const FLOAT_TYPES: Readonly<Record<string, FloatType>> = {
+  FP16: halfType('F16', ELEMENTS.FLOAT16),
+  BF16: halfType('BF16', ELEMENTS.BFLOAT16),
+  FP32: { name: 'F32', shown: (number) => shortest(Math.fround(number), Math.fround, SINGLE_DIGITS) },
+  FP64: { name: 'F64', shown: (number) => number },
+};
