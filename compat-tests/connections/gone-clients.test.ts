@@ -218,16 +218,20 @@ describe.each([
       client.socket.destroy();
     });
 
-    it.each(['LPOP jobs', 'MULTI\r\nLPOP jobs\r\nEXEC'])('does the same behind a paused %j', async (pop) => {
-      const client = await open(server);
-      await server.admin.command('DEL', 'jobs', 'applied');
-      await server.admin.command('RPUSH', 'jobs', 'job');
-      await server.admin.command('CLIENT', 'PAUSE', '600000', 'WRITE');
-      client.socket.end(`${pop}\r\n${pipelineOf(40 * MB)}`);
-      await isForgotten(server, client).finally(() => server.admin.command('CLIENT', 'UNPAUSE'));
-      expect(await afterPush(server)).toEqual([':2\r\n', '$-1\r\n']);
-      client.socket.destroy();
-    });
+    const script = `EVAL "return redis.call('LPOP', KEYS[1])" 1 jobs`;
+    it.each(['LPOP jobs', 'MULTI\r\nLPOP jobs\r\nEXEC', script, `MULTI\r\n${script}\r\nEXEC`])(
+      'does the same behind a paused %j',
+      async (pop) => {
+        const client = await open(server);
+        await server.admin.command('DEL', 'jobs', 'applied');
+        await server.admin.command('RPUSH', 'jobs', 'job');
+        await server.admin.command('CLIENT', 'PAUSE', '600000', 'WRITE');
+        client.socket.end(`${pop}\r\n${pipelineOf(40 * MB)}`);
+        await isForgotten(server, client).finally(() => server.admin.command('CLIENT', 'UNPAUSE'));
+        expect(await afterPush(server)).toEqual([':2\r\n', '$-1\r\n']);
+        client.socket.destroy();
+      },
+    );
 
     it.each(['WAIT', 'CLIENT PAUSE'])(
       'stops reading behind %s, and serves the whole pipeline',
