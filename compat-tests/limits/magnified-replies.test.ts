@@ -107,15 +107,25 @@ describe.each([
     expect(await client.command('MGET', ...times(15_000, '{k}string'))).toMatch(REFUSED);
   });
 
-  it('replaces the replies of commands without keys once they no longer fit', async () => {
-    const docs = times(1000, ['COMMAND']);
-    const reply = (await client.pipeline([['MULTI'], ...docs, ['PING'], ['EXEC']])).at(-1)!;
-    expect(reply.slice(-300)).toMatch(/\n-ERR this needs at least [^\r]*\r\n\+PONG\r\n$/);
-  });
+  it.each([1000, 3000])(
+    'leaves nothing of a transaction with %i long replies without keys',
+    async (count) => {
+      const discarded = /^-EXECABORT .* this needs at least \d+ bytes of memory/;
+      expect(await transaction(times(count, ['COMMAND']))).toMatch(discarded);
+      expect(await transaction([['SET', 'other slot', '1'], ...times(count, ['COMMAND'])])).toMatch(
+        discarded,
+      );
+      expect(await client.command('EXISTS', 'other slot')).toBe(':0\r\n');
+    },
+  );
 
-  it.runIf(count === 1)('counts those replies over all pieces of a long transaction', async () => {
-    const reply = (await client.pipeline([['MULTI'], ...times(3000, ['COMMAND']), ['EXEC']])).at(-1)!;
-    expect(reply.length).toBeLessThan(32 << 20);
+  it('applies a transaction whole and disconnects, if it has itself made such replies too long', async () => {
+    const other = await cluster.nodes.at(-1)!.connect();
+    const name = ['CLIENT', 'SETNAME', 'n'.repeat(500_000)];
+    const commands = [['INCR', '{k}runs'], name, ...times(500, ['CLIENT', 'GETNAME']), ['INCR', '{k}runs']];
+    await other.pipeline([['MULTI'], ...commands]);
+    await expect(other.command('EXEC')).rejects.toThrow(/closed/);
+    expect(await client.command('GETDEL', '{k}runs')).toBe('$1\r\n2\r\n');
   });
 
   it.runIf(!('sharding' in settings))('counts the series that a query has found', async () => {

@@ -14,6 +14,6 @@ export { previewLibraries } from './scripts/functions.js';
 export { deletesDocuments, parsePage } from './search/drop.js';
 export { checkSearchInScript, searchRefusalAtExec, searchRefusalInMulti } from './search/enclosed.js';
 export { runIndexRead } from './search/index-read.js';
-export { SEARCH_NEEDS_ROOM } from './search/read-sizes.js';
+export { NO_ROOM_FOR_SEARCH, SEARCH_NEEDS_ROOM } from './search/read-sizes.js';
 export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';

@@ -67,5 +67,15 @@ it.each(LAYOUTS.slice(0, 2))(
       );
       expect(scene.ask('MULTI', `TS.ADD v${i} 1 1`, set, 'EXEC')).toBe('OK QUEUED QUEUED [1 OK]');
     }
+    expect(scene.ask('MULTI', 'FT.CONFIG SET DEFAULT_DIALECT 3', 'INCR n', 'EXEC', 'EXISTS n')).toMatch(
+      layout.nodes === 1 ? /\[OK 1\] 1$/ : /EXECABORT.*FT.CONFIG SET cannot precede.* 0$/,
+    );
   },
 );
+
+it('a change of the protocol is refused until all nodes can run it in its place', () => {
+  const old = new ThreeNodes(1, {}, ClusterLevel.KeylessInSteps - 1);
+  expect(old.ask(old.second, 'MULTI', 'HELLO 3', 'INCR n', 'EXEC', 'EXISTS n')).toMatch(
+    /EXECABORT.*HELLO cannot change the protocol .* until all nodes run 0.37.* 0$/,
+  );
+});

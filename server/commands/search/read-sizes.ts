@@ -11,7 +11,7 @@ import { statusReply } from './search-row.js';
 export const OUTGROWN = '';
 /** The reply to a script that must give up its keys, and start again as a large request. */
 export const SEARCH_NEEDS_ROOM: string = statusReply('TRYAGAIN the search must wait for memory');
-const NO_ROOM = statusReply(
+export const NO_ROOM_FOR_SEARCH: string = statusReply(
   'ERR the searches of this transaction need more memory than memory-limit leaves for one request: send them separately',
 );
 
@@ -68,11 +68,11 @@ function askInTransaction({ whole, server }: ServerCall, first: Size, ask: Ask, 
   const room = held === 0 ? Infinity : Math.min(requestBytes(values), heapRoomBytes(values)) - held;
   const end: Told = (reply) => {
     heldBytes.set(whole, held + lengthOfParts(reply));
-    done(reply === OUTGROWN ? NO_ROOM : reply);
+    done(reply === OUTGROWN ? NO_ROOM_FOR_SEARCH : reply);
   };
   const askLarge = (): void =>
     whole.makeRoom!(() => ask(room < commandBytes(values) ? `${room}` : 'large', end));
-  if (room <= 0) done(NO_ROOM);
+  if (room <= 0) done(NO_ROOM_FOR_SEARCH);
   else if (held > bytesOfSize('small', values)) askLarge();
   else ask(first, (reply) => (reply === OUTGROWN ? askLarge() : end(reply)));
 }

@@ -108,6 +108,10 @@ export abstract class AtomicRun extends Routable implements Whole {
     (this.input.flushesInside === true && erases(command)) ||
     this.input.alsoTakes?.(command) === true;
 
+  respOf({ resp }: QueuedCommand): RespVersion {
+    return resp ?? this.input.settings.resp;
+  }
+
   get hasFlushed(): boolean {
     return this.dropsIndexes || this.input.flushesInside === true;
   }
@@ -129,7 +133,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   /**
    * Runs a command of `withKeys` other than a script. Throws `NotAtHand` if one of its records is not loaded.
    */
-  runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
+  runCommand(command: QueuedCommand, resp = this.respOf(command)): ReplyBytes {
     if (command.row.isFlush) return isSwap(command) ? this.swap(command) : this.flush(command);
     if (!command.row.usesRecords && isWalk(command))
       return command.row.isWrite ? deleteDocuments(this, command) : runWalk(this, command, resp);
@@ -230,7 +234,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** Starts a command without keys. Its reply may come later. */
   startCall(
     command: QueuedCommand,
-    resp = this.input.settings.resp,
+    resp = this.respOf(command),
     done?: ReplyDone,
     now = this.now,
   ): CommandCall {
@@ -241,7 +245,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     return call;
   }
 
-  private newCall(command: QueuedCommand, resp = this.input.settings.resp, done?: ReplyDone): CommandCall {
+  private newCall(command: QueuedCommand, resp = this.respOf(command), done?: ReplyDone): CommandCall {
     const call = this.executor.newCall();
     call.init(command.argv, command.row, this.input.client, done ? replyingTo(done) : NO_OWNER, this.now);
     call.readLevel = this.readLevel;

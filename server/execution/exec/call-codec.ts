@@ -127,6 +127,8 @@ const DRAWN = 'd';
 const HOLDING = 'h';
 /** Precedes an FCALL of an EXEC, with its `library`. An empty text repeats the last one. */
 const LIBRARY = 'l';
+/** Precedes a command of an EXEC whose reply has the other protocol. */
+const OTHER_RESP = 'r';
 const WATCH = 'w';
 const VISIT = 'b';
 /** The flags and `traceMode`, then database, protocol, levels, stage, wait and rights. */
@@ -153,7 +155,8 @@ export function encodeExec({ settings, watches, queued, caller, firstKey, drawn 
   if (drawn?.length) parts.unshift(DRAWN, packStrings(drawn.flat())!);
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   let lastLibrary: string | undefined;
-  for (const { db, argv, library } of queued) {
+  for (const { db, argv, library, resp = settings.resp } of queued) {
+    if (resp !== settings.resp) parts.push(OTHER_RESP);
     if (library !== undefined) parts.push(LIBRARY, library === lastLibrary ? '' : library);
     lastLibrary = library ?? lastLibrary;
     parts.push(String(db), String(argv.length));
@@ -194,6 +197,8 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   const queued: QueuedCommand[] = [];
   let lastLibrary: string | undefined;
   while (at < parts.length) {
+    const resp = parts[at] !== OTHER_RESP ? undefined : settings.resp === 2 ? 3 : 2;
+    if (resp !== undefined) at++;
     const library = parts[at] === LIBRARY ? parts[at + 1] || lastLibrary : undefined;
     if (library !== undefined) [lastLibrary, at] = [library, at + 2];
     const end = at + 2 + Number(parts[at + 1]);
@@ -201,7 +206,7 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     const argv = parts.slice(at + 2, end);
     const row = table.resolve(argv);
     if (typeof row === 'string') return undefined;
-    queued.push({ db: Number(parts[at]), argv, row, ...(library && { library }) });
+    queued.push({ db: Number(parts[at]), argv, row, ...(library && { library }), ...(resp && { resp }) });
     at = end;
   }
   return { kind: 'exec', settings, watches, queued, caller, firstKey, drawn };

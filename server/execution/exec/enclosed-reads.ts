@@ -3,6 +3,7 @@
 
 import { FLUSH_KEY, NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
+import { parseInt32 } from '../../protocol/formats/index.js';
 import { joined, Refusal, type RespVersion } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
 import {
@@ -10,6 +11,7 @@ import {
   bulksOf,
   emptied,
   keyReply,
+  LIST_IN_SLOT,
   type OwnWrite,
   type ScriptNeeds,
   withOwnWrites,
@@ -59,7 +61,7 @@ export function prepareRead(run: Run): void {
 }
 
 /**
- * Runs KEYS, SCAN, DBSIZE or RANDOMKEY on the run's overlay, and returns the encoded reply. If it throws
+ * Runs a walk, such as KEYS or DBSIZE, on the run's overlay, and returns the encoded reply. If it throws
  * `NotAtHand`, call it again once that is obtained.
  */
 export function runWalk(run: Run, command: QueuedCommand, resp: RespVersion): string {
@@ -68,6 +70,9 @@ export function runWalk(run: Run, command: QueuedCommand, resp: RespVersion): st
   prepareRead(run);
   // The node does not know of the run's SWAPDB yet.
   const asked = { ...command, db: run.executor.server.physicalDatabases().indexOf(run.physical[db]) };
+  // The run may have deleted some of the keys that are listed.
+  const most = name === LIST_IN_SLOT ? (parseInt32(argv[3]) ?? 0) : 0;
+  if (most > 0) asked.argv = argv.with(3, String(most + run.ownWrites(db, null).length));
   const reply = name === 'scan' ? storedPage(run, asked) : storedReply(run, asked, resp);
   if (REFUSED.test(reply)) throw new Refusal(Failure.inReply(reply)!.reasonOfRead);
   const stored = run.hasEmptied(db) ? emptied(name, reply, resp) : reply;

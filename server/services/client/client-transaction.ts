@@ -1,5 +1,5 @@
 import type { Failure } from '../../../cluster/rpc/index.js';
-import type { ReplyBytes } from '../../protocol/resp/index.js';
+import type { ReplyBytes, RespVersion } from '../../protocol/resp/index.js';
 import type { Denial } from '../acl/index.js';
 import type { Call, CommandRow, KeyRef } from '../table/index.js';
 
@@ -11,6 +11,10 @@ export interface QueuedCommand {
   readonly isOfScript?: boolean;
   /** For an FCALL: the code of its library, if an earlier command of its transaction loads that. */
   readonly library?: string | undefined;
+  /** The protocol of its reply, if an earlier HELLO of its transaction changes that. */
+  readonly resp?: RespVersion;
+  /** Set if it has run before its transaction's step. */
+  readonly earlyReply?: ReplyBytes;
 }
 
 export interface WatchedKey extends KeyRef {

@@ -1,3 +1,4 @@
+import { slotOf } from '../../../cluster/ring/index.js';
 import { globMatch } from '../../protocol/formats/index.js';
 import { bulksOf } from './reply-bulks.js';
 
@@ -10,12 +11,22 @@ export interface OwnWrite {
   readonly isStored: boolean;
 }
 
-/** Commands that read the whole stored keyspace, and so miss the writes that a script has not yet applied. */
-export const LOOKS_AT_ALL: ReadonlySet<string> = new Set(['keys', 'scan', 'dbsize', 'randomkey']);
+const COUNT_IN_SLOT = 'cluster|countkeysinslot';
+export const LIST_IN_SLOT = 'cluster|getkeysinslot';
+
+/** Commands that read the stored keyspace, and so miss the writes that a script has not yet applied. */
+export const LOOKS_AT_ALL: ReadonlySet<string> = new Set([
+  'keys',
+  'scan',
+  'dbsize',
+  'randomkey',
+  COUNT_IN_SLOT,
+  LIST_IN_SLOT,
+]);
 
 /**
- * Adjusts the reply of KEYS, SCAN or DBSIZE for the running script or transaction. `ownWrites` returns its
- * writes among the given keys, or all of them for null.
+ * Adjusts the reply of one of those, except RANDOMKEY, for the running script or transaction. `ownWrites`
+ * returns its writes among the given keys, or all of them for null.
  */
 export function withOwnWrites(
   name: string,
@@ -27,13 +38,16 @@ export function withOwnWrites(
   const found = bulksOf(reply);
   const cursor = name === 'scan' ? found.shift()! : '0';
   // SCAN returns the newly created keys in its last reply, whose cursor is 0.
-  const writes = ownWrites(cursor === '0' ? null : found);
-  if (writes.length === 0) return reply;
+  const isOfSlot = name === COUNT_IN_SLOT || name === LIST_IN_SLOT;
+  const all = ownWrites(cursor === '0' ? null : found);
+  if (all.length === 0) return reply;
+  const writes = isOfSlot ? all.filter(({ key }) => slotOf(key) === Number(argv[2])) : all;
   const made = writes.filter(({ type }) => type !== null);
-  if (name === 'dbsize')
+  if (name === 'dbsize' || name === COUNT_IN_SLOT)
     return `:${Math.max(0, Number(reply.slice(1)) + made.length - writes.filter(({ isStored }) => isStored).length)}\r\n`;
   const own = new Set(writes.map(({ key }) => key));
   const keys = found.filter((key) => !own.has(key));
+  if (name === LIST_IN_SLOT) return bulks([...keys, ...made.map(({ key }) => key)].slice(0, Number(argv[3])));
   const pattern = (name === 'keys' ? argv[1] : optionOf(argv, 'match')) ?? '*';
   const wanted = optionOf(argv, 'type')?.toLowerCase();
   for (const { key, type } of made) if (globMatch(pattern, key) && (wanted ?? type) === type) keys.push(key);
@@ -44,7 +58,7 @@ export function withOwnWrites(
 export function emptied(name: string, reply: string, resp: 2 | 3): string {
   if (reply.startsWith('-')) return reply;
   if (name === 'randomkey') return keyReply(undefined, resp);
-  if (name === 'dbsize') return ':0\r\n';
+  if (name === 'dbsize' || name === COUNT_IN_SLOT) return ':0\r\n';
   return name === 'scan' ? scanReply('0', []) : bulks([]);
 }
 

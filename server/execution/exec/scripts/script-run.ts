@@ -143,7 +143,7 @@ export class ScriptRun implements ScriptCalls {
   ) {
     this.program = checkedProgram(atomic, request);
     this.server = atomic.executor.server;
-    this.reply = new ReplyWriter(atomic.input.settings.resp);
+    this.reply = new ReplyWriter(atomic.respOf(request));
     this.trace = new ScriptTrace(atomic.input.caller);
     atomic.traces.push(this.trace);
     this.db = request.db;

@@ -2,6 +2,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../../protocol/resp/index.js';
 import { hasPeers } from '../../../services/call/index.js';
 import type { AtomicRun } from '../atomic-run.js';
+import { WorkingSet } from '../working-set.js';
 import { definedBody } from './definitions.js';
 import { CallSequence } from './keyless.js';
 
@@ -15,11 +16,15 @@ export class KeylessCalls {
   /** The number of calls that have not replied yet, plus one until `stepEnded`. */
   private unfinished = 1;
   private failure: Failure | undefined;
+  /** Counts these replies apart from the step's, as their trial has (`reports.ts`). */
+  private readonly meter: WorkingSet;
 
   constructor(
     private readonly run: AtomicRun,
     private readonly done: (outcome: Failure | ReplyBytes[]) => void,
-  ) {}
+  ) {
+    this.meter = new WorkingSet(run.executor.server);
+  }
 
   /** Starts the calls behind the commands with keys, whose replies these are. */
   startAfter(withKeys: readonly ReplyBytes[]): void {
@@ -49,11 +54,15 @@ export class KeylessCalls {
         });
       // A flush's handler runs too, and drops the search indexes. That of a SWAPDB swaps for all clients.
       if (isTaken && !row.isFlush) continue;
+      if (command.earlyReply !== undefined) {
+        this.replies[i] = command.earlyReply;
+        continue;
+      }
       this.unfinished++;
       inOrder((ended) =>
-        run.startCall(command, run.input.settings.resp, (reply) => {
+        run.startCall(command, run.respOf(command), (reply) => {
           // Searches count their own replies.
-          this.replies[i] = row.spec.group === 'search' ? reply : run.workingSet.keepReply(reply);
+          this.replies[i] = row.spec.group === 'search' ? reply : this.meter.keepReply(reply);
           this.finishOne();
           ended();
         }),

@@ -39,20 +39,19 @@ export function walksNeedKey(server: ServerContext, keys: number): boolean {
 
 /** Returns a test for the keyless commands that run in the step, other than flushes. */
 export function keylessInStep(
-  { server, client }: ServerCall,
+  call: ServerCall,
   queued: Queue,
 ): ((command: QueuedCommand) => boolean) | undefined {
+  const { server, client } = call;
   if (queued.every(usesRecords) || !stepsTakeKeyless(server)) return undefined;
   const { alone, allowsCrossSlot } = server.topology()!;
   const swaps = alone && !client.isOnClusterPort;
   const seesKeys = (command: QueuedCommand): boolean =>
     isWalk(command) || erases(command) || (swaps && isSwap(command));
   // On a single node even one walk must hold all keys, or it would see half of a long write. A master of a
-  // Redis Cluster walks only its own slots, which no other node knows.
-  const walks =
-    alone ||
-    queued.some(usesRecords) ||
-    (allowsCrossSlot && !client.isOnClusterPort && queued.filter(seesKeys).length > 1);
+  // Redis Cluster walks only its own slots, which no other node knows. If its flush is a step, it has all.
+  const hasAllSlots = allowsCrossSlot && (!client.isOnClusterPort || flushesInside(call, queued));
+  const walks = alone || queued.some(usesRecords) || (hasAllSlots && queued.filter(seesKeys).length > 1);
   // Otherwise the client's node publishes, which keeps the order with the connection's other messages.
   const publishes = queued.some(
     ({ row }) => row.isWrite && row.hasKeys && (row.isScript || server.keyEvents.isOn),
@@ -66,24 +65,42 @@ export function walkRefusal(call: ServerCall, queued: Queue): string | null {
   if (stepsTakeKeyless(call.server) || !flushesInside(call, queued)) return null;
   const walk = queued.slice(0, queued.findLastIndex(erases)).find(isWalk);
   if (walk === undefined) return null;
-  return `ERR ${walk.row.name.toUpperCase()} cannot precede a flush in a transaction until all nodes run 0.37 or later: send it before MULTI`;
+  return `ERR ${walk.row.name.toUpperCase().replace('|', ' ')} cannot precede a flush in a transaction until all nodes run 0.37 or later: send it before MULTI`;
 }
 
-/**
- * Returns an error line if a command changes how later commands with keys run, but would run after them. That
- * is so in a cluster, and in a transaction with a script or a walk.
- */
+/** Whether each command's handler runs in its place: on a single node, without a script or a walk. */
+export function runsInOrder(server: ServerContext, queued: Queue): boolean {
+  return !hasPeers(server) && !queued.some((command) => command.row.reaches || isWalk(command));
+}
+
+/** Returns an error line if a command changes how later commands with keys run, but would run after them. */
 export function settingRefusal(server: ServerContext, queued: Queue): string | null {
   const last = queued.findLastIndex(usesRecords);
   const setting = queued.find((command, i) => i < last && settingOf(command) !== undefined);
-  if (setting === undefined) return null;
-  if (!hasPeers(server) && !queued.some((command) => command.row.reaches || isWalk(command))) return null;
+  if (setting === undefined || runsInOrder(server, queued)) return null;
   return `ERR ${settingOf(setting)} cannot precede commands with keys in this transaction: send it before MULTI`;
+}
+
+/** Returns an error line if the user takes away own rights. All commands are checked before the first runs. */
+export function rightsRefusal(user: string, queued: Queue): string | null {
+  const lowers = ({ row, argv }: QueuedCommand, i: number): boolean =>
+    row.name === 'acl|setuser' &&
+    i < queued.length - 1 &&
+    argv[2] === user &&
+    argv.slice(3).some(takesRights);
+  return queued.some(lowers)
+    ? "ERR ACL SETUSER cannot take away the client's own rights before other commands of a transaction: send it before MULTI"
+    : null;
+}
+
+function takesRights(rule: string): boolean {
+  return /^(-.*|reset|resetkeys|resetchannels|nocommands|clearselectors)$/i.test(rule);
 }
 
 function settingOf({ row, argv }: QueuedCommand): string | undefined {
   const { name } = row.spec;
   if (name === 'client|tracking' && argv[2].toLowerCase() === 'on') return 'CLIENT TRACKING ON';
+  if (name === 'ft.config|set') return 'FT.CONFIG SET';
   if (name !== 'config|set') return undefined;
   const setting = argv.find((word, i) => i % 2 === 0 && SETTINGS_OF_KEYS.test(word));
   return setting && `CONFIG SET ${setting.toLowerCase()}`;

@@ -1,6 +1,7 @@
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { logDenial, searchRefusalAtExec, searchRefusalInMulti } from '../../../commands/index.js';
 import { parseInt32 } from '../../../protocol/formats/index.js';
+import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
 import { queryRefusalInStep } from '../../../services/call/index.js';
 import type {
@@ -11,6 +12,7 @@ import type {
   WatchedKey,
 } from '../../../services/client/index.js';
 import type { CommandRow, KeyRef } from '../../../services/table/index.js';
+import type { Queue } from '../call-codec.js';
 import { callOf } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
@@ -19,7 +21,9 @@ import { routeAnySize, shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
 import { resolveDefinitions } from './definitions.js';
 import { FailedWatches } from './failed-watches.js';
-import { settingRefusal, walkRefusal } from './keyless.js';
+import { rightsRefusal, settingRefusal, walkRefusal } from './keyless.js';
+import { withProtocols } from './protocol-changes.js';
+import { hasLostReply, tryReports } from './reports.js';
 import { inputOf, startExec } from './start-run.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
@@ -222,16 +226,20 @@ export class Transaction implements ClientTransaction {
     this.refusal ??=
       searchRefusalAtExec(executor.server, commands) ??
       settingRefusal(executor.server, commands) ??
+      rightsRefusal(client.user.name, commands) ??
       walkRefusal(command, commands);
     if (this.refusal !== null) return command.reply.error(this.abort(this.refusal));
-    const kept = failedWatches !== undefined || spoiled ? [] : this.kept.splice(0);
-    this.discard();
+    if (failedWatches !== undefined || spoiled) this.discard();
     if (failedWatches !== undefined) return command.reply.error(UNGUARDED);
     if (spoiled) return command.reply.error('EXECABORT Transaction discarded because of previous errors.');
     // The user's rights may have changed. As in Redis, a denied command gets an error, and the others run.
     const { name, rights } = client.user;
     const denials = rights.isAll ? [] : commands.map(({ row, argv }) => rights.denial(row, argv));
-    const queued = denials.some((denial) => denial !== null) ? this.allowedOf(commands, denials) : commands;
+    const allowed = denials.some((denial) => denial !== null) ? this.allowedOf(commands, denials) : commands;
+    const queued = this.prepared(command, allowed);
+    if (queued instanceof Refusal) return command.reply.error(this.abort(reasonOf(queued.message)));
+    const kept = this.kept.splice(0);
+    this.discard();
     const { reply, done } = command.later();
     const call = callOf(command);
     client.scriptsUnderWay++;
@@ -243,7 +251,11 @@ export class Transaction implements ClientTransaction {
         stats.finishedTogether(queued, call, outcome.line);
         reply.error(outcome.line);
       } else if (outcome === null) reply.nullArray();
-      else {
+      else if (hasLostReply(queued, outcome)) {
+        // An error would suggest that nothing was applied. Redis does the same at its output buffer limit.
+        stats.outputLimitCloses++;
+        client.closeAfterReply = true;
+      } else {
         reply.array(commands.length);
         let next = 0;
         const add = (_: QueuedCommand, i: number): void => {
@@ -258,6 +270,17 @@ export class Transaction implements ClientTransaction {
     resolveDefinitions(executor.server, client, queued, (resolved) =>
       startExec(executor, inputOf(call, resolved, watched), end),
     );
+  }
+
+  /** Works out what the commands without keys need to have their place. */
+  private prepared(exec: CommandRun, queued: Queue): Queue | Refusal {
+    const { executor, client } = this;
+    try {
+      return tryReports(executor, callOf(exec), withProtocols(executor.server, queued, client.resp));
+    } catch (thrown) {
+      if (thrown instanceof Refusal) return thrown;
+      throw thrown;
+    }
   }
 
   /** Leaves out the denied commands. The others get their databases anew, because a SELECT may be denied. */

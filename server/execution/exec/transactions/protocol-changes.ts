@@ -1,0 +1,30 @@
+// A HELLO in a transaction changes the protocol of the replies behind it. Its handler runs only after the
+// step, so the client's node works out beforehand which protocol each command has.
+
+import { parseHello } from '../../../commands/index.js';
+import { Refusal, type RespVersion } from '../../../protocol/resp/index.js';
+import { hasPeers, type ServerContext } from '../../../services/call/index.js';
+import type { Queue } from '../call-codec.js';
+import { stepsTakeKeyless } from './keyless.js';
+
+/** Gives the commands behind a change their `resp`. Throws a `Refusal` if that is not known beforehand. */
+export function withProtocols(server: ServerContext, queued: Queue, first: RespVersion): Queue {
+  if (!queued.some(({ row }) => row.name === 'hello')) return queued;
+  let resp = first;
+  return queued.map((command, i) => {
+    const placed = resp === first ? command : { ...command, resp };
+    const options = command.row.name === 'hello' ? parseHello(command.argv) : '';
+    if (typeof options === 'string' || (options.resp ?? resp) === resp || i === queued.length - 1)
+      return placed;
+    if (options.credentials !== undefined)
+      throw new Refusal(
+        'ERR HELLO with AUTH cannot change the protocol inside a transaction: send it before MULTI',
+      );
+    if (hasPeers(server) && !stepsTakeKeyless(server))
+      throw new Refusal(
+        'ERR HELLO cannot change the protocol inside a transaction until all nodes run 0.37 or later: send it before MULTI',
+      );
+    resp = options.resp!;
+    return placed;
+  });
+}
