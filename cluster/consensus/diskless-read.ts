@@ -1,9 +1,16 @@
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { KeySource, Operation, QuorumReads, ReadOwner } from '../replication/index.js';
+import {
+  isFlushKey,
+  type KeySource,
+  type Operation,
+  type QuorumReads,
+  type ReadOwner,
+} from '../replication/index.js';
 import { ALL, type Level, ONLY_SHARD, QUORUM, SERIAL } from '../ring/index.js';
 import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
+import { readChain } from './chain-read.js';
 
 const KEEPS_CHANGING = Failure.of(
   'NOQUORUM a consistent read of keys that keep changing has to write to disk, but too many replicas have a full or failing disk: check their disks, and try again',
@@ -22,7 +29,7 @@ export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 
  * passes find the same versions (the double collect of Afek et al. 1993). A quorum read waits for pending
  * proposals, so it misses nothing that was chosen. At `SERIAL` all replicas are asked, since any of them may
  * hold a write that is still in doubt. A long script reads further keys as it goes, and counts only if one
- * more pass after its end finds no change.
+ * more pass after its end finds no change. If it walks or searches all keys, every step is such a change.
  */
 export class DisklessRead implements ReadOwner, KeySource {
   private unanswered = 0;
@@ -32,6 +39,8 @@ export class DisklessRead implements ReadOwner, KeySource {
    */
   private known = 0;
   private hasChanged = false;
+  /** The chain key's record at the last pass, if the operation has the key that stands for all keys. */
+  private chain: KeyRecord | null = null;
   /** Set while keys are read for a long script, which this callback resumes. */
   private whenFetched: (() => void) | null = null;
   /** Callbacks that release the pages held for the records read so far. */
@@ -69,19 +78,34 @@ export class DisklessRead implements ReadOwner, KeySource {
     this.unanswered = places.length - from + 1;
     for (const [i, { db, slot, key }] of places.slice(from).entries())
       this.world.reads().start(this, from + i, db, slot, key, needed, topology, false, level);
+    if (places.slice(from).some(isFlushKey)) {
+      this.unanswered++;
+      readChain(this.world, ONLY_SHARD, this.chainDone);
+    }
     this.answered();
   }
+
+  private readonly chainDone = (failure: string | null, chain: KeyRecord | null): void => {
+    this.operation.failure ??= failure;
+    if (!sameRecord(this.chain, chain)) this.changed();
+    this.chain = chain;
+    this.answered();
+  };
 
   readDone({ index }: { readonly index: number }, record: KeyRecord | null, failure: string | null): void {
     const place = this.operation.places[index];
     this.operation.failure ??= failure;
     if (!sameRecord(place.found, record)) {
-      this.hasChanged = true;
-      if (this.whenFetched === null) this.operation.endSuspension();
+      this.changed();
       place.found = record;
       this.releases.push(this.world.store.bodies.hold(record));
     }
     this.answered();
+  }
+
+  private changed(): void {
+    this.hasChanged = true;
+    if (this.whenFetched === null) this.operation.endSuspension();
   }
 
   private answered(): void {

@@ -16,7 +16,7 @@ export { FLUSHED_SLOTS_ROW, FLUSHING_ROW, type FlushedSlots } from './flush-swee
 export { Grace } from './grace.js';
 export { Handoff, type HandoffFigures } from './handoff.js';
 export type { ScanPlace } from './local-scan.js';
-export { ENOUGH_BYTES, type IsThere, mostExamined, scanLocal } from './local-scan.js';
+export { ENOUGH_BYTES, type IsThere, isUndecided, mostExamined, scanLocal } from './local-scan.js';
 export { OldFolder } from './old-folder.js';
 export { OldFolderWitness } from './old-folder-witness.js';
 export { LatencyLimit } from './pace/latency-limit.js';

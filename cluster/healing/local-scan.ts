@@ -50,6 +50,20 @@ export type IsThere = (key: string, record: KeyRecord | null) => boolean;
  */
 type SeeRow = (row: DataKey, record: KeyRecord | null | undefined) => void;
 
+/**
+ * Gets the keys, and the position at which to continue, or null at the end. `damaged` has those of the keys
+ * that `isUndecided`.
+ */
+type ScanDone = (error: Error | null, keys: string[], next: ScanPlace | null, damaged: string[]) => void;
+
+/**
+ * Whether only another replica can tell if the key exists, after an attempt to load and repair its record. A
+ * lost key exists: it gives an error until a client replaces it.
+ */
+export function isUndecided({ record, lost }: RecordEntry): boolean {
+  return record === undefined && !lost;
+}
+
 /** Returns how many rows or names a scan for `count` keys may examine. */
 export function mostExamined(count: number): number {
   return Math.max(ROWS_AT_LEAST, count * ROWS_PER_KEY);
@@ -57,9 +71,8 @@ export function mostExamined(count: number): number {
 
 /**
  * Lists the live keys of a database on this node, from the position `from` up to but excluding `endSlot`.
- * `done` receives the keys and the position at which to continue, or null at the end. Keys with the same hash
- * are always returned together, so a cursor skips none. With `nextSlot` the scan seeks past the rows of other
- * databases.
+ * Keys with the same hash are always returned together, so a cursor skips none. With `nextSlot` the scan
+ * seeks past the rows of other databases.
  */
 export function scanLocal(
   store: RecordStore,
@@ -68,7 +81,7 @@ export function scanLocal(
   endSlot: number,
   count: number,
   isThere: IsThere,
-  done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
+  done: ScanDone,
   nextSlot?: NextSlot,
   see?: SeeRow,
 ): void {
@@ -100,7 +113,7 @@ class LocalScan {
     private readonly db: number,
     private readonly count: number,
     private readonly isThere: IsThere,
-    private readonly done: (error: Error | null, keys: string[], next: ScanPlace | null) => void,
+    private readonly done: ScanDone,
     private readonly nextSlot: NextSlot | undefined,
     private readonly see: SeeRow | undefined,
   ) {
@@ -163,12 +176,11 @@ class LocalScan {
   }
 
   private tell(error: Error | null, next: ScanPlace | null): void {
+    const damaged = this.unsure.filter(isUndecided).map(({ key }) => key);
     for (const entry of this.unsure) {
-      // If a record stays damaged, it is unknown whether the key exists. List it, since the key counts
-      // include it too.
       if (entry.record === undefined || this.isThere(entry.key, entry.record)) this.keys.push(entry.key);
       this.store.unpin(entry);
     }
-    this.done(error, this.keys, next);
+    this.done(error, this.keys, next, damaged);
   }
 }

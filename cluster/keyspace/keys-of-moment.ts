@@ -1,5 +1,6 @@
 import type { KeyWatcher, LiveCounts } from '../../storage/indexes/index.js';
 import { HASHES } from '../../storage/records/index.js';
+import { UNKNOWN } from '../../storage/values/index.js';
 import type { IsThere } from '../healing/index.js';
 
 /**
@@ -7,6 +8,8 @@ import type { IsThere } from '../healing/index.js';
  * write waits for it. It keeps the name of each key that comes or goes ahead of the scan, and must be closed.
  */
 export class KeysOfMoment {
+  /** False once a damaged record ahead of the scan was replaced. Its state at the moment is unknown. */
+  isKnown = true;
   /** For each such key, whether it existed at the moment. */
   private readonly changed = new Map<string, boolean>();
   /** The scan has passed all keys before this cursor. */
@@ -24,6 +27,7 @@ export class KeysOfMoment {
 
   private readonly watch: KeyWatcher = ({ db, slot, hash, key }, before, after) => {
     if (db !== this.db || slot * HASHES + hash < this.cursor || this.changed.has(key)) return;
+    if (before === UNKNOWN && this.isWanted(slot, key)) this.isKnown = false;
     const wasThere = this.isThere(key, before);
     if (wasThere !== this.isThere(key, after) && this.isWanted(slot, key)) this.changed.set(key, wasThere);
   };

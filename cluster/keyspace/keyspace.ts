@@ -9,7 +9,7 @@ import { guardedWalks } from './guarded-walks.js';
 import { Query } from './keyspace-questions.js';
 import { LeaderWalks, type LeaderWalksWorld, type Walker } from './leader-walks.js';
 import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
-import { MajorityWalks } from './majority-walks.js';
+import { MajorityWalks, type MajorityWorld } from './majority-walks.js';
 import { ReplicaWalks } from './replica-walks.js';
 import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
@@ -35,11 +35,10 @@ interface KeyspaceParts {
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
   readonly ofReplicas: ReplicaWalks;
-  private readonly ofMajority: MajorityWalks;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
   private readonly store: RecordStore;
-  private readonly world: LeaderWalksWorld;
+  private readonly world: Omit<LeaderWalksWorld, 'withoutLeader'> & MajorityWorld;
 
   constructor(
     private readonly node: Peers & { readonly coordinator: Pick<Coordinator, 'holds' | 'reads'> },
@@ -59,13 +58,18 @@ export class ClusterKeyspace implements NodePart {
     this.store = store;
     this.stale = new StaleReplicas(() => parts.gossip);
     this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
-    this.ofMajority = new MajorityWalks({ node, local, registers: parts.registers, clock, random });
-    this.world = { node, random, leaderReads, withoutLeader: this.ofMajority };
+    const reads: MajorityWorld['reads'] = () => node.coordinator.reads;
+    const { registers } = parts;
+    this.world = { node, store, local, registers, leaderReads, reads, topology, clock, random };
   }
 
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
-    if (!this.node.topology.alone) return new LeaderWalks(this.world, walker);
+    if (!this.node.topology.alone)
+      return new LeaderWalks(
+        { ...this.world, withoutLeader: new MajorityWalks(this.world, walker.now) },
+        walker,
+      );
     const { guard } = this.store;
     // The walk of a single node's own rows tells what is wrong with its disk.
     const world = { ...this.world, withoutLeader: this.ofReplicas };
@@ -74,7 +78,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
-    if (kind === Query.MajorityPage) return this.ofMajority.answer(payload, reply);
+    if (kind === Query.MajorityPage) return new MajorityWalks(this.world).answer(payload, reply);
     const run = (): void => this.ofReplicas.answer(kind, payload, reply);
     // A follower's rows lack an acknowledged write until it learns that the proposal was chosen.
     if (this.node.ready && (kind === Query.Scan || kind === Query.Size))

@@ -29,7 +29,7 @@ export interface LeaderWalksWorld {
   readonly node: Peers;
   readonly random: Random;
   /** Serves the slots whose leader has a failing disk. */
-  readonly withoutLeader: Walks;
+  readonly withoutLeader: Omit<Walks, 'randomKey'>;
   readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
 }
 

@@ -19,6 +19,8 @@ export interface ScanRequest extends Omit<ScanFilter, 'slots'> {
   readonly count: number;
   /** The time by which expiry is judged, in Unix ms. The default is the present. */
   readonly now?: number | undefined;
+  /** Is told of each listed key that may not exist, because its record is damaged and not yet repaired. */
+  readonly onDamaged?: (key: string) => void;
 }
 
 interface Listed {

@@ -43,7 +43,13 @@ class Walks {
   private readonly deferred: (() => void)[] = [];
   readonly bench = new StoreBench((db, record) => this.marks.admit(db, record), undefined, USED_SLOTS);
   readonly store = this.bench.store;
-  readonly counted = { known: true, isRight: true, whenCounted: (): void => {} };
+  readonly counted = {
+    known: true,
+    isRight: true,
+    isMiscounted: () => false,
+    miscountedIn: () => [],
+    whenCounted: (): void => {},
+  };
   private readonly local = new LocalKeyspace(
     this.store,
     this.bench.counts,

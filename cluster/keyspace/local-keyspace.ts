@@ -9,7 +9,7 @@ import {
 } from '../../storage/records/index.js';
 import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
-import { type IsThere, type ScanPlace, scanLocal } from '../healing/index.js';
+import { type IsThere, isUndecided, type ScanPlace, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
 import { CachedNames } from './cached-names.js';
 import type { ExpiredKeys } from './expired-keys.js';
@@ -33,6 +33,9 @@ export interface Counted {
   readonly known: boolean;
   /** False while the counts await a correction. */
   readonly isRight: boolean;
+  /** Whether the slot's count may be wrong because of a damaged record. */
+  isMiscounted(db: number, slot: number): boolean;
+  miscountedIn(db: number): number[];
   whenCounted(run: () => void): void;
 }
 
@@ -83,7 +86,9 @@ export class LocalKeyspace {
     const { keys, unsure, next, isAtGap } = scanListed(store.names.use(db), request, now);
     const isThere = this.thereIn(db, type, now);
     let isReadable = true;
-    const judge = ({ key, record, corrupt }: RecordEntry): boolean => {
+    const judge = (entry: RecordEntry): boolean => {
+      const { key, record, corrupt } = entry;
+      if (corrupt && isUndecided(entry)) request.onDamaged?.(key);
       // A record that stays damaged is listed, as in a walk of the disk.
       if (record === undefined ? corrupt : isThere(key, record)) keys.push(key);
       isReadable = record !== undefined || corrupt;
@@ -108,7 +113,13 @@ export class LocalKeyspace {
     const { db, from, end, count, type, texts = [], now = this.clock.now() } = request;
     // Wrong counts make the walk skip keys, which the list would lack for good.
     const fill = counted.known && !counted.isRight ? undefined : store.names.beginFill(db);
-    const scanned = (error: Error | null, keys: string[], place: ScanPlace | null): void => {
+    const scanned = (
+      error: Error | null,
+      keys: string[],
+      place: ScanPlace | null,
+      damaged: string[],
+    ): void => {
+      for (const key of damaged) if (containsAll(key, texts)) request.onDamaged?.(key);
       const next = place === null ? end * HASHES : cursorOf(place);
       if (fill !== undefined) store.names.endFill(db, fill, from, error === null ? next : from);
       if (error === null)
@@ -121,7 +132,7 @@ export class LocalKeyspace {
       done(`ERR read failed: ${error.message}`, 0, []);
     };
     const slot = this.nextSlot(request, Math.floor(from / HASHES));
-    if (slot === undefined) return scanned(null, [], null);
+    if (slot === undefined) return scanned(null, [], null, []);
     const start = { slot, hash: Math.max(0, from - slot * HASHES) };
     const nextSlot = this.isSparse(db) ? (first: number) => this.nextSlot(request, first) : undefined;
     scanLocal(store, db, start, end, count, this.thereIn(db, type, now), scanned, nextSlot, fill?.see);
@@ -156,6 +167,11 @@ export class LocalKeyspace {
     this.counted.whenCounted(run);
   }
 
+  /** Returns the slots for which `size` may be wrong, so that only a scan can count their keys. */
+  miscountedIn(db: number): number[] {
+    return this.counted.miscountedIn(db);
+  }
+
   size(db: number, slots: readonly number[], done: (keys: number) => void, now?: number): void {
     this.counted.whenCounted(() => {
       let keys = 0;
@@ -181,7 +197,8 @@ export class LocalKeyspace {
    * databases share the disk order, so a scan of a small one passes the keys of all others.
    */
   private isEmpty(db: number, slot: number): boolean {
-    return this.counted.known && this.byPolicy?.concerns(db) !== true && this.counts.slot(db, slot) === 0;
+    const isCounted = this.counted.known && this.byPolicy?.concerns(db) !== true;
+    return isCounted && this.counts.slot(db, slot) === 0 && !this.counted.isMiscounted(db, slot);
   }
 
   thereIn(db: number, type: VersionType | undefined, now: number): IsThere {

@@ -1,20 +1,30 @@
 import { HASHES } from '../../storage/records/index.js';
 import { type KeyRecord, SLOTS, type VersionType } from '../../storage/values/index.js';
-import { type Registers, SlotRanges } from '../consensus/index.js';
-import type { Clock, Random } from '../environment.js';
-import type { Coordinator } from '../replication/index.js';
+import { type ChainWorld, type Registers, readChain, SlotRanges } from '../consensus/index.js';
+import type { Clock } from '../environment.js';
 import { slotOf } from '../ring/index.js';
 import type { Peers } from '../rpc/index.js';
+import { sameRecord } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
 import type { LocalKeyspace } from './local-keyspace.js';
-import { pickKey } from './random-key.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
-import { cursorAt, type KeyList, type ListFilter, listByScans, type Walks } from './walks.js';
+import {
+  cursorAt,
+  type KeyList,
+  type KeyListPart,
+  type ListFilter,
+  listByScans,
+  type Walks,
+} from './walks.js';
 
 const READS_AT_ONCE = 256;
 const NO_MAJORITY =
   'NOQUORUM too few replicas could list their keys: check for nodes that are down, or whose disks fail; nothing was read';
+const KEEPS_CHANGING =
+  'NOQUORUM the keys keep changing, and a full or failing disk prevents a view of one moment: check the disks, and try again or use SCAN; nothing was read';
+/** A shard that has changed under a `list` is listed again, until so many ms have passed. */
+const PATIENCE_MS = 1000;
 
 type Done = (failure: string | null) => void;
 
@@ -25,31 +35,38 @@ interface PageQuestion {
   readonly end: number;
   readonly count: number;
   readonly type?: VersionType | undefined;
+  /** The time by which expiry is judged, in Unix ms. */
+  readonly now: number;
 }
 
-/** The cursor behind a replica's page, its keys, and the keys of proposals whose rows it may lack. */
+/** The cursor behind a replica's page, its keys, and the keys whose rows may be outdated or are damaged. */
 type Page = [next: number, keys: readonly string[], pending: readonly string[]];
 
-interface MajorityWorld {
-  readonly node: Peers & { readonly coordinator: Pick<Coordinator, 'reads'> };
+export interface MajorityWorld extends ChainWorld {
+  readonly node: Peers;
   readonly local: LocalKeyspace;
   readonly registers: Pick<Registers, 'held'>;
-  readonly clock: Pick<Clock, 'now' | 'defer'>;
-  readonly random: Random;
+  readonly clock: Pick<Clock, 'now' | 'elapsed' | 'defer'>;
 }
 
 /**
  * Walks without a leader, and needs no disk to take a write. It compares the pages of a majority of the
  * replicas, and reads each key on which they differ from a majority. So even a count reads all names.
  *
- * Promise: a walk sees every write that a majority had acknowledged before it began.
+ * Promise: a walk sees every write that a majority had acknowledged before it began. A `list` or `size`
+ * shows each shard at one moment, or fails.
  */
-export class MajorityWalks implements Walks {
-  constructor(private readonly world: MajorityWorld) {}
+export class MajorityWalks implements Omit<Walks, 'randomKey'> {
+  constructor(
+    private readonly world: MajorityWorld,
+    /** See `Walker`. The default is this node's clock. */
+    private readonly now?: number,
+  ) {}
 
   scan(db: number, cursor: number, count: number, done: Scanned, { slots, type }: ScanFilter = {}): void {
+    const { now = this.world.clock.now() } = this;
     const scanRun = (from: number, end: number, left: number, scanned: Scanned): void =>
-      this.scanRun({ db, from, end, count: left, type }, scanned);
+      this.scanRun({ db, from, end, count: left, type, now }, scanned);
     const endOfRun = (slot: number): number => {
       const width = this.world.node.topology.rangeWidth;
       return slot - (slot % width) + width;
@@ -57,25 +74,73 @@ export class MajorityWalks implements Walks {
     scanRuns(slots ?? SlotRanges.ALL.marks, cursor, count, scanRun, done, endOfRun);
   }
 
-  list(db: number, list: KeyList, done: Done, filter?: ListFilter): void {
-    listByScans(this, db, list, done, filter);
+  list(db: number, list: KeyList, done: Done, { slots = SlotRanges.ALL.marks }: ListFilter = {}): void {
+    const { clock, topology } = this.world;
+    const listFrom = (from: number, sinceMs = clock.elapsed()): void => {
+      const first = slots.indexOf(1, from);
+      if (first < 0 || list.isFull) return done(null);
+      const { shards, shardWidth } = topology();
+      const shard = topology().shardOf(first);
+      const marks = slots
+        .slice()
+        .fill(0, 0, first)
+        .fill(0, shard + shardWidth);
+      this.listShard(db, list, shard, marks, shards, (failure) => {
+        const mayRetry = failure === KEEPS_CHANGING && clock.elapsed() - sinceMs < PATIENCE_MS;
+        if (failure === null) clock.defer(() => listFrom(shard + shardWidth));
+        else if (mayRetry) clock.defer(() => listFrom(first, sinceMs));
+        else done(failure);
+      });
+    };
+    listFrom(0);
+  }
+
+  /** Lists slots of one of `shards` shards. The pages count only if no step has taken effect meanwhile. */
+  private listShard(
+    db: number,
+    list: KeyList,
+    shard: number,
+    slots: Uint8Array,
+    shards: number,
+    done: Done,
+  ): void {
+    const { world } = this;
+    readChain(world, shard, (unread, before) => {
+      if (unread !== null) return done(unread);
+      const part = list.newPart();
+      const atOneTime = new MajorityWalks(world, this.now ?? world.clock.now());
+      const listed: Done = (failure) => {
+        if (failure !== null || list.isFull) return done(failure);
+        readChain(world, shard, (failed, after) => {
+          const isSame = sameRecord(before, after) && world.topology().shards === shards;
+          if (!isSame) part.drop();
+          done(failed ?? (isSame ? null : KEEPS_CHANGING));
+        });
+      };
+      const onePart = {
+        newPart: (): KeyListPart => part,
+        get isFull(): boolean {
+          return list.isFull;
+        },
+      };
+      listByScans(atOneTime, db, onePart, listed, { slots });
+    });
   }
 
   size(db: number, done: (failure: string | null, keys: number) => void, slots?: Uint8Array): void {
     let size = 0;
-    const add = (keys: readonly string[]): void => {
-      size += keys.length;
+    const newPart = (): KeyListPart => {
+      const before = size;
+      return {
+        add: (keys) => {
+          size += keys.length;
+        },
+        drop: () => {
+          size = before;
+        },
+      };
     };
-    const list = { newPart: () => ({ add, drop: (): void => {} }), isFull: false };
-    this.list(db, list, (failure) => done(failure, size), { slots });
-  }
-
-  randomKey(
-    db: number,
-    done: (failure: string | null, key: string | undefined) => void,
-    slots?: Uint8Array,
-  ): void {
-    pickKey(this, this.world.random, db, done, slots);
+    this.list(db, { newPart, isFull: false }, (failure) => done(failure, size), { slots });
   }
 
   private scanRun(question: PageQuestion, done: Scanned): void {
@@ -99,7 +164,7 @@ export class MajorityWalks implements Walks {
     take(null);
   }
 
-  private compare({ db, type }: PageQuestion, pages: readonly Page[], done: Scanned): void {
+  private compare({ db, type, now }: PageQuestion, pages: readonly Page[], done: Scanned): void {
     const next = Math.min(...pages.map(([behind]) => behind));
     const votes = new Map<string, number>();
     for (const [, keys] of pages) for (const key of keys) votes.set(key, (votes.get(key) ?? 0) + 1);
@@ -107,7 +172,7 @@ export class MajorityWalks implements Walks {
     const [keys, unsure]: string[][] = [[], []];
     for (const [key, count] of votes)
       if (cursorAt(key) < next) (count === pages.length ? keys : unsure).push(key);
-    const isThere = this.world.local.thereIn(db, type, this.world.clock.now());
+    const isThere = this.world.local.thereIn(db, type, now);
     const judge = (key: string, record: KeyRecord | null): void => {
       if (isThere(key, record)) keys.push(key);
     };
@@ -120,8 +185,8 @@ export class MajorityWalks implements Walks {
     visit: (key: string, record: KeyRecord | null) => void,
     done: Done,
   ): void {
-    const { node, clock } = this.world;
-    const { topology, coordinator } = node;
+    const { node, clock, reads } = this.world;
+    const { topology } = node;
     const some = keys.splice(-READS_AT_ONCE);
     let left = some.length;
     let failure: string | null = null;
@@ -134,7 +199,7 @@ export class MajorityWalks implements Walks {
     };
     for (const key of some) {
       const slot = slotOf(key);
-      coordinator.reads.start({ readDone }, 0, db, slot, key, topology.majorityOf(slot), topology, false);
+      reads().start({ readDone }, 0, db, slot, key, topology.majorityOf(slot), topology, false);
     }
   }
 
@@ -145,7 +210,8 @@ export class MajorityWalks implements Walks {
     if (question === undefined || !node.ready) return reply('');
     const slot = Math.floor(question.from / HASHES);
     const pending = this.pendingKeys(question);
-    local.scan(question, (failure, next, keys) => {
+    const onDamaged = (key: string): void => void pending.push(key);
+    local.scan({ ...question, onDamaged }, (failure, next, keys) => {
       const { topology } = node;
       const isWhole = topology.sources(slot).includes(topology.self) && topology.filling[topology.self] === 0;
       const page: Page = [next || SLOTS * HASHES, keys, pending.concat(this.pendingKeys(question))];

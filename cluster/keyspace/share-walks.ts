@@ -29,7 +29,7 @@ export interface ShareQuestion {
   readonly now?: number | undefined;
 }
 
-/** The result of a leader whose disk cannot be read. Other results are a number or a `foundText`. */
+/** The result of a leader that cannot read a record. Other results are a number or a `foundText`. */
 export const UNREADABLE = 'unreadable';
 
 interface ShareWorld {
@@ -41,17 +41,30 @@ interface ShareWorld {
   readonly holds: Pick<Holds, 'current'>;
 }
 
+/** A job from the moment at which it begins to read. */
+interface Walk extends ShareQuestion {
+  readonly job: ReadJob;
+  readonly now: number;
+  /** Whether a failed commit has taken back records that the walk may have seen. */
+  isUndone(): boolean;
+}
+
+/** Gets a page of keys, and calls `goOn` for the next one. */
+type TakePage = (keys: readonly string[], goOn: () => void) => void;
+
 /**
  * Promise: a `list` or `size` shows the share at one moment, at which no step or long command is half done.
+ * No walk guesses at a damaged record, or shows a write whose commit fails.
  */
 export class ShareWalks {
   constructor(private readonly world: ShareWorld) {}
 
   run(job: ReadJob): void {
     const question = JSON.parse(job.request.slice(WALK.length)) as ShareQuestion;
-    if (question.walk === 'scan') this.scan(job, question);
-    else if (question.walk === 'list') this.whenWhole(question, () => this.list(job, question));
-    else this.world.local.whenCounted(() => this.whenWhole(question, () => this.size(job, question)));
+    const begin = (): void => this.begin(job, question);
+    if (question.walk === 'scan') begin();
+    else if (question.walk === 'list') this.whenWhole(question, begin);
+    else this.world.local.whenCounted(() => this.whenWhole(question, begin));
   }
 
   /** A step is merged in one turn, but a long command on a single node writes its keys piece by piece. */
@@ -61,54 +74,105 @@ export class ShareWalks {
     else run();
   }
 
-  private scan(
-    job: ReadJob,
-    { db, from = 0, end = SLOTS, count = 1, type, texts = [], now }: ShareQuestion,
-  ): void {
-    this.world.local.scan({ db, from, end, count, type, texts, now }, (failure, next, keys) =>
-      job.done(failure === null ? foundText(next, keys) : UNREADABLE),
+  private begin(job: ReadJob, question: ShareQuestion): void {
+    const { store, clock } = this.world;
+    // The counts include the records of a failed commit until those are read again.
+    if (store.reloading > 0) return job.giveUp();
+    const { failedPuts } = store.counters;
+    const isUndone = (): boolean => store.counters.failedPuts !== failedPuts;
+    this[question.walk]({ ...question, job, now: question.now ?? clock.now(), isUndone });
+  }
+
+  private scan(walk: Walk): void {
+    const { from = 0, end = SLOTS, count = 1 } = walk;
+    this.scanRun(walk, from, end, count, (failure, next, keys) =>
+      this.end(walk, failure === null ? foundText(next, keys) : UNREADABLE),
     );
   }
 
-  private size(job: ReadJob, question: ShareQuestion): void {
-    const { local } = this.world;
-    local.size(question.db, job.slots!.list, (keys) => this.end(job, question, String(keys)), question.now);
+  /** Fails if a record stays damaged, because only the other replicas know whether its key exists. */
+  private scanRun(
+    { db, type, texts = [], now }: Walk,
+    from: number,
+    end: number,
+    count: number,
+    done: Scanned,
+  ): void {
+    let damage: string | null = null;
+    const onDamaged = (): void => {
+      damage = UNREADABLE;
+    };
+    this.world.local.scan({ db, from, end, count, type, texts, now, onDamaged }, (failure, next, keys) =>
+      done(failure ?? damage, next, keys),
+    );
   }
 
-  private list(job: ReadJob, question: ShareQuestion): void {
+  /** Adds up the counters of the slots, and lists the slots whose counters may be wrong. */
+  private size(walk: Walk): void {
+    const { local } = this.world;
+    const { job, db, now } = walk;
+    const miscounted = local.miscountedIn(db).filter((slot) => job.slots!.has(slot));
+    if (miscounted.length === 0)
+      return local.size(db, job.slots!.list, (keys) => this.end(walk, String(keys)), now);
+    const marks = new Uint8Array(SLOTS);
+    for (const slot of miscounted) marks[slot] = 1;
+    let [total, parts] = [0, 2];
+    const add = (keys: number): void => {
+      total += keys;
+      if (--parts === 0) this.end(walk, String(total));
+    };
+    const take: TakePage = (keys, goOn) => {
+      total += keys.length;
+      goOn();
+    };
+    const counted = job.slots!.list.filter((slot) => marks[slot] === 0);
+    local.size(db, counted, add, now);
+    this.listMoment(walk, marks, take, (rest) => add(rest.length));
+  }
+
+  private list(walk: Walk): void {
+    const { job } = walk;
+    const send: TakePage = (keys, goOn) => (keys.length === 0 ? goOn() : job.send(foundText(0, keys), goOn));
+    this.listMoment(walk, job.slots!.marks, send, (rest) => this.sendRest(walk, rest));
+  }
+
+  /** Lists the marked slots as they are at this call. If that fails, it ends the job in place of `done`. */
+  private listMoment(walk: Walk, marks: Uint8Array, take: TakePage, done: (rest: string[]) => void): void {
     const { store, counts, local, clock } = this.world;
-    const { db, texts = [], now = clock.now() } = question;
-    const { marks } = job.slots!;
+    const { job, db, texts = [], now } = walk;
     const flushedUpTo = store.flushedUpTo(db);
     const isWanted = (slot: number, key: string): boolean => marks[slot] === 1 && containsAll(key, texts);
     const moment = new KeysOfMoment(counts, db, local.thereIn(db, undefined, now), isWanted);
-    const scanRun = (from: number, end: number, count: number, done: Scanned): void =>
-      local.scan({ db, from, end, count, texts, now }, done);
+    const scanRun = (from: number, end: number, count: number, ended: Scanned): void =>
+      this.scanRun(walk, from, end, count, ended);
     const scanned: Scanned = (failure, next, keys) => {
       // A flush changes the records without telling of each key.
-      const isBroken = job.isAbandoned || store.flushedUpTo(db) !== flushedUpTo;
+      const isBroken = job.isAbandoned || walk.isUndone() || store.flushedUpTo(db) !== flushedUpTo;
       if (isBroken || failure !== null) {
         moment.close();
         return isBroken ? job.giveUp() : job.done(UNREADABLE);
       }
       const page = moment.pass(next || SLOTS * HASHES, keys);
-      if (next === 0) return this.sendRest(job, question, page.concat(moment.close()));
       const goOn = (): void => clock.defer(() => scanRuns(marks, next, KEYS_PER_SCAN, scanRun, scanned));
-      if (page.length === 0) goOn();
-      else job.send(foundText(0, page), goOn);
+      // A walk without its moment still goes to the end. That repairs all records for the next one.
+      if (next !== 0) return take(moment.isKnown ? page : [], goOn);
+      const rest = page.concat(moment.close());
+      if (moment.isKnown) done(rest);
+      else job.giveUp();
     };
     scanRuns(marks, 0, KEYS_PER_SCAN, scanRun, scanned);
   }
 
-  private sendRest(job: ReadJob, question: ShareQuestion, keys: string[]): void {
+  private sendRest(walk: Walk, keys: string[]): void {
     const piece = foundText(0, keys.splice(0, 2 * KEYS_PER_SCAN));
-    if (keys.length === 0 || job.isAbandoned) this.end(job, question, piece);
-    else job.send(piece, () => this.sendRest(job, question, keys));
+    if (keys.length === 0 || walk.job.isAbandoned) this.end(walk, piece);
+    else walk.job.send(piece, () => this.sendRest(walk, keys));
   }
 
-  /** A single node shows only what it has logged. A script or transaction waits for that itself. */
-  private end(job: ReadJob, { isEnclosed }: ShareQuestion, result: string): void {
-    if (isEnclosed || !this.world.topology().alone) job.done(result);
-    else this.world.store.whenSettled(() => job.done(result));
+  /** A single node shows only what it has logged. */
+  private end({ job, isUndone }: Walk, result: string): void {
+    const answer = (): void => (isUndone() ? job.giveUp() : job.done(result));
+    if (this.world.topology().alone) this.world.store.whenSettled(answer);
+    else answer();
   }
 }

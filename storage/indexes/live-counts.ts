@@ -159,7 +159,12 @@ export class LiveCounts implements RecordObserver {
   }
 
   slot(db: number, slot: number): number {
-    return Math.max(0, this.slots[db]?.[slot] ?? 0);
+    return Math.max(0, this.balance(db, slot));
+  }
+
+  /** Like `slot`, but negative if more keys were taken off than were counted. */
+  balance(db: number, slot: number): number {
+    return this.slots[db]?.[slot] ?? 0;
   }
 
   /** Returns the number of live keys in the slot, summed over all databases. */
@@ -220,7 +225,7 @@ export class LiveCounts implements RecordObserver {
     this.slots[db]?.fill(0);
   }
 
-  /** Does nothing, because a damaged record still counts as a key until it is replaced. */
+  /** Does nothing, because `Recounter` corrects the count of the slot. */
   doubted(): void {}
 
   blank(): LiveCounts {

@@ -9,10 +9,11 @@ import {
 import { SLOTS } from '../values/index.js';
 import { listRange } from './range-list.js';
 import { walkRows } from './row-walk.js';
+import { recountSlot } from './slot-count.js';
 import { leafOf, leafRange } from './slot-trees.js';
 import { addSlots, type SlotSet, walkSlots } from './slot-walk.js';
 import { ALL_DATABASES, type SavedSummaries, type Summaries } from './summaries.js';
-import { Tally } from './tally.js';
+import { dbOf, slotId, Tally } from './tally.js';
 
 /** The delay before retrying a recount that failed to read the disk, in ms. */
 const RETRY_MS = 60_000;
@@ -47,7 +48,7 @@ export interface Cleared {
 /**
  * Keeps the key counts and Merkle trees correct. It loads the saved ones, or else recounts
  * all records in the background while the node serves. It also recounts a database after a flush that may
- * have left uncached records, and recomputes the leaves of damaged records.
+ * have left uncached records, and recomputes the leaves and slot counts of damaged records.
  *
  * A recount is exact despite concurrent writes. At a moment when the unwritten records are known
  * (`aheadOfDisk`), it copies the summaries and takes a snapshot of the rows. It then adds the snapshot's
@@ -74,6 +75,11 @@ export class Recounter {
   private patientUntil: number | null = null;
   private readonly waiting: (() => void)[] = [];
   private readonly doubts = new Map<string, { db: number; slot: number; leaf: number }>();
+  /**
+   * The slots whose key counts may be wrong, by `slotId`. Nobody knows whether a damaged record was counted
+   * as a key, so its slot is counted again once the record is replaced.
+   */
+  private readonly miscounted = new Set<number>();
 
   constructor(
     private readonly store: RecordStore,
@@ -141,6 +147,15 @@ export class Recounter {
     return this.known && (!this.busy || this.isMeasuring) && this.doubts.size === 0;
   }
 
+  /** Whether the slot's key count may be wrong because of a damaged record. */
+  isMiscounted(db: number, slot: number): boolean {
+    return this.miscounted.size > 0 && this.miscounted.has(slotId({ db, slot }));
+  }
+
+  miscountedIn(db: number): number[] {
+    return [...this.miscounted].filter((id) => dbOf(id) === db).map((id) => id % SLOTS);
+  }
+
   /**
    * True if the summaries are correct and every record is on disk, so they can be saved at a clean shutdown.
    */
@@ -175,6 +190,7 @@ export class Recounter {
 
   private doubt(db: number, slot: number, leaf: number): void {
     this.doubts.set(`${db} ${slot} ${leaf}`, { db, slot, leaf });
+    this.miscounted.add(slotId({ db, slot }));
     this.store.uncached.doubt(db);
     if (this.doubts.size > MAX_DOUBTS) this.bases.fill('nothing');
     // The damaged record predates the flush and was not counted since, so the database needs a recount.
@@ -186,18 +202,33 @@ export class Recounter {
     this.busy = true;
     this.isMeasuring = false;
     this.doubts.delete(name);
-    listRange(
-      this.store,
-      this.summaries,
-      { db, slot, ...leafRange(leaf) },
-      Number.POSITIVE_INFINITY,
-      (error, _list, isSummed) => {
-        this.busy = false;
-        this.counters.leaves++;
-        if (!isSummed) this.doubt(db, slot, leaf);
-        if (error !== null) this.retry(error, now);
-      },
-    );
+    const { store, summaries } = this;
+    const end = (error: Error | null, isCorrected: boolean): void => {
+      this.busy = false;
+      this.counters.leaves++;
+      if (!isCorrected) this.doubt(db, slot, leaf);
+      if (error !== null) this.retry(error, now);
+    };
+    const range = { db, slot, ...leafRange(leaf) };
+    listRange(store, summaries, range, Number.POSITIVE_INFINITY, (error, _list, isSummed) => {
+      // The last of a slot's leaves counts the slot.
+      if (!isSummed || this.doubtedSlots.has(slotId(range))) return end(error, isSummed);
+      recountSlot(store, summaries, range, (failure, tally) => {
+        if (tally !== undefined) this.trust([slotId(range)], tally);
+        end(failure, tally !== undefined);
+      });
+    });
+  }
+
+  private get doubtedSlots(): Set<number> {
+    return new Set(Array.from(this.doubts.values(), slotId));
+  }
+
+  /** Notes that these slots were counted. Those with a damaged record, or with a newer doubt, stay suspect. */
+  private trust(slots: Iterable<number>, { guessed }: Tally): void {
+    const { doubtedSlots, miscounted } = this;
+    for (const id of slots) if (!doubtedSlots.has(id)) miscounted.delete(id);
+    for (const id of guessed) miscounted.add(id);
   }
 
   private recount(now: number, withBodies = false): void {
@@ -247,6 +278,8 @@ export class Recounter {
         uncached.end();
         this.lacksFilter = false;
         this.take(ALL_DATABASES, before, tally.found, rectified);
+        const isCounted = (id: number): boolean => this.bases[dbOf(id)] === 'rows';
+        this.trust([...this.miscounted].filter(isCounted), tally);
         counts.isMeasured = tally.found.counts.isMeasured;
       }
       this.ended();
@@ -269,6 +302,7 @@ export class Recounter {
       this.counters.recounts++;
       if (error !== null) return this.retry(error, now);
       this.take(dbs, before, tally.found, rectified);
+      this.trust([], tally);
       summaries.counts.isMeasured &&= tally.found.counts.isMeasured;
     };
     const walked = (error: Error | null): void => tally.finish(error, end);

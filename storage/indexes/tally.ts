@@ -1,14 +1,25 @@
 import type { Done } from '../engine/index.js';
 import { type DataKey, isPartlyFlushed, type RecordStore, type UnloggedRecord } from '../records/index.js';
-import { bytesByHead, headOf, type KeyRecord } from '../values/index.js';
+import { bytesByHead, headOf, type KeyRecord, SLOTS, UNKNOWN } from '../values/index.js';
 import { FlushSurvivors } from './flush-survivors.js';
 import { BodyWalk } from './live-bytes.js';
 import type { Summaries } from './summaries.js';
+
+/** Numbers the slots of all databases. */
+export function slotId({ db, slot }: Pick<DataKey, 'db' | 'slot'>): number {
+  return db * SLOTS + slot;
+}
+
+export function dbOf(id: number): number {
+  return Math.floor(id / SLOTS);
+}
 
 /** Sums up the rows of a snapshot for a recount. Records that were not on the disk yet replace their rows. */
 export class Tally {
   /** Measures the large values whose head records lack a size. The walk over the rows must wait for it. */
   readonly bodies: BodyWalk | undefined;
+  /** The slots whose counts include a damaged record, by `slotId`. */
+  readonly guessed = new Set<number>();
   private readonly survivors: FlushSurvivors;
   private readonly newer = new Set<string>();
 
@@ -31,6 +42,7 @@ export class Tally {
     // A damaged record still counts as a key until it is replaced.
     const record = this.store.readRow(row, value);
     if (record === null || this.newer.has(`${row.db} ${row.key}`)) return record;
+    if (record === UNKNOWN) this.guessed.add(slotId(row));
     if (isPartlyFlushed(record, this.store.flushedUpTo(row.db))) this.survivors.add(row, record);
     else this.count(row, record);
     return record;

@@ -45,6 +45,8 @@ export class StoreCounters {
   rawRows = 0;
   corrupt = 0;
   failedCommits = 0;
+  /** The records in those commits. */
+  failedPuts = 0;
   /** The walks over all records that `Recounter` has begun. */
   recounts = 0;
 }
@@ -83,7 +85,7 @@ export class RecordStore implements CommitHost {
   private sealing: (() => void) | null = null;
   private sealed = false;
   /** The number of records that are being reloaded from disk because their write failed. */
-  private reloading = 0;
+  reloading = 0;
 
   constructor(
     disk: StorageEngine,
@@ -573,6 +575,7 @@ export class RecordStore implements CommitHost {
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void {
     this.derived.commitEnds(error);
     this.raw.commitEnds(seq, error);
+    if (error) this.counters.failedPuts += entries.length;
     for (const entry of entries) {
       if (error) this.names.drop(entry.db);
       // A record whose write failed must not be served, so reload it from disk.

@@ -1,5 +1,5 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
-import { visible } from '../../../storage/values/index.js';
+import { type KeyRecord, visible, type WriterTable } from '../../../storage/values/index.js';
 import { highestHlc, parseMarks } from '../../versions/index.js';
 import type { Task } from '../task.js';
 import type { Batch } from './batch.js';
@@ -10,6 +10,17 @@ import type { LeaderWorld } from './leader-world.js';
  * When a chain key's context has this many numbers (two for each writer name), the next chain key takes over.
  */
 const MAX_CONTEXT = 32;
+
+export const ROOT_NAME = 'root';
+
+export function headName(generation: number): string {
+  return `head ${generation}`;
+}
+
+/** Returns the number of the chain key that the root key's record names. */
+export function generationIn(root: KeyRecord | null, writers: WriterTable): number {
+  return Number(visible(root, 0, writers)?.payload ?? 0);
+}
 
 /**
  * Every new proposal writes its register's *chain key*, an internal key stored as `head N`. So any two
@@ -31,11 +42,11 @@ export class Chain {
   private readonly generation: number;
 
   constructor(store: RecordStore, register: number) {
-    this.root = pinInternal(store, register, 'root');
-    this.generation = Number(visible(this.root.record ?? null, 0, store.writers)?.payload ?? 0);
-    this.entries = [this.root, pinInternal(store, register, `head ${this.generation}`)];
+    this.root = pinInternal(store, register, ROOT_NAME);
+    this.generation = generationIn(this.root.record ?? null, store.writers);
+    this.entries = [this.root, pinInternal(store, register, headName(this.generation))];
     if ((this.entries[1].record?.context.length ?? 0) >= MAX_CONTEXT)
-      this.entries.push(pinInternal(store, register, `head ${this.generation + 1}`));
+      this.entries.push(pinInternal(store, register, headName(this.generation + 1)));
   }
 
   /**

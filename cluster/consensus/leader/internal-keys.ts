@@ -6,11 +6,14 @@ import type { Task } from '../task.js';
 /** A hash tag that maps to slot 0. Data folders have the internal keys of the first shard under it. */
 const FIRST_TAG = '{06S}';
 
-/**
- * Pins and returns the cache entry of an internal key of a register, which lies in its first slot.
- */
+/** Returns an internal key of a register, which lies in its first slot. */
+export function internalKey(register: number, name: string): string {
+  return (register === ONLY_SHARD ? FIRST_TAG : tagOf(register)) + name;
+}
+
+/** Pins and returns the cache entry of an `internalKey`. */
 export function pinInternal(store: RecordStore, register: number, name: string): RecordEntry {
-  return store.pin(INTERNAL_DB, register, (register === ONLY_SHARD ? FIRST_TAG : tagOf(register)) + name);
+  return store.pin(INTERNAL_DB, register, internalKey(register, name));
 }
 
 /** The cache entries of reply logs, by log id, and of long replies, by key. */

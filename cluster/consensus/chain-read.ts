@@ -1,0 +1,32 @@
+import { INTERNAL_DB } from '../../storage/records/index.js';
+import type { KeyRecord, WriterTable } from '../../storage/values/index.js';
+import type { QuorumReads } from '../replication/index.js';
+import { QUORUM, type Topology } from '../ring/index.js';
+import { generationIn, headName, ROOT_NAME } from './leader/chain.js';
+import { internalKey } from './leader/internal-keys.js';
+
+export interface ChainWorld {
+  readonly store: { readonly writers: WriterTable };
+  topology(): Topology;
+  reads(): Pick<QuorumReads, 'start'>;
+}
+
+type ChainDone = (failure: string | null, head: KeyRecord | null) => void;
+
+/**
+ * Reads a shard's chain key (`leader/chain.ts`) from a majority, which needs no leader and no disk write.
+ *
+ * Promise: if two such reads find the same record, no step of the shard took effect between them.
+ */
+export function readChain(world: ChainWorld, shard: number, done: ChainDone): void {
+  const read = (name: string, take: ChainDone): void => {
+    const topology = world.topology();
+    const [key, needed] = [internalKey(shard, name), topology.needed(shard, QUORUM, QUORUM)];
+    const readDone = (_: unknown, record: KeyRecord | null, failure: string | null): void =>
+      take(failure, record);
+    world.reads().start({ readDone }, 0, INTERNAL_DB, shard, key, needed, topology, false, QUORUM);
+  };
+  read(ROOT_NAME, (failure, root) =>
+    failure === null ? read(headName(generationIn(root, world.store.writers)), done) : done(failure, null),
+  );
+}

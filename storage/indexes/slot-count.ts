@@ -1,0 +1,34 @@
+import { type DataKey, dataKeyFrom, type RecordStore } from '../records/index.js';
+import { walkRows } from './row-walk.js';
+import type { Summaries } from './summaries.js';
+import { Tally } from './tally.js';
+
+/**
+ * Corrects the key count of one slot from its rows, in the way of a full recount. `done` gets the tally, or
+ * undefined if nothing was corrected: the disk's state was unknown, or the database was flushed or corrected.
+ */
+export function recountSlot(
+  store: RecordStore,
+  summaries: Summaries,
+  { db, slot }: { readonly db: number; readonly slot: number },
+  done: (error: Error | null, tally?: Tally) => void,
+): void {
+  store.whenSettled(() => {
+    const ahead = store.aheadOfDisk?.filter((one) => one.db === db && one.slot === slot);
+    if (ahead === undefined) return done(null);
+    const { counts } = summaries;
+    const [before, rectified] = [counts.balance(db, slot), summaries.rectified[db]];
+    const tally = new Tally(store, summaries.blank(), ahead, false);
+    const end = (error: Error | null): void => {
+      if (error !== null || summaries.rectified[db] !== rectified) return done(error);
+      counts.add(db, slot, tally.found.counts.balance(db, slot) - before);
+      done(null, tally);
+    };
+    const visit = (row: DataKey, value: Buffer): boolean => {
+      tally.add(row, value);
+      return true;
+    };
+    const range = { from: dataKeyFrom(slot, db), to: dataKeyFrom(slot, db + 1) };
+    walkRows(store, range, visit, (error) => tally.finish(error, end));
+  });
+}
