@@ -23,8 +23,8 @@ const NO_MAJORITY =
   'NOQUORUM too few replicas could list their keys: check for nodes that are down, or whose disks fail; nothing was read';
 const KEEPS_CHANGING =
   'NOQUORUM the keys keep changing, and a full or failing disk prevents a view of one moment: check the disks, and try again or use SCAN; nothing was read';
-/** A shard that has changed under a `list` is listed again, until so many ms have passed. */
-const PATIENCE_MS = 1000;
+/** A shard that changes under a `list` is listed again, at most this often in all. */
+const MOST_TRIES = 8;
 
 type Done = (failure: string | null) => void;
 
@@ -46,7 +46,7 @@ export interface MajorityWorld extends ChainWorld {
   readonly node: Peers;
   readonly local: LocalKeyspace;
   readonly registers: Pick<Registers, 'held'>;
-  readonly clock: Pick<Clock, 'now' | 'elapsed' | 'defer'>;
+  readonly clock: Pick<Clock, 'now' | 'defer'>;
 }
 
 /**
@@ -76,7 +76,7 @@ export class MajorityWalks implements Omit<Walks, 'randomKey'> {
 
   list(db: number, list: KeyList, done: Done, { slots = SlotRanges.ALL.marks }: ListFilter = {}): void {
     const { clock, topology } = this.world;
-    const listFrom = (from: number, sinceMs = clock.elapsed()): void => {
+    const listFrom = (from: number, tries = 1): void => {
       const first = slots.indexOf(1, from);
       if (first < 0 || list.isFull) return done(null);
       const { shards, shardWidth } = topology();
@@ -86,9 +86,9 @@ export class MajorityWalks implements Omit<Walks, 'randomKey'> {
         .fill(0, 0, first)
         .fill(0, shard + shardWidth);
       this.listShard(db, list, shard, marks, shards, (failure) => {
-        const mayRetry = failure === KEEPS_CHANGING && clock.elapsed() - sinceMs < PATIENCE_MS;
+        const mayRetry = failure === KEEPS_CHANGING && tries < MOST_TRIES;
         if (failure === null) clock.defer(() => listFrom(shard + shardWidth));
-        else if (mayRetry) clock.defer(() => listFrom(first, sinceMs));
+        else if (mayRetry) clock.defer(() => listFrom(first, tries + 1));
         else done(failure);
       });
     };

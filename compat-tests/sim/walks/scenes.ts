@@ -4,7 +4,7 @@ import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimSettings } from '../world/sim-instance.js';
 import { listingPlan } from './listing-plan.js';
 
-type Scene = (seed: number) => readonly string[];
+export type Scene = (seed: number) => readonly string[];
 
 /** A run of `--listings` on three nodes. */
 export const judgedListings: Scene = (seed) =>
@@ -35,7 +35,7 @@ export const leaderBehind =
   };
 
 /** Their names fill several pages of a walk. */
-const LONG_NAMES = Array.from({ length: 60 }, (_, i) => `${i}:`.padEnd(50_000, 'x'));
+export const LONG_NAMES = Array.from({ length: 60 }, (_, i) => `${i}:`.padEnd(50_000, 'x'));
 
 /** Transactions rename all keys, while the pieces of a KEYS travel slowly. */
 export const keysBesideRenames: Scene = (seed) => {
@@ -49,16 +49,25 @@ export const keysBesideRenames: Scene = (seed) => {
   const keys = scene.send(second, 'KEYS *');
   for (let round = 0; round < 4; round++) {
     world.runFor(60);
-    const renames = LONG_NAMES.map((name): Command => ['RENAME', `${round}${name}`, `${round + 1}${name}`]);
-    const replies = scene.sendCommands(first, [['MULTI'], ...renames, ['EXEC']])();
-    scene.expect('the renames', replies.slice(-4), ' OK]');
+    renameAll(scene, round);
   }
-  const found = keys().slice(1, -1).split(' ');
+  expectOneRound(scene, keys());
+  return scene.violations;
+};
+
+/** One transaction gives all `LONG_NAMES` the number of the next round. */
+export function renameAll(scene: ThreeNodes, round: number): void {
+  const renames = LONG_NAMES.map((name): Command => ['RENAME', `${round}${name}`, `${round + 1}${name}`]);
+  const replies = scene.sendCommands(scene.first, [['MULTI'], ...renames, ['EXEC']])();
+  scene.expect('the renames', replies.slice(-4), ' OK]');
+}
+
+export function expectOneRound(scene: ThreeNodes, keys: string): void {
+  const found = keys.slice(1, -1).split(' ');
   const numbers = new Set(found.map((key) => key.slice(1, key.indexOf(':'))));
   const rounds = new Set(found.map((key) => key[0]));
   scene.expect('keys, numbers and rounds', `${found.length} ${numbers.size} ${rounds.size}`, '60 60 1');
-  return scene.violations;
-};
+}
 
 /** One disk fills, and its node misses a write and a delete. Then the other disks fill. */
 export const disksFillInTurn =

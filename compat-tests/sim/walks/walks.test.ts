@@ -1,6 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { hunt } from '../mutants/hunt.js';
 import { simulate } from '../simulation.js';
+import {
+  countAfterRepair,
+  renamesUnderDisklessKeys,
+  tombstoneStaysDamaged,
+  walkRepairsTombstone,
+  walksBesideFailedCommits,
+  writeUnderDisklessScript,
+} from './disk-scenes.js';
 import { listingPlan } from './listing-plan.js';
 import { walkMutants } from './mutants.js';
 import { disksFillInTurn, leaderBehind } from './scenes.js';
@@ -22,6 +30,20 @@ describe('walks see every acknowledged write', () => {
 
   it.each(['auto', 'consensus'] as const)('under a leader that was behind, with sharding %s', (sharding) => {
     expect(leaderBehind(sharding)(1)).toEqual([]);
+  });
+});
+
+describe('beside a failing disk', () => {
+  it.each([
+    ['a walk that repairs a tombstone does not list its key', walkRepairsTombstone('auto')],
+    ['nor does it with shards', walkRepairsTombstone('consensus')],
+    ['the repair of a tombstone leaves the count right', countAfterRepair],
+    ['walks fail while nobody can tell whether a damaged key exists', tombstoneStaysDamaged],
+    ['the walks of a script agree, although it could hold no key', writeUnderDisklessScript],
+    ['KEYS without a leader shows no half step', renamesUnderDisklessKeys],
+    ['no walk shows a write whose commit fails', walksBesideFailedCommits],
+  ])('%s', (_, scene) => {
+    expect(scene(1)).toEqual([]);
   });
 });
 

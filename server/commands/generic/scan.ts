@@ -55,10 +55,12 @@ export const scanCommand: ServerCommandSpec = {
     // A COUNT above the cap asks for many keys at once. If it covers all keys, return them in one reply, as
     // KEYS does.
     keyspace.size(db, (failure, size) => {
-      if (failure !== null || size > askedFor) return step();
+      if (failure !== null) return tell(failure, 0, []);
+      if (size > askedFor) return step();
       const found = new FoundKeys(pattern, settings.values, settings.values.cacheSize * REPLY_SHARE);
       const tellAll = (error: string | null, next: number): void => {
-        if (error !== null || found.areTooMany) return step();
+        if (error !== null) return tell(error, 0, []);
+        if (found.areTooMany) return step();
         reply.array(2);
         reply.bulk(String(next));
         found.tell(reply);
