@@ -75,7 +75,9 @@ function fillDisks(scene: ThreeNodes): () => void {
   world.runFor(NOTICED_MS);
   return () => {
     for (const { disk } of world.nodes) disk.full = false;
-    world.runUntil(() => first.instance!.node.topology.failingDisks.length === 0);
+    world.runUntil(() =>
+      world.nodes.every(({ instance }) => instance!.assembly.records.store.writeError === null),
+    );
   };
 }
 
@@ -88,7 +90,7 @@ export const writeUnderDisklessScript: Scene = (seed) => {
   world.network.lag(first.address, third.address, PAGE_MS);
   const script = `
     local before = redis.call('dbsize')
-    for i = 1, 4 do redis.call('scan', 0, 'match', i) end
+    repeat until #redis.call('keys', 'new') > 0
     return {before, redis.call('dbsize')}`;
   const counts = scene.sendCommands(first, [['EVAL_RO', script, '0']]);
   world.runFor(1.5 * PAGE_MS);
