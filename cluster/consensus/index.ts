@@ -9,6 +9,7 @@ export {
   WHOLE,
 } from './acceptor/register-rows.js';
 export { type ChainWorld, readChain } from './chain-read.js';
+export { CLOCK_QUERY } from './leader/expiry-horizon.js';
 export { isOfReplyLog } from './leader/internal-keys.js';
 export { LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';

@@ -113,6 +113,8 @@ export class RegistersBench {
       isLeased: () => false,
       replyRoom: { holdsBackInRegister: () => false, ran: () => {} },
       ping: (_, done) => done(true),
+      query: () => {},
+      maxClockDrift: () => MAX_DRIFT,
       tenureVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,
       saved: { promises: new Map(), proposals: [], damaged: new Set(), whole: true, blank: false },

@@ -75,12 +75,14 @@ export class ShareWalks {
   }
 
   private begin(job: ReadJob, question: ShareQuestion): void {
-    const { store, clock } = this.world;
+    const { store, clock, topology } = this.world;
     // The counts include the records of a failed commit until those are read again.
     if (store.reloading > 0) return job.giveUp();
     const { failedPuts } = store.counters;
     const isUndone = (): boolean => store.counters.failedPuts !== failedPuts;
-    this[question.walk]({ ...question, job, now: question.now ?? clock.now(), isUndone });
+    // A single node has no steps in flight, and may have waited for a long command since the barrier.
+    const now = question.now ?? (topology().alone ? clock.now() : job.now);
+    this[question.walk]({ ...question, job, now, isUndone });
   }
 
   private scan(walk: Walk): void {

@@ -2,14 +2,7 @@ import type { Done } from '../../storage/engine/index.js';
 import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
-import {
-  LeaderReads,
-  ReadBarrier,
-  ReadJobs,
-  Registers,
-  SerialNames,
-  VoteRecovery,
-} from '../consensus/index.js';
+import { type LeaderReads, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
 import { Eviction } from '../eviction/index.js';
 import { type VotedFact, WriteAheadFacts } from '../facts/index.js';
 import { Flushing, type KeptMarks } from '../flush/index.js';
@@ -66,7 +59,7 @@ import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 import { answerQuery } from './queries.js';
-import { ReadParts } from './read-parts.js';
+import { makeLeaderReads, ReadParts } from './read-parts.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
 import { TableParts } from './table-parts.js';
@@ -75,7 +68,7 @@ import { TableParts } from './table-parts.js';
 export class Assembly {
   readonly records: LocalStore;
   readonly store: RecordStore;
-  private readonly context: NodeContext;
+  readonly context: NodeContext;
   private readonly clocks: ClockGuard;
   readonly damaged: DamagedRecords;
   readonly node: Node;
@@ -197,7 +190,7 @@ export class Assembly {
     this.migrationTasks = this.add(this.makeMigrationTasks());
     this.add(this.changes);
     this.reads = new ReadParts(inputs, this.context, this.node, this.registers);
-    this.leaderReads = this.add(this.makeLeaderReads());
+    this.leaderReads = this.add(makeLeaderReads(inputs, this.context, this));
     this.keyspace = this.add(this.makeKeyspace());
     this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
@@ -380,6 +373,8 @@ export class Assembly {
       isLeased: (request) => this.reads.leased.covers(request),
       replyRoom: this.node.coordinator.replyRoom,
       ping: (peer, done) => this.node.calls.ping(peer, done),
+      query: (...question) => this.node.query(...question),
+      maxClockDrift: settings.maxClockDrift,
       tenureVersion: (register) => this.node.absences.tenureVersion(register),
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead && !this.isProvisional,
@@ -388,14 +383,6 @@ export class Assembly {
     this.node.coordinator.registers = registers;
     registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     return registers;
-  }
-
-  private makeLeaderReads(): LeaderReads {
-    const { nodeId, startNumber, settings } = this.inputs;
-    const world = { ...this.context, node: this.node, requestTimeout: settings.requestTimeout };
-    const proposer = proposerName(nodeId, startNumber);
-    const barrier = new ReadBarrier(this.node, this.registers, proposer, this.searchIndexes);
-    return new LeaderReads(world, new ReadJobs(world, barrier, `${nodeId}.${startNumber}`));
   }
 
   private makeForgetting(): ForgettingParts {

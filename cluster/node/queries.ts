@@ -1,4 +1,5 @@
-import { FOLLOWS_QUERY, LEADER_READ_QUERY, type LeaderReads } from '../consensus/index.js';
+import { CLOCK_QUERY, FOLLOWS_QUERY, LEADER_READ_QUERY, type LeaderReads } from '../consensus/index.js';
+import type { Clock } from '../environment.js';
 import { EVICT_QUERY, type Eviction } from '../eviction/index.js';
 import { SEARCH_INDEXES, USERS, type VotedFact } from '../facts/index.js';
 import { type Flushing, isFlushQuery } from '../flush/index.js';
@@ -10,6 +11,7 @@ import { SNAPSHOT_QUERY, type Snapshots } from '../snapshot/index.js';
 import { DELIVERIES_QUERY, type Deliveries } from './deliveries.js';
 
 interface Parts {
+  readonly context: { readonly clock: Pick<Clock, 'now'> };
   readonly loads: Loads;
   readonly users: VotedFact;
   readonly searchIndexes: VotedFact;
@@ -35,6 +37,7 @@ export function answerQuery(
   else if (kind === USERS.query) parts.users.answer(payload, reply);
   else if (kind === SEARCH_INDEXES.query) parts.searchIndexes.answer(payload, reply);
   else if (kind === FOLLOWS_QUERY) reply(parts.leaderReads.jobs.barrier.answer(payload));
+  else if (kind === CLOCK_QUERY) reply(String(parts.context.clock.now()));
   else if (kind === LEADER_READ_QUERY) parts.leaderReads.jobs.answer(payload, reply);
   else if (kind === EVICT_QUERY) parts.eviction.deletes.answer(payload, reply);
   else if (kind === DELIVERIES_QUERY) reply(parts.deliveries.answer(payload));

@@ -1,4 +1,15 @@
-import { CachedReads, LeasedReads, ReadChecks, ReadLeases, type Registers } from '../consensus/index.js';
+import {
+  CachedReads,
+  LeaderReads,
+  LeasedReads,
+  ReadBarrier,
+  ReadChecks,
+  ReadJobs,
+  ReadLeases,
+  type Registers,
+} from '../consensus/index.js';
+import type { VotedFact } from '../facts/index.js';
+import type { Sweeper } from '../healing/index.js';
 import type { NodeContext } from '../node-part.js';
 import { proposerName } from '../paxos/index.js';
 import type { Node } from './node.js';
@@ -20,9 +31,28 @@ export class ReadParts {
     const leases = new ReadLeases(context, registers, proposerName(nodeId, startNumber));
     this.leased = new LeasedReads(context, leases, coordinator, settings, traffic);
     coordinator.readLeased = (request) => this.leased.serve(request);
-    this.cached = new CachedReads(context, this.leased, coordinator, settings.readQuorum, traffic);
+    this.cached = new CachedReads(context, this.leased, coordinator, settings, traffic);
     const plan = turn.addOnDemand('disk', () => this.checks.flush());
     this.checks = new ReadChecks(context, this.cached, replica.counters, plan);
     for (const part of [leases, this.leased, this.checks]) node.addPart(part);
   }
+}
+
+interface OtherParts {
+  readonly node: Node;
+  readonly registers: Registers;
+  readonly searchIndexes: VotedFact;
+  readonly sweeper: Sweeper;
+}
+
+export function makeLeaderReads(
+  { nodeId, startNumber, settings }: NodeInputs,
+  context: NodeContext,
+  { node, registers, searchIndexes, sweeper }: OtherParts,
+): LeaderReads {
+  const mayRenew = (now: number): boolean =>
+    node.coordinator.holds.current?.mayRenewExpired(now, sweeper.unsweptFrom) === true;
+  const world = { ...context, node, requestTimeout: settings.requestTimeout, mayRenew };
+  const barrier = new ReadBarrier(node, registers, proposerName(nodeId, startNumber), searchIndexes);
+  return new LeaderReads(world, new ReadJobs(world, barrier, `${nodeId}.${startNumber}`));
 }

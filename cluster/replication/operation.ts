@@ -3,7 +3,7 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import { contextDominates, stateOf } from '../versions/index.js';
-import type { Suspension } from './holds/suspension.js';
+import type { Horizon, Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
@@ -263,6 +263,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   suspension: Suspension | null = null;
   /** False for the operation of a run without keys, which no coordinator has started. It can reach no key. */
   isBegun = false;
+  /** True for a read that the leader answers from its own records, under its lease. */
+  isLeased = false;
   /** True while a write that changed nothing waits until enough replicas have the records that it read. */
   isConfirming = false;
   /**
@@ -280,6 +282,8 @@ export class Operation implements LoadWaiter, ReadOwner {
    * of the keyspace would miss those writes.
    */
   isAhead = false;
+  /** Set by the leader of a shard. */
+  horizon: Horizon | null = null;
   /** In a register, the writes of the steps before this one in its batch, which the store lacks as yet. */
   earlierWrites: Overlay<{ db: number; key: string; record: KeyRecord }> | undefined = undefined;
   /**

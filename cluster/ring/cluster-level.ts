@@ -25,6 +25,8 @@ export const ClusterLevel = {
   WaitedTime: 27,
   /** From this level, walks of the keyspace go to the leaders (`keyspace/leader-walks.ts`). */
   LeaderWalks: 27,
+  /** From this level, a replica may answer a forwarded read with `ASK_LEADER` (`expired-read.ts`). */
+  LeadersExpiry: 27,
   /**
    * From this level, the state of a watched key that is missing names its absence (`watched-absences.ts`).
    */

@@ -82,7 +82,7 @@ export class LeaderReads implements NodePart {
   ) {}
 
   start(read: LeaderRead): void {
-    const question = `${this.jobs.newName(read.share?.slots)} ${read.request}`;
+    const question = `${this.jobs.newName(read.share?.slots, read.isEnclosed)} ${read.request}`;
     const sinceMs = this.world.clock.elapsed();
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }

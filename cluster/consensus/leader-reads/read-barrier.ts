@@ -74,6 +74,20 @@ export class ReadBarrier {
       });
   }
 
+  /**
+   * Whether no key of these slots that is alive at this earlier reading of the clock can have been shown as
+   * expired (`expiry-horizon.ts`).
+   */
+  isPastHorizon(slots: SlotRanges | undefined, time: number, now: number): boolean {
+    const { topology } = this.node;
+    if (topology.alone || !topology.hasSteps) return true;
+    return (slots?.samples(topology) ?? [this.slot]).every((slot) => {
+      const { horizon } = this.registers.shardLeader(topology.shardOf(slot));
+      horizon.at(now);
+      return !horizon.delays(time);
+    });
+  }
+
   get hasLongScript(): boolean {
     return this.node.topology.hasSteps && this.registers.shardLeader(this.shard).hasLongScript;
   }

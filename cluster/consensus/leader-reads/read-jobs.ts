@@ -26,6 +26,9 @@ export const Told = { Done: 'D', Piece: 'P', Running: 'R', NotBegun: 'N', Lost: 
 /** The request of a walk of the keyspace begins with this. */
 export const WALK = 'walk ';
 
+/** The name of a read has this if a script or transaction waits for the read. */
+const ENCLOSED = '!';
+
 /** A question without a result is answered after this many ms, so that its sender does not time out. */
 const HOLD_MS = 250;
 /** A read is abandoned if its sender has not asked for this many ms. */
@@ -34,12 +37,16 @@ const ABANDON_MS = 10_000;
 export interface ReadsWorld extends Pick<NodeContext, 'clock' | 'progress' | 'requests'> {
   readonly node: Peers;
   readonly requestTimeout: () => number;
+  /** Whether a long script on this node may yet extend the life of a key that has expired by `now`. */
+  readonly mayRenew: (now: number) => boolean;
 }
 
 /** A read that may use this node's records of some slots, or all of them. */
 export interface ReadJob {
   readonly request: string;
   readonly slots: SlotRanges | undefined;
+  /** The time at which its barrier began. No step that ran before then is still extending a key's life. */
+  readonly now: number;
   /** True once no node waits for the result. */
   readonly isAbandoned: boolean;
   /** True once the client has long closed its sending side. It may be gone, or still wait for the reply. */
@@ -57,6 +64,7 @@ export interface ReadJob {
 
 interface Job extends ReadJob {
   name: string;
+  now: number;
   isAbandoned: boolean;
   mayBeUnwanted: boolean;
   /** The answer that the sender would get at present. */
@@ -90,8 +98,8 @@ export class ReadJobs {
     private readonly process: string,
   ) {}
 
-  newName(slots?: SlotRanges): string {
-    const name = `${this.process}.${this.world.requests.next()}${TAKES_PIECES}`;
+  newName(slots?: SlotRanges, isEnclosed = false): string {
+    const name = `${this.process}.${this.world.requests.next()}${isEnclosed ? ENCLOSED : ''}${TAKES_PIECES}`;
     return slots === undefined ? name : `${slots.text}@${name}`;
   }
 
@@ -145,6 +153,7 @@ export class ReadJobs {
       name,
       request,
       slots,
+      now: this.world.clock.now(),
       isAbandoned: false,
       mayBeUnwanted: false,
       state: Told.NotBegun,
@@ -171,24 +180,30 @@ export class ReadJobs {
   }
 
   private checkFor(text: string, covered: readonly Job[]): void {
-    const elapsedMs = this.world.clock.elapsed();
+    const { clock, mayRenew } = this.world;
+    const elapsedMs = clock.elapsed();
     if (elapsedMs < (this.checkingUntilMs.get(text) ?? 0)) return;
     // The senders of all these reads may have found another leader.
     if (covered.every((job) => job.reply === undefined || !this.waiting.has(job))) return;
     this.checkingUntilMs.set(text, elapsedMs + HOLD_MS);
+    const [{ slots }] = covered;
+    const begunAt = clock.now();
     const checked = (isPassed: boolean): void => {
       this.checkingUntilMs.delete(text);
-      if (!isPassed) return;
-      for (const job of covered) this.begin(job);
-      this.check();
+      const now = clock.now();
+      if (!isPassed || !this.barrier.isPastHorizon(slots, begunAt, now)) return;
+      // A key that a script may still renew must not be shown as expired. The next tick tries again.
+      const due = mayRenew(now) ? covered.filter(({ name }) => name.includes(ENCLOSED)) : covered;
+      for (const job of due) this.begin(job, begunAt);
+      if (due.length === covered.length) this.check();
     };
-    const [{ slots }] = covered;
     if (slots === undefined) this.barrier.check(checked);
     else this.barrier.checkSlots(slots, checked);
   }
 
-  private begin(job: Job): void {
+  private begin(job: Job, now = job.now): void {
     if (!this.waiting.delete(job)) return;
+    job.now = now;
     job.state = Told.Running;
     if (job.request.startsWith(WALK)) this.walk(job);
     else this.run(job);

@@ -77,7 +77,7 @@ export class KnownKeys {
   }
 
   /** Whether this node has written the key through the register since it became leader. */
-  private isWritten({ db, key, record }: RecordEntry): boolean {
+  isWritten({ db, key, record }: RecordEntry): boolean {
     return record != null && hlcIn(record.context, this.world.names.of(db, key)) > this.since;
   }
 

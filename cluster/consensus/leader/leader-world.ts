@@ -1,7 +1,7 @@
 import type { ScriptClaims } from '../../membership/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { Hold, ReplyRoom, Request, UrgentCopies } from '../../replication/index.js';
-import type { Bounce, Failure } from '../../rpc/index.js';
+import type { Bounce, Failure, Peers } from '../../rpc/index.js';
 import type { HybridClock, MarkKeeper } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import type { Proposal, ProposalOutline } from '../proposal.js';
@@ -25,6 +25,8 @@ export interface LeaderContext
   tenureVersion(register: number): number;
   /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
+  /** The `max-clock-drift` setting, in ms. */
+  maxClockDrift(): number;
   /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
   /** Reports, at a tick, that this node's disk has held up a round briefly. */
@@ -39,6 +41,7 @@ export interface LeaderContext
   currentHold(): Hold | null;
   /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
+  query: Peers['query'];
   /** Synchronizes this node's rows of a register's slots with the peer's. `failure` is null on success. */
   repairWith(peer: number, register: number, done: (failure: string | null) => void): void;
 }

@@ -254,7 +254,7 @@ export abstract class Leader {
     this.leave('preparing');
     if (this.tenure === 0) {
       this.tenure = world.takeTenure();
-      this.knownKeys.begin();
+      this.termBegins();
       this.backoff.won(world.elapsedMs());
       this.membershipVersion = world.tenureVersion(this.register);
       this.senders.reset();
@@ -355,6 +355,11 @@ export abstract class Leader {
 
   /** Called when a script has needed a key that must first be read from a majority. */
   protected abstract missed(task: Task): void;
+
+  /** Called when this node has won the lead. */
+  protected termBegins(): void {
+    this.knownKeys.begin();
+  }
 
   /** Forgets what holds only under the tenure. */
   protected endTenure(): void {

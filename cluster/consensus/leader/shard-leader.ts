@@ -8,6 +8,7 @@ import { entriesOf, isRead, isStep, type Task } from '../task.js';
 import type { BatchState } from './batch.js';
 import type { Chain } from './chain.js';
 import { ReadBatch, TenureCheck } from './early-reads.js';
+import { ExpiryHorizon } from './expiry-horizon.js';
 import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
@@ -49,6 +50,8 @@ const LONG_BATCH_MS = 1;
 export class ShardLeader extends Leader {
   /** True while a batch is running, when its writes are not yet proposed. */
   isRunning = false;
+  readonly horizon: ExpiryHorizon;
+  private waitsForHorizon = false;
   private readonly lagging: LaggingKeys;
   private readonly roundDelay: RoundDelay;
   private readonly replyLogs = new Map<number, ReplyLog>();
@@ -97,6 +100,10 @@ export class ShardLeader extends Leader {
       hopeless: () => this.lose(NO_BALLOT),
     });
     this.roundDelay = new RoundDelay(world.clock, () => world.plan(this));
+    this.horizon = new ExpiryHorizon(world, {
+      hasWritten: (entry) => this.knownKeys.isWritten(entry),
+      wake: () => this.heldTasks.wake(),
+    });
     this.lagging = new LaggingKeys(register, world, () => this.heldTasks.wake());
   }
 
@@ -176,6 +183,7 @@ export class ShardLeader extends Leader {
   /** Queues the task and starts loading its records at once, in parallel with the current round. */
   override take(task: Task): void {
     super.take(task);
+    task.operation.horizon = this.horizon;
     this.hasNewReads ||= isRead(task.operation);
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
@@ -224,7 +232,25 @@ export class ShardLeader extends Leader {
     const { lagging } = this;
     super.park();
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
+    const mustWait = this.horizonTest();
+    if (mustWait !== undefined) this.queue.park((task) => !task.isHeld && mustWait(task, task.entries));
     if (this.hasNewReads && !this.lacksRoom) this.readEarly();
+  }
+
+  /** Returns a test for the tasks that must wait for the horizon, or undefined if that has passed. */
+  private horizonTest(): BatchState['isBlocked'] | undefined {
+    const now = this.world.now();
+    if (this.horizon.at(now) === now) return undefined;
+    return (_, entries) => {
+      const mustWait = entries.some((entry) => this.horizon.hides(entry, now));
+      this.waitsForHorizon ||= mustWait;
+      return mustWait;
+    };
+  }
+
+  protected override termBegins(): void {
+    super.termBegins();
+    this.horizon.begin();
   }
 
   private readEarly(): void {
@@ -248,7 +274,12 @@ export class ShardLeader extends Leader {
 
   private batchState(replyLogEntries: ReplyLogEntries, knows: BatchState['knows']): BatchState {
     const { isBlocked, lacks } = this.heldTasks;
-    return { register: this.register, replyLogs: this.replyLogs, replyLogEntries, knows, isBlocked, lacks };
+    const { register, replyLogs } = this;
+    const state = { register, replyLogs, replyLogEntries, knows, isBlocked, lacks };
+    const mustWait = this.horizonTest();
+    if (mustWait !== undefined)
+      state.isBlocked = (task, entries) => mustWait(task, entries) || isBlocked(task, entries);
+    return state;
   }
 
   private run(batch: ShardBatch, tasks: readonly Task[]): void {
@@ -345,6 +376,11 @@ export class ShardLeader extends Leader {
       if (now - usedMs > FORGET_MS) this.replyLogs.delete(name);
     this.missed();
     this.parkLongCopies();
+    if (this.waitsForHorizon) {
+      this.waitsForHorizon = false;
+      this.world.progress.made();
+      this.heldTasks.wake();
+    }
     this.tenureCheck.tick(now);
     super.tick(now);
     // Unpin the kept entries here, because an idle leader gets no further tick.

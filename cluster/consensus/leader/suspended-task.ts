@@ -51,8 +51,14 @@ export class SuspendedTask implements KeySource {
     return reachKey(this.task, this.world, db, slot, key, (entry) =>
       // A pending proposal may still change the key. Once the run holds it, no later batch does
       // (`HeldTasks`).
-      !entry.unsettled && this.host.knows(entry) ? entry.record : undefined,
+      !entry.unsettled && this.host.knows(entry) && !this.isHidden(entry, this.task.operation.request.now)
+        ? entry.record
+        : undefined,
     );
+  }
+
+  private isHidden(entry: RecordEntry, time: number): boolean {
+    return this.task.operation.horizon?.hides(entry, time) === true;
   }
 
   supply(from: number, done: () => void): void {
@@ -80,6 +86,8 @@ export class SuspendedTask implements KeySource {
       this.host.missed(task);
       return unknown;
     }
+    // The leader's next tick tries again.
+    if (entries.some((entry) => this.isHidden(entry, this.world.now()))) return [];
     // A key is damaged or cannot be used. Running the task anew repairs the key or reports the error.
     if (unknown.length > 0 || entries.some((entry) => keyRefusal(entry, this.world) !== null))
       this.isSpoiled = true;

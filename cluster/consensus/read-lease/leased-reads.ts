@@ -12,6 +12,7 @@ import {
 import { ALL, DEFAULT, type Level, ONLY_SHARD } from '../../ring/index.js';
 import { stateOf } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
+import { expiresBetween } from '../leader/expiry-horizon.js';
 import type { ReadLease } from './read-lease.js';
 import type { ReadLeases } from './read-leases.js';
 
@@ -60,8 +61,11 @@ export class LeasedReads implements NodePart {
     if (request.isCommand !== true || lease === undefined) return false;
     const { keys, serial } = request;
     if (!serial && request !== this.resumed) this.traffic.countRead();
-    if (!lease.isHeld()) return false;
-    if (this.serveAsOperation(request)) return true;
+    const { clock } = this.context;
+    const now = clock.now();
+    if (!lease.isHeld(clock.elapsed(), now)) return false;
+    request.now = now;
+    if (this.serveAsOperation(request, lease.horizonAt(now))) return true;
     return keys.count === 1 && !serial && request !== this.resumed && this.loadFor(request);
   }
 
@@ -93,15 +97,16 @@ export class LeasedReads implements NodePart {
     return lease.isPossible ? lease : undefined;
   }
 
-  private serveAsOperation(request: Request): boolean {
+  private serveAsOperation(request: Request, horizon: number): boolean {
     const { replyRoom } = this.coordinator;
     if (replyRoom.holdsBack(request, false)) return false;
     const operation = new Operation(request, this.coordinator);
     for (const place of operation.places) {
       const record = this.recordFor(request, place);
-      if (record === undefined) return false;
+      if (record === undefined || expiresBetween(record, request.now, horizon)) return false;
       place.found = record;
     }
+    operation.isLeased = true;
     this.count(request);
     request.run(operation);
     replyRoom.ran(operation);
@@ -121,7 +126,9 @@ export class LeasedReads implements NodePart {
   private recordFor({ serial, now }: Request, { db, slot, key }: StoredKey): KeyRecord | null | undefined {
     const { store } = this.context;
     const entry = store.pin(db, slot, key);
-    const record = this.isFinal(entry) ? entry.record : undefined;
+    const hold = this.coordinator.holds.current;
+    const isHidden = hold?.covers(entry) === true && hold.hides(entry, now);
+    const record = this.isFinal(entry) && !isHidden ? entry.record : undefined;
     store.unpin(entry);
     if (record != null && !serial && this.needsWriteBack(record)) return undefined;
     // A step waits for its pages, and for room to build its reply.

@@ -76,6 +76,11 @@ export class ReadLease {
     return granted?.tenure === tenure && this.ageOf(granted, elapsedMs, nowMs) < USED_MS;
   }
 
+  /** A key that expires up to this time may have been shown as expired (`expiry-horizon.ts`). */
+  horizonAt(nowMs: number): number {
+    return this.registers.shardLeader(this.shard).horizon.at(nowMs);
+  }
+
   /** The monotonic clock stands still in a suspended machine, and the wall clock can be set back. */
   private ageOf(asked: Asked, elapsedMs: number, nowMs: number): number {
     return Math.max(elapsedMs - asked.elapsedMs, Math.abs(nowMs - asked.nowMs));

@@ -18,13 +18,13 @@ beforeEach(() => {
     ring: { phase: 'stable' },
   };
   const store = { pinForRead: () => ({ record: null }), unpin: () => {} };
-  const leaseAt = (shard: number) => ({ isHeld: () => ++checks > 0 && held[shard] });
+  const leaseAt = (shard: number) => ({ isHeld: () => ++checks > 0 && held[shard], horizonAt: () => 0 });
   const context = { store, topology: () => topology };
   cached = new CachedReads(
     context as never,
     { leaseAt, isFinal: () => true } as never,
     {} as never,
-    () => QUORUM,
+    { readQuorum: () => QUORUM, maxClockDrift: () => 0 },
     {} as never,
   );
 });

@@ -31,13 +31,15 @@ export class CachedReads {
   private isLocal = false;
   private level: Level = DEFAULT;
   private now = 0;
+  /** A record of that shard which expires up to this time takes the usual way. */
+  private horizon = 0;
   private elapsedMs = 0;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology'>,
     private readonly leased: LeasedReads,
     private readonly coordinator: Coordinator,
-    private readonly readQuorum: () => Level,
+    private readonly settings: { readonly readQuorum: () => Level; readonly maxClockDrift: () => number },
     private readonly traffic: Traffic,
   ) {}
 
@@ -66,7 +68,7 @@ export class CachedReads {
     const { store } = this.context;
     const entry = store.pinForRead(db, slot, key);
     store.unpin(entry);
-    if (!this.isAtHand(entry, this.now) || !areChunksReadable(entry.record!)) return undefined;
+    if (!this.isAtHand(entry, this.horizon) || !areChunksReadable(entry.record!)) return undefined;
     return !this.isLocal && entry.record !== null && this.leased.needsWriteBack(entry.record!)
       ? undefined
       : entry;
@@ -84,6 +86,16 @@ export class CachedReads {
 
   private restsOnExpiry(version: Version, now: number): boolean {
     return hasExpired(version, now) || haveFieldsExpired(version, now);
+  }
+
+  /**
+   * Whether this node may confirm the entry's record to a follower. Without the lease another node may be
+   * leading, by whose clock the key has expired.
+   */
+  mayConfirm(entry: RecordEntry, shard: number, now: number): boolean {
+    if (this.isAtHand(entry, now + this.settings.maxClockDrift())) return true;
+    const lease = this.leased.leaseAt(shard, QUORUM);
+    return lease?.isHeld() === true && this.isAtHand(entry, lease.horizonAt(now));
   }
 
   /** Whether a follower may show a record of this shard, if this node has the same one at hand. */
@@ -122,15 +134,17 @@ export class CachedReads {
   private checkerOf(shard: number): PeerId {
     const topology = this.context.topology();
     if (topology.isReplica[shard] === 0 || topology.ring.phase !== 'stable') return NOBODY;
-    const isOneEnough = topology.needed(shard, this.level, this.readQuorum()) === 1;
+    this.horizon = this.now;
+    const isOneEnough = topology.needed(shard, this.level, this.settings.readQuorum()) === 1;
     this.isLocal = isOneEnough && !(topology.hasSteps && topology.majorityOf(shard) === 1);
     if (this.isLocal)
       return topology.answersAlone(shard) && this.coordinator.holds.current === null ? SELF : NOBODY;
     const lease = this.leased.leaseAt(shard, this.level);
     if (lease === undefined) return NOBODY;
     const leader = topology.firstLive[shard];
-    if (leader === SELF) return lease.isHeld(this.elapsedMs, this.now) ? SELF : NOBODY;
-    return this.areAllWhole ? leader : NOBODY;
+    if (leader !== SELF) return this.areAllWhole ? leader : NOBODY;
+    this.horizon = lease.horizonAt(this.now);
+    return lease.isHeld(this.elapsedMs, this.now) ? SELF : NOBODY;
   }
 }
 

@@ -160,8 +160,8 @@ export class ReadChecks implements NodePart {
         vouches = isSameRing && this.cached.vouchesFor(topology.shardOf(slot));
       shard = topology.shardOf(slot);
       const entry = vouches ? store.pinForRead(db, slot, key) : undefined;
-      if (entry === undefined || !this.cached.isAtHand(entry, now) || !this.isSame(entry, a, b, isLive))
-        refused.push(index);
+      const mayConfirm = entry !== undefined && this.cached.mayConfirm(entry, shard, now);
+      if (!mayConfirm || !this.isSame(entry, a, b, isLive)) refused.push(index);
       if (entry !== undefined) this.release(entry);
       this.counters.readsServed++;
     }

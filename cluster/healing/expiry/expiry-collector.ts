@@ -148,7 +148,7 @@ export class ExpiryCollector extends Collector<Candidate> {
    */
   private isDue(entry: RecordEntry, rowTime: number, graceMs: number): boolean {
     if (loneExpiry(entry) !== rowTime || !isSettled(this.context.store, entry)) return false;
-    return this.ageOf(entry.record!) >= graceMs;
+    return this.ageOf(entry.record!) >= graceMs && !this.options.sweeper.isCovered(entry);
   }
 
   private skip(candidates: readonly Candidate[]): void {
@@ -182,11 +182,12 @@ export class ExpiryCollector extends Collector<Candidate> {
   }
 
   protected collect(candidate: Candidate): void {
+    const { sweeper, unfinished } = this.options;
     // An operation that has the key in hand may be extending its life, by a time from before the expiry.
-    if (candidate.entry.pins > 1) return this.options.unfinished.add(candidate);
+    if (candidate.entry.pins > 1 || sweeper.isCovered(candidate.entry)) return unfinished.add(candidate);
     this.counters.dropped++;
     this.hasDropped = true;
-    this.options.sweeper.drop(candidate.entry);
+    sweeper.drop(candidate.entry);
   }
 
   protected keep(candidate: Candidate, { mayBeDropped }: Setback): void {

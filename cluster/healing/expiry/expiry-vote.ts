@@ -37,7 +37,7 @@ export class ExpiryVote extends TombstoneVote {
   protected override isGarbage(entry: RecordEntry): boolean {
     // A replica that lacks the key may be about to get it, and would then report its expiry again.
     if (entry.record === null) return this.context.topology().isReplica[entry.slot] === 0;
-    return Number.isFinite(loneExpiry(entry));
+    return Number.isFinite(loneExpiry(entry)) && !this.sweeper.isCovered(entry);
   }
 
   protected override collect(entry: RecordEntry): void {

@@ -40,6 +40,15 @@ export class Hold {
     return record.siblings.some((version) => expiriesOf(version).some((at) => at >= this.now && at <= now));
   }
 
+  /**
+   * Whether the script may yet extend the life of a key that has expired under it. No key of this node
+   * expires before `firstExpiry`.
+   */
+  mayRenewExpired(now: number, firstExpiry: number): boolean {
+    if (!this.mayRenew) return false;
+    return (this.hasFlushKey && firstExpiry <= now) || this.entries.some((entry) => this.hides(entry, now));
+  }
+
   keep(entry: RecordEntry | undefined): void {
     if (entry === undefined || stateOf(entry).held) return;
     stateOf(entry).held = true;

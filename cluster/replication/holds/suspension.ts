@@ -14,6 +14,13 @@ interface Suspended {
   }[];
 }
 
+/** What a suspended run must wait for, lest it find a key alive that another leader has shown as expired. */
+export interface Horizon {
+  delays(time: number): boolean;
+  hides(entry: RecordEntry, time: number): boolean;
+  wait(done: () => void): void;
+}
+
 /** Supplies the records of further keys to a suspended run. The owner of the operation implements it. */
 export interface KeySource {
   /** Adds a key to the operation if its record can be had at once. Otherwise returns false. */

@@ -6,17 +6,22 @@ import {
   SingleRecord,
   TOMBSTONE,
 } from '../../../storage/values/index.js';
-import type { ServerCall } from '../../services/call/index.js';
+import type { CommandRun } from './command-run.js';
+
+/** A replica's answer to a forwarded read that must become a step. No client gets it. */
+export const ASK_LEADER = '-ASKLEADER\r\n';
 
 /**
- * Whether the reply to a read of this record would rest on an expiry. In an unsharded cluster only the leader
- * may give such a reply, because a step that began before the expiry may be extending the key's life, and
- * the other replicas know nothing of it yet.
+ * Whether the reply to a read of this record would rest on an expiry. Only the leader may give such a reply.
+ * A step that began before the expiry may be extending the key's life, and the other replicas know nothing of
+ * it yet. And a key that is about to expire here may have expired by the leader's clock.
  *
  * The exception is a long reply from a large hash with expired fields, which a step cannot send in slices.
  */
-export function restsOnExpiry({ row, argv, now }: ServerCall, record: KeyRecord | null): boolean {
-  if (record === null) return false;
+export function restsOnExpiry(command: CommandRun, record: KeyRecord | null): boolean {
+  const { row, argv, operation, server } = command;
+  if (record === null || operation?.isLeased) return false;
+  const now = command.now + server.settings.values.maxClockDrift;
   if (record instanceof SingleRecord) return hasExpired(record, now) || haveFieldsExpired(record, now);
   const { siblings } = record;
   if (siblings.every((version) => version.type === TOMBSTONE || hasExpired(version, now)))

@@ -1,3 +1,4 @@
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
 import { awaitedBy } from '../../services/call/index.js';
@@ -13,12 +14,14 @@ import {
 } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
+import { ASK_LEADER } from './expired-read.js';
 import { erases } from './flush.js';
 import type { RestOfReply } from './long-reply.js';
 import { mustSaveResult } from './saved-result.js';
 import { ExecRun, type RunDone } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
+import { mustAskLeaderAboutExpiry } from './ways.js';
 
 /** The most finished call objects that are kept for reuse. */
 const KEPT_CALLS = 64;
@@ -51,6 +54,7 @@ export class RemoteCommands implements CallOwner {
       else if (incoming.step !== undefined) call.promote();
       if (incoming.step !== undefined && mustSaveResult(this.executor, call.command, call))
         call.isWrite = true;
+      if (this.leavesExpiryToLeader(call)) call.askLeader = () => reply(ASK_LEADER);
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
     const done: RunDone = (outcome, reports, uses, dropsIndexes) =>
@@ -70,6 +74,12 @@ export class RemoteCommands implements CallOwner {
     }
     const read = new WatchRead(this.executor, settings, request.keys, done);
     node.takeForwarded(read, incoming, () => coordinator.begin(read));
+  }
+
+  private leavesExpiryToLeader(call: CommandCall): boolean {
+    const { node } = this.executor;
+    if (call.isWrite || !node.ready || node.topology.clusterLevel < ClusterLevel.LeadersExpiry) return false;
+    return mustAskLeaderAboutExpiry(this.executor, call);
   }
 
   /** Returns when the client's node received the request, by this node's clock. */

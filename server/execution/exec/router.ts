@@ -12,6 +12,7 @@ import {
 import { Errors } from '../../protocol/resp/index.js';
 import type { Payload, Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
+import { ASK_LEADER } from './expired-read.js';
 import { measure, needsMeasuring } from './measure.js';
 import type { Routable } from './routable.js';
 import { NEEDS_MEMORY } from './working-set.js';
@@ -131,7 +132,11 @@ export class ForwardedRead extends Forwarded {
    */
   override answered(answer: string): void {
     const { host, request } = this;
-    if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `)) host.coordinator.begin(request);
+    if (answer === ASK_LEADER) {
+      request.promote();
+      route(host, request);
+    } else if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `))
+      host.coordinator.begin(request);
     else super.answered(answer);
   }
 }

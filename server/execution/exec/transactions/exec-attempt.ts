@@ -171,6 +171,8 @@ export class ExecAttempt implements LongScript {
     const isOfKeys = run.wanted.length > 0 || this.operation.isAhead;
     lack.obtain(() => {
       if (this.isOver) return;
+      // The wanted keys must not get the time of the turn that lacked them.
+      run.advanceTime();
       run.addWanted();
       if (isOfKeys) suspension.fetchAdded(turn);
       else turn();
