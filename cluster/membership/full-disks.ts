@@ -20,7 +20,7 @@ export class FullDisks implements NodePart {
   /** How full this node's disk is; undefined if it has room. */
   own: DiskFill | undefined;
   private needed: readonly PeerId[] = [];
-  /** The needed members that have given up their ballast. */
+  /** The needed members whose room is left for deletes. */
   private spent: readonly PeerId[] = [];
   private isFormed = false;
 

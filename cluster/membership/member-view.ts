@@ -6,7 +6,7 @@ export type State = 'up' | 'suspect' | 'down';
 
 /**
  * The states of a disk that has reached its reserve. `behind`: writes should wait for a compaction. `spent`:
- * the ballast is given up.
+ * only deletes may pass.
  */
 export const DISK_FILLS = ['full', 'behind', 'spent'] as const;
 export type DiskFill = (typeof DISK_FILLS)[number];

@@ -123,6 +123,18 @@ describe.skipIf(!HAS_SMALL_DISKS).each(LAYOUTS)(`the small disks of %s${note}`, 
     await takesWrites(nodes);
   });
 
+  it('keep their reserve from scripts that delete and then add', LONG, async () => {
+    const { nodes } = await onSmallDisks(layout);
+    const client = await connect(nodes[0]);
+    const body = "redis.call('del', KEYS[1]) return redis.call('set', KEYS[1], ARGV[1])";
+    const taken = await fill(client, (i) => ['EVAL', body, '1', `key:${i}`, noise()]);
+    for (const node of nodes)
+      expect(await node.command('INFO', 'persistence')).not.toContain('disk_ballast_bytes:0');
+    for (const i of taken) expect(await client.command('DEL', `key:${i}`)).toBe(':1\r\n');
+    await takesWrites(nodes);
+    for (const { process } of nodes) expect(process.output).not.toMatch(/No space left|refuses writes/);
+  });
+
   it('can be emptied after another program has filled them', LONG, async () => {
     const { nodes, disks } = await onSmallDisks(layout);
     const client = await connect(nodes[0]);

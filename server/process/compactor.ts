@@ -6,6 +6,7 @@ import type { DiskSpace } from '../../storage/engine/space/disk-space.js';
 import { LARGEST_COMPACTION_BYTES } from '../../storage/engine/tables/disk-room.js';
 import { bodyKey, DATABASES, dataKeyFrom } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
+import { liveBytesOf } from './disk-space.js';
 
 /**
  * A full compaction goes through ranges of slots with about so many bytes, because none can be interrupted.
@@ -22,22 +23,18 @@ function bordersFor(tableBytes: number): Buffer[] {
   return [...slots.map((slot) => dataKeyFrom(slot)), ...ofPages];
 }
 
-export function compactorOf(
-  { records, store, sweeper }: Assembly,
-  engine: DiskEngine,
-  space: DiskSpace,
-  log: Log,
-): Compactor {
-  const { counts, recounter } = records;
+export function compactorOf(cluster: Assembly, engine: DiskEngine, space: DiskSpace, log: Log): Compactor {
+  const { records, store, sweeper } = cluster;
+  const { counts } = records;
   const keys = (): number => {
     let sum = 0;
     for (let db = 0; db < DATABASES; db++) sum += counts.total(db);
     return sum;
   };
-  const live = (): { keys: number; bytes: number } | undefined =>
-    recounter.known && counts.isMeasured
-      ? { keys: keys(), bytes: counts.bytes + store.derived.bytes }
-      : undefined;
+  const live = (): { keys: number; bytes: number } | undefined => {
+    const bytes = liveBytesOf(cluster);
+    return bytes === undefined ? undefined : { keys: keys(), bytes };
+  };
   const hasRoom = (mayTakeBallast: boolean): boolean => {
     // Flushed records and freed pages are no live data, but a compaction copies them until they are deleted.
     const isSwept = sweeper.flushes.isDone && store.bodies.reclaimer.size === 0;

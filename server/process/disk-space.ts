@@ -16,6 +16,11 @@ export function capacityOf(dir: string): number {
   return roomBytes(dir) + (folderBytes(databasePathOf(dir)) ?? 0) + new Ballast(dir).bytes;
 }
 
+/** Returns the size of the live keys and their derived rows, or undefined until they have been measured. */
+export function liveBytesOf({ records: { counts, recounter }, store }: Assembly): number | undefined {
+  return recounter.known && counts.isMeasured ? counts.bytes + store.derived.bytes : undefined;
+}
+
 /** Gives up the ballast if the disk lacks the room to turn the logs of the last run into tables. */
 export function makeRoomToStart(dir: string, log: Log): void {
   const [ballast, database] = [new Ballast(dir), databasePathOf(dir)];
@@ -33,15 +38,17 @@ export class DiskWatch {
   private isRunning = false;
 
   constructor(
-    { fullDisks, sweeper }: Assembly,
+    cluster: Assembly,
     private readonly engine: DiskEngine,
     private readonly settings: Settings,
     log: Log,
   ) {
+    const { fullDisks, sweeper } = cluster;
     this.ballast = new Ballast(settings.values.dir);
     this.space = new DiskSpace({
       freeBytes: () => engine.freeBytes,
       use: () => engine.diskUse(),
+      liveBytes: () => liveBytesOf(cluster),
       memtableBytes: engine.memtableBytes,
       ballast: this.ballast,
       reserve: () => settings.values.diskReserve,

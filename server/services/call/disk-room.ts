@@ -1,12 +1,17 @@
+import type { Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
+import { liveBytes } from '../../../storage/indexes/index.js';
+import { Refusal } from '../../protocol/resp/index.js';
 import type { CommandRow, KeyRef } from '../table/index.js';
 import type { ServerContext } from './server-call.js';
 
 export const DISK_FULL = 'OOM command not allowed when the disk is full: delete keys, or add disk space';
+/** On full disks one script may make the data grow by this many bytes. A larger one is refused whole. */
+const SCRIPT_GROWTH_MAX_BYTES = 1 << 20;
 
 /**
- * What the disks of a request's keys lack. `full`: too few have room for new data. `spent`: their reserve is
- * used up too, and the rest is for deletes alone.
+ * What the disks of a request's keys lack. `full`: too few have room for new data. `spent`: the rest of their
+ * reserve is for deletes alone.
  */
 export type DiskLack = 'full' | 'spent';
 
@@ -24,4 +29,18 @@ export function diskLackOf(keys: readonly KeyRef[], { fullDisks }: ServerContext
 export function isRefusedBy(lack: DiskLack | undefined, { isWrite, spec }: CommandRow): boolean {
   if (lack === undefined || !isWrite || !spec.flags.includes('denyoom')) return false;
   return lack === 'spent' || !spec.movesElement;
+}
+
+/**
+ * Call at the end of a script on full disks. As in Redis, no command stops a script that has begun to write,
+ * so it could take the whole reserve at once.
+ */
+export function expectLittleGrowth(operation: Operation): void {
+  let bytes = 0;
+  for (const [i, { key, record }] of operation.places.entries()) {
+    const draft = operation.record(i);
+    if (draft === record || draft === null) continue;
+    bytes += liveBytes(key.length, draft) - (record === null ? 0 : liveBytes(key.length, record));
+  }
+  if (bytes > SCRIPT_GROWTH_MAX_BYTES) throw new Refusal(DISK_FULL);
 }

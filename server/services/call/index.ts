@@ -9,7 +9,7 @@ export {
 } from './collection-bounds.js';
 export { container, helpRow, otherArguments } from './container.js';
 export { CopiesWait } from './copies-wait.js';
-export { DISK_FULL, type DiskLack, diskLackOf, isRefusedBy } from './disk-room.js';
+export { DISK_FULL, type DiskLack, diskLackOf, expectLittleGrowth, isRefusedBy } from './disk-room.js';
 export {
   FOLLOWING,
   FollowedImport,

@@ -6,7 +6,15 @@ const [MB, GB] = [2 ** 20, 2 ** 30];
 const MEMTABLE = 32 * MB;
 
 function disk(sizeBytes: number, tableBytes: number) {
-  const state = { tableBytes, draftBytes: 0, logBytes: 0, otherBytes: 0, isNeeded: true, isFlushed: false };
+  const state = {
+    tableBytes,
+    draftBytes: 0,
+    logBytes: 0,
+    otherBytes: 0,
+    liveBytes: tableBytes,
+    isNeeded: true,
+    isFlushed: false,
+  };
   const ballast = {
     bytes: 0,
     growTo: (bytes: number) => void Object.assign(ballast, { bytes }),
@@ -17,6 +25,7 @@ function disk(sizeBytes: number, tableBytes: number) {
   const space = new DiskSpace({
     freeBytes,
     use: () => ({ ...state, freeBytes: freeBytes() }),
+    liveBytes: () => state.liveBytes,
     memtableBytes: MEMTABLE,
     ballast,
     reserve: () => 'auto',
@@ -99,4 +108,23 @@ it('writes that use up the reserve wait while space is being freed, but not for 
   expect(pressures).toEqual([...Array(20).fill('behind'), 'full', 'full']);
   space.logged(MEMTABLE);
   expect([pressureAfter({}, true), pressureAfter({}, false)]).toEqual(['behind', 'full']);
+});
+
+it('data that goes on growing on a full disk is stopped while a compaction still fits', () => {
+  const { space, ballast, leave, pressureAfter } = disk(100 * GB, GB);
+  let bytes = GB;
+  let pressure = leave(space.reserveBytes - MB);
+  while (pressure === 'full' && ballast.bytes > 0) {
+    bytes += MB;
+    pressure = pressureAfter({ tableBytes: bytes, liveBytes: bytes });
+  }
+  expect([pressure, space.fitsCompaction(bytes + 4 * MEMTABLE, false)]).toEqual(['spent', true]);
+  expect(pressureAfter({ liveBytes: bytes - MEMTABLE })).toBe('full');
+});
+
+it('a queue may drain from the reserve, although its workers add a little', () => {
+  const { leave, pressureAfter } = disk(100 * GB, 10 * GB);
+  leave(GB);
+  const pressures = [1, -100, -99, -200].map((mb) => pressureAfter({ liveBytes: 10 * GB + mb * MB }));
+  expect(new Set(pressures)).toEqual(new Set(['full']));
 });

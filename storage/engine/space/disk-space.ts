@@ -18,6 +18,8 @@ const BALLAST_STEP_SHARE = 1 / 8;
 
 /** Writes that still pass may take so many memtables from the reserve before they wait. */
 const LOAN_MEMTABLES = 3;
+/** Beyond that loan, the live data may grow by this share of a memtable: the locks and notes of workers. */
+const GROWTH_MAX_MEMTABLES = 1 / 4;
 /** Writes wait at most so many ticks at a time: the grace period of freed pages, and a compaction. */
 const HOLD_MAX_TICKS = 20;
 
@@ -25,13 +27,15 @@ const HOLD_MAX_TICKS = 20;
  * - `near`: less than twice the reserve is free.
  * - `full`: the reserve is reached.
  * - `behind`: the writes that still pass are using up the reserve, and must wait until space is freed.
- * - `spent`: the reserve is used up, and the ballast is gone.
+ * - `spent`: the rest of the reserve is for deletes, because the data still grows or the ballast is gone.
  */
 export type Pressure = 'none' | 'near' | 'full' | 'behind' | 'spent';
 
 export interface DiskSpaceWorld {
   readonly freeBytes: () => number;
   readonly use: () => DiskUse;
+  /** The size of the live keys, or undefined until they have been measured. */
+  readonly liveBytes: () => number | undefined;
   readonly memtableBytes: number;
   readonly ballast: Pick<Ballast, 'bytes' | 'growTo' | 'giveUp'>;
   /** The setting `disk-reserve`. */
@@ -62,6 +66,8 @@ export class DiskSpace {
   private holdTicksLeft = 0;
   /** Between two holds a memtable of writes may pass, because only deletes can end the shortage. */
   private bytesSinceHold = 0;
+  /** The least live bytes since the loan from the reserve was exceeded. */
+  private leastLiveBytes = Number.POSITIVE_INFINITY;
 
   constructor(private readonly world: DiskSpaceWorld) {}
 
@@ -106,10 +112,12 @@ export class DiskSpace {
     const isFull = spare < (wasFull ? RELIEF_SHARE * this.reserveBytes : -lostBytes);
     const isOverdrawn = neededBytes - use.freeBytes > LOAN_MEMTABLES * memtableBytes;
     if (!wasFull || before === 'behind') this.bytesSinceHold = 0;
+    const hasGrown = this.hasGrown(isOverdrawn);
     if (!isFull) this.pressure = spare < this.reserveBytes ? 'near' : 'none';
     else if (!isOverdrawn) this.pressure = 'full';
     else if (held === 0) this.pressure = 'spent';
-    else this.pressure = this.holdsWrites() ? 'behind' : 'full';
+    else if (this.holdsWrites()) this.pressure = 'behind';
+    else this.pressure = hasGrown ? 'spent' : 'full';
     if (this.pressure !== 'behind') this.holdTicksLeft = 0;
     this.isMeasured = true;
     const step = MEASURE_SHARE * (isFull ? use.freeBytes : spare);
@@ -132,6 +140,14 @@ export class DiskSpace {
       if (room + ballast.bytes > bytes) this.makeRoomFor(bytes, room);
     }
     return freeBytes() > bytes;
+  }
+
+  /** No compaction frees what scripts have added. A queue that is being drained only leaves dead rows. */
+  private hasGrown(isOverdrawn: boolean): boolean {
+    const bytes = isOverdrawn ? this.world.liveBytes() : undefined;
+    this.leastLiveBytes =
+      bytes === undefined ? Number.POSITIVE_INFINITY : Math.min(this.leastLiveBytes, bytes);
+    return (bytes ?? 0) - this.leastLiveBytes > GROWTH_MAX_MEMTABLES * this.world.memtableBytes;
   }
 
   private holdsWrites(): boolean {

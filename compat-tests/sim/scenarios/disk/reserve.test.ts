@@ -82,6 +82,14 @@ describe.each(Object.keys(KINDS))('with %s, a majority of full disks', (kind) =>
     });
   });
 
+  it('refuses a script whole that deletes and then adds much', () => {
+    onFullDisks([['SET', A, '1']], (send) => {
+      const large = script("redis.call('del', KEYS[1]) redis.call('set', KEYS[2], ('x'):rep(2e6))");
+      expect(String(send(large))).toContain(DISK_FULL);
+      expect(send(['MGET', A, B])).toEqual([['1', null]]);
+    });
+  });
+
   it('keeps the last of its room for deletes', () => {
     onFullDisks(
       [['RPUSH', A, 'x', 'y']],

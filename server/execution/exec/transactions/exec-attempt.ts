@@ -7,6 +7,7 @@ import {
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { type KeyRecord, lengthOfParts } from '../../../../storage/values/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { expectLittleGrowth } from '../../../services/call/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
 import { busyLineOf, type LongScript, NOT_BUSY } from '../../../services/scripts/index.js';
 import type { AtomicRun } from '../atomic-run.js';
@@ -94,6 +95,7 @@ export class ExecAttempt implements LongScript {
       this.script = undefined;
       this.take(command, reply);
     }
+    if (run.input.caller?.diskLack !== undefined) expectLittleGrowth(this.operation);
     return this.replies;
   }
 
