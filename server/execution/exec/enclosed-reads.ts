@@ -31,6 +31,7 @@ interface Run {
   readonly needs: ScriptNeeds;
   readonly operation: Operation | null;
   readonly serial: boolean;
+  readonly now: number;
   readonly physical: readonly number[];
   readonly keys: { readonly count: number };
   heldAnswers: Answers | undefined;
@@ -56,8 +57,12 @@ export function prepareRead(run: Run): void {
   // A short step would wait at the head of the register's queue, and hold up all other writes.
   const mustBeLong = holdsAll || (operation.mayWait && topology?.hasSteps === true);
   if (mustBeLong && operation.suspension === null) throw run.restartAsLong();
+  if (!holdsAll || run.heldAnswers !== undefined) return;
+  // The run's time stands still from here on, so it must not be earlier than that of a former leader.
+  const { horizon } = operation;
+  if (horizon?.delays(run.now)) throw new LacksAnswer((done) => horizon.wait(done));
   // The answers that an earlier attempt has got are from before the hold.
-  if (holdsAll) run.heldAnswers ??= new Answers();
+  run.heldAnswers = new Answers();
 }
 
 /**
