@@ -10,6 +10,7 @@ import {
   type WriterTable,
 } from '../../storage/values/index.js';
 import type { ChangeFeed } from '../change-feed/index.js';
+import type { Registers } from '../consensus/index.js';
 import type { Clock } from '../environment.js';
 import type { NodePart } from '../node-part.js';
 import { type Coordinator, ifReadable } from '../replication/index.js';
@@ -51,6 +52,7 @@ export interface BlockingHost {
     readonly coordinator: Pick<Coordinator, 'afterPlainWrite'>;
     addPart(part: NodePart): void;
   };
+  readonly registers: Pick<Registers, 'blockedOnKeys'>;
   readonly store: RecordStore;
   readonly changes: ChangeFeed;
   readonly shardingChange: { delays(resume: () => void): boolean };
@@ -77,7 +79,7 @@ export class Blocking implements NodePart {
     clock: Clock,
     turn: Turn,
   ) {
-    const { node, store, changes, shardingChange } = host;
+    const { node, registers, store, changes, shardingChange } = host;
     const leave = (coordinator: PeerId, id: number): void => this.leave(coordinator, id);
     this.clients = new BlockedClients(
       clock,
@@ -95,6 +97,7 @@ export class Blocking implements NodePart {
       watch: (isNeeded) => {
         changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null);
         node.coordinator.afterPlainWrite = isNeeded ? this.serveAtOnce : null;
+        registers.blockedOnKeys = isNeeded ? this.queues : null;
       },
     });
     changes.onFlushed.push((dbs) => this.queues.flushed(dbs));

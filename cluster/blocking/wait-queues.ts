@@ -5,7 +5,9 @@ import {
   type KeyRecord,
   STREAM,
 } from '../../storage/values/index.js';
+import type { BlockedOnKeys, DueClient } from '../consensus/index.js';
 import { TICK_MS } from '../node-part.js';
+import type { StoredKey } from '../replication/index.js';
 import type { PeerId } from '../rpc/index.js';
 
 /**
@@ -32,6 +34,8 @@ export interface AwaitedKey {
   readonly of?: string;
   /** The most elements that the client pops. The default is one. */
   readonly most?: number;
+  /** See `Pop.waitsForTurn`. */
+  readonly waitsForTurn?: boolean;
 }
 
 /** Identifies a waiting client by the node that it is connected to, and its id there. */
@@ -69,7 +73,7 @@ export interface WaitQueuesHost {
   watch(isNeeded: boolean): void;
 }
 
-interface Place extends Waiter {
+interface Place extends Waiter, DueClient {
   readonly queue: Queue;
   readonly type: CollectionType;
   readonly of: string;
@@ -82,6 +86,8 @@ interface Place extends Waiter {
    * comes; otherwise slow pops could make clients lose their turns for ever.
    */
   wasCalled: boolean;
+  /** Whether the client has let its time pass since it last joined. No other command waits for it then. */
+  isLate: boolean;
 }
 
 /** A count that means "all elements". It exceeds any collection's size, yet sums of it stay exact. */
@@ -163,13 +169,20 @@ class Queue {
  * due to another. A woken client that does not pop in time goes to the end of the queue. This class pops
  * nothing: a woken client's node sends an ordinary pop, so no element is lost to a client that is gone.
  */
-export class WaitQueues {
+export class WaitQueues implements BlockedOnKeys {
   private readonly queues = new Map<string, Queue>();
+  /** The number of queues in each slot that has any. */
+  private readonly slots = new Map<number, number>();
   /** Each client's places in the queues, one for each key that it waits for. */
   private readonly placesOf = new Map<number, Set<Place>>();
   private readonly changedQueues = new Set<Queue>();
   /** Recent wake-ups, oldest first, for expiring their reservations. */
   private calls: { readonly place: Place; readonly at: number }[] = [];
+  /** The wake-ups that a leader has asked for in its batch. They wait for `flush`, because a pop may start. */
+  private readonly untold: Place[] = [];
+  private readonly leftListeners = new Set<() => void>();
+  /** The nodes that have let a client's time pass, and sent no pop since. No command waits for their clients. */
+  private readonly latePeers = new Set<PeerId>();
   private lastTicket = 0;
   private ticks = 1;
   private isFlushing = false;
@@ -205,8 +218,10 @@ export class WaitQueues {
     if (queue === undefined) {
       queue = new Queue(name, key.slot);
       this.queues.set(name, queue);
+      this.slots.set(key.slot, (this.slots.get(key.slot) ?? 0) + 1);
       if (this.queues.size === 1) this.host.watch(true);
     }
+    this.latePeers.delete(waiter.peer);
     const before = queue.places.get(nameOf(waiter));
     if (before !== undefined) this.placesOf.get(nameOf(waiter))!.delete(before);
     const { peer, id } = waiter;
@@ -214,6 +229,8 @@ export class WaitQueues {
     const place = {
       peer,
       id,
+      client: nameOf(waiter),
+      waitsForTurn: key.waitsForTurn === true,
       queue,
       type,
       of,
@@ -221,6 +238,7 @@ export class WaitQueues {
       ticket: ticket || this.nextTicket(),
       calledAt: 0,
       wasCalled: false,
+      isLate: false,
     };
     queue.add(place, before);
     const places = this.placesOf.get(nameOf(waiter));
@@ -233,6 +251,7 @@ export class WaitQueues {
 
   /** Removes the client from all queues. */
   leave(waiter: Waiter): void {
+    this.latePeers.delete(waiter.peer);
     for (const place of this.placesOf.get(nameOf(waiter)) ?? []) this.dismiss(place);
     this.placesOf.delete(nameOf(waiter));
   }
@@ -251,6 +270,55 @@ export class WaitQueues {
   callNow(key: AwaitedKey, waiter: Waiter): void {
     const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
     if (place?.calledAt === 0) this.callPlace(place);
+  }
+
+  isAwaited(key: StoredKey): boolean {
+    return this.slots.has(key.slot) && this.queues.has(queueName(key));
+  }
+
+  callDue(key: StoredKey, record: KeyRecord | null, most: number): readonly DueClient[] {
+    const queue = this.queues.get(queueName(key));
+    if (queue === undefined) return [];
+    const { type, count, available } = this.host.stockOf(record);
+    // The elements that are left for the clients of each wait condition.
+    const left = new Map<string, number>();
+    for (const of of queue.waiting.keys()) {
+      const share = of === '' ? count : (available?.(of) ?? 0);
+      if (share > 0) left.set(of, share);
+    }
+    const due: Place[] = [];
+    for (const place of queue.inOrder()) {
+      if (left.size === 0 || due.length === most) break;
+      const share = left.get(place.of);
+      if (share === undefined || (place.of === '' && place.type !== type) || this.isLate(place)) continue;
+      if (share > place.most) left.set(place.of, share - place.most);
+      else left.delete(place.of);
+      due.push(place);
+      this.callLater(place);
+    }
+    return due;
+  }
+
+  callAhead(key: StoredKey, count: number): void {
+    let left = Math.min(count, CALLED_AT_ONCE);
+    for (const place of this.queues.get(queueName(key))?.inOrder() ?? []) {
+      if (!place.waitsForTurn || this.isLate(place)) continue;
+      this.callLater(place);
+      if (--left === 0) return;
+    }
+  }
+
+  isCalled(client: number): boolean {
+    for (const place of this.placesOf.get(client) ?? []) if (place.calledAt > 0) return true;
+    return false;
+  }
+
+  whenLeft(wake: () => void): void {
+    this.leftListeners.add(wake);
+  }
+
+  private isLate(place: Place): boolean {
+    return place.isLate || this.latePeers.has(place.peer);
   }
 
   /**
@@ -285,6 +353,7 @@ export class WaitQueues {
   flush(): void {
     if (this.isFlushing) return;
     this.isFlushing = true;
+    for (const place of this.untold.splice(0)) this.host.call(place, place.queue.slot);
     // A woken client may be served at once, and its `BLMOVE` may bring an element for the next one.
     for (let before = Infinity; this.changedQueues.size > 0 && this.size < before; ) {
       before = this.size;
@@ -305,6 +374,8 @@ export class WaitQueues {
       if (place.calledAt !== at || queue.places.get(nameOf(place)) !== place) continue;
       queue.delete(place);
       place.calledAt = 0;
+      place.isLate = true;
+      this.latePeers.add(place.peer);
       place.ticket = this.nextTicket();
       queue.add(place);
       this.plan(queue);
@@ -355,20 +426,36 @@ export class WaitQueues {
   }
 
   private callPlace(place: Place): void {
+    this.reserve(place);
+    this.host.call(place, place.queue.slot);
+  }
+
+  private callLater(place: Place): void {
+    if (place.calledAt > 0) return;
+    this.reserve(place);
+    this.untold.push(place);
+    this.host.plan();
+  }
+
+  private reserve(place: Place): void {
     const { queue } = place;
     place.calledAt = this.ticks;
     place.wasCalled = true;
     queue.called += place.most;
     this.calls.push({ place, at: this.ticks });
-    this.host.call(place, queue.slot);
   }
 
   /** Removes a client from one key's queue, and lets the next client have its turn. */
   private dismiss(place: Place): void {
     const { queue } = place;
     queue.delete(place);
+    for (const wake of this.leftListeners) wake();
+    this.leftListeners.clear();
     if (queue.places.size > 0) return this.plan(queue);
     this.queues.delete(queue.name);
+    const others = this.slots.get(queue.slot)! - 1;
+    if (others > 0) this.slots.set(queue.slot, others);
+    else this.slots.delete(queue.slot);
     if (this.queues.size === 0) this.host.watch(false);
   }
 
@@ -396,7 +483,8 @@ function isEnough(count: number, due: number, most: number): boolean {
   return due === 0 ? count > 0 : count >= due + most;
 }
 
-function nameOf({ peer, id }: Waiter): number {
+/** Returns one number for the client. */
+export function nameOf({ peer, id }: Waiter): number {
   return peer * 2 ** 32 + id;
 }
 

@@ -8,6 +8,7 @@ export {
   type SavedRegisters,
   WHOLE,
 } from './acceptor/register-rows.js';
+export type { BlockedOnKeys, DueClient } from './blocked/blocked-first.js';
 export { type ChainWorld, readChain } from './chain-read.js';
 export { CLOCK_QUERY } from './leader/expiry-horizon.js';
 export { isOfReplyLog } from './leader/internal-keys.js';

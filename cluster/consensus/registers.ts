@@ -19,6 +19,7 @@ import type { FetchFrom } from './acceptor/proposal-bases.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
 import { admitsStamps } from './admitted-stamps.js';
+import type { BlockedOnKeys } from './blocked/blocked-first.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
 import type { Batch } from './leader/batch.js';
 import type { Leader, LeaderHost } from './leader/leader.js';
@@ -63,6 +64,8 @@ export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, 
 export class Registers implements SerialOperations {
   /** The members that keep some node waiting, and may be found slow soon. They get no read lease. */
   stalled: ReadonlySet<number> = new Set();
+  /** Null while no client is blocked on this node's keys. */
+  blockedOnKeys: BlockedOnKeys | null = null;
   readonly messages: readonly number[];
   readonly counters = { operations: 0, asks: 0, proposals: 0, orphans: 0, settledLate: 0 };
   /**
@@ -385,7 +388,7 @@ export class Registers implements SerialOperations {
     if (leader === undefined) {
       leader =
         this.hasShards && this.options.topology().shardOf(slot) === slot
-          ? new ShardLeader(slot, this.world)
+          ? new ShardLeader(slot, this.world, () => this.blockedOnKeys)
           : new SlotLeader(slot, this.world);
       this.leaders.set(slot, leader);
     }

@@ -56,6 +56,10 @@ export class Task {
   replay?: string | undefined;
   /** Whether the task's logged reply is stored in a separate key, which its next batch must fetch. */
   needsAnswer?: boolean;
+  /** The blocked clients for which the task's last run had elements (`serving-batch.ts`). */
+  awaitedPops?: readonly number[];
+  /** The time (`Clock.elapsed`) at which the task first had to wait for the pops of blocked clients. */
+  awaitsPopsSinceMs?: number;
 
   constructor(
     readonly operation: Operation,

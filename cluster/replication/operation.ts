@@ -35,6 +35,17 @@ export interface Route {
   step?: Step | undefined;
 }
 
+/** Describes the attempt of a blocking command (`cluster/consensus/blocked`). */
+export interface Pop {
+  /** The client's number in the wait queues. */
+  readonly client: number;
+  /**
+   * Whether a shard's leader holds the pop back until its turn. It does not if the pop takes nothing, or is no
+   * step. Nor does it if the client also waits in other slots, whose leaders could then wait for each other.
+   */
+  readonly waitsForTurn: boolean;
+}
+
 /**
  * A request to the coordinator. The coordinator fetches the records of `keys` and calls `run`, which works
  * synchronously. It calls `finish` when the request has failed or succeeded; a write succeeds once enough
@@ -122,6 +133,7 @@ export interface Request extends Route {
   finish(failure: Failure | null): void;
   /** True for one command, whose run touches only its declared keys and never waits for more. */
   readonly isCommand?: boolean;
+  readonly pop?: Pop;
 }
 
 /** Prepares `next` as a follow-up of `before`: it serves the same client and inherits the deadline. */

@@ -1,15 +1,15 @@
 // @module-tag redis
-// A single node serves blocked clients right after the write that has brought their elements.
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { RedisServer, RingCluster } from '../harness/servers.js';
+// Blocked clients are served right after the write that has brought their elements.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { LAYOUTS, startAs } from '../harness/layouts.js';
+import { RedisServer, type RingCluster } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 
-let ring: RingCluster;
 let redis: RedisServer;
 beforeAll(async () => {
-  [ring, redis] = await Promise.all([RingCluster.start(1), RedisServer.start()]);
+  redis = await RedisServer.start();
 });
-afterAll(() => Promise.all([ring.stop(), redis.stop()]));
+afterAll(() => redis.stop());
 
 const commands = (text: string): string[][] => text.split('; ').map((line) => line.split(' '));
 
@@ -20,7 +20,7 @@ async function replies(
   pipeline: string,
 ): Promise<string[]> {
   const admin = await server.connect();
-  await admin.pipeline(commands('FLUSHALL; XGROUP CREATE s g $ MKSTREAM'));
+  await admin.pipeline(commands('FLUSHALL; XGROUP CREATE {t}s g $ MKSTREAM'));
   const popped: Promise<string>[] = [];
   for (const pop of commands(pops)) {
     const client = await server.connect();
@@ -32,16 +32,30 @@ async function replies(
   return [...own, ...(await Promise.all(popped))];
 }
 
-it.each([
-  ['BLPOP a 5', 'RPUSH a 1; LPOP a'],
-  ['BLPOP a 5', 'RPUSH a 1; LLEN a; DEL a'],
-  ['BRPOP a 5', 'RPUSH a 1; RPUSH a 2; LRANGE a 0 -1'],
-  ['BLPOP a 5; BRPOP a 5; BLPOP b a 5', 'RPUSH a 1 2 3 4; LPOP a; LPOP a'],
-  ['BLPOP a 5', 'MULTI; RPUSH a 1 2; LPOP a; EXEC; LPOP a'],
-  ['BLPOP a 5', "EVAL return(redis.call('RPUSH','a',1)) 0; RPOP a"],
-  ['BLMOVE a b LEFT LEFT 5; BLPOP b 5', 'RPUSH a 1; LPOP b; LPOP a'],
-  ['BZPOPMIN z 5; BZPOPMAX z 5', 'ZADD z 1 x 2 y; ZPOPMIN z'],
-  ['XREADGROUP GROUP g one BLOCK 5000 STREAMS s >', 'XADD s 1-1 f v; XREADGROUP GROUP g two STREAMS s >'],
-])('%s is served within %s as in Redis', async (pops, pipeline) => {
-  expect(await replies(ring.nodes[0], pops, pipeline)).toEqual(await replies(redis, pops, pipeline));
+// Dynamo mode has no leader that could order the commands of a key.
+describe.each(LAYOUTS.filter((layout) => layout !== 'three Dynamo nodes'))('%s', (layout) => {
+  let ring: RingCluster;
+  beforeAll(async () => {
+    ring = await startAs(layout);
+  });
+  afterAll(() => ring.stop());
+
+  it.each([
+    ['BLPOP {t}a 5', 'RPUSH {t}a 1; LPOP {t}a'],
+    ['BLPOP {t}a 5', 'RPUSH {t}a 1; LLEN {t}a; DEL {t}a'],
+    ['BRPOP {t}a 5', 'RPUSH {t}a 1; RPUSH {t}a 2; LRANGE {t}a 0 -1'],
+    ['BLPOP {t}a 5; BRPOP {t}a 5; BLPOP {t}b {t}a 5', 'RPUSH {t}a 1 2 3 4; LPOP {t}a; LPOP {t}a'],
+    ['BLPOP {t}a 5', 'MULTI; RPUSH {t}a 1 2; LPOP {t}a; EXEC; LPOP {t}a'],
+    ['BLPOP {t}a 5', "EVAL return(redis.call('RPUSH','{t}a',1)) 0; RPOP {t}a"],
+    ['BLMOVE {t}a {t}b LEFT LEFT 5; BLPOP {t}b 5', 'RPUSH {t}a 1; LPOP {t}b; LPOP {t}a'],
+    ['BZPOPMIN {t}z 5; BZPOPMAX {t}z 5', 'ZADD {t}z 1 x 2 y; ZPOPMIN {t}z'],
+    [
+      'XREADGROUP GROUP g one BLOCK 5000 STREAMS {t}s >',
+      'XADD {t}s 1-1 f v; XREADGROUP GROUP g two STREAMS {t}s >',
+    ],
+  ])('%s is served within %s as in Redis', async (pops, pipeline) => {
+    const right = await replies(redis, pops, pipeline);
+    // At least one of two nodes is not the leader.
+    for (const node of ring.nodes.slice(0, 2)) expect(await replies(node, pops, pipeline)).toEqual(right);
+  });
 });

@@ -303,7 +303,7 @@ export abstract class Batch {
     operation.earlierWrites = this.written;
     task.decided = false;
     this.running = { task, wrote: false };
-    this.world.runs(this, operation);
+    this.execute(task);
     task.hasRun ||= operation.obtain === null;
     if (task.hasRun) this.world.replyRoom.ran(operation);
     const { wrote } = this.running;
@@ -312,6 +312,10 @@ export abstract class Batch {
     // A crash could still undo such a plain write, so the reply waits for its commit (`endTask`).
     task.sawUnlogged = !wrote && entries.some((entry) => entry.dirtySeq > committedSeq && !isChosen(entry));
     return wrote;
+  }
+
+  protected execute({ operation }: Task): void {
+    this.world.runs(this, operation);
   }
 
   protected propose(entry: RecordEntry, record: KeyRecord, writer: number, hlc: number): void {
@@ -417,7 +421,7 @@ export abstract class Batch {
     return topology.shardOf(slot) === topology.shardOf(this.state.register);
   }
 
-  private view(entry: RecordEntry): KeyRecord | null {
+  protected view(entry: RecordEntry): KeyRecord | null {
     return this.written.admit(entry.db, this.written.read(entry)?.record ?? entry.record ?? null);
   }
 }

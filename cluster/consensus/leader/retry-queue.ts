@@ -17,8 +17,8 @@ export class RetryQueue {
   private tasks: Task[] = [];
   private beaten: Task[] = [];
   /**
-   * Tasks set aside to wait for the copy of a key, for their sender, for a long script, or for an earlier
-   * parked step of their connection.
+   * Tasks set aside to wait for the copy of a key, for their sender, for a long script, for blocked
+   * clients, or for an earlier parked step of their connection.
    */
   private parked: Task[] = [];
   /** The reply log id and step number of each parked step, joined by a space. */
@@ -65,6 +65,11 @@ export class RetryQueue {
       if (id !== undefined) parkedSteps.add(`${id.replyLog} ${id.number}`);
       return false;
     });
+  }
+
+  /** The tasks that `park` has set aside. */
+  get setAside(): readonly Task[] {
+    return this.parked;
   }
 
   unpark(): void {

@@ -32,10 +32,14 @@ export class ShardBatch extends Batch {
     const mostBytes = Math.min(this.bytes + PROPOSAL_BYTES, MAX_PROPOSAL_BYTES / 2);
     const lastMs = untilMs + this.bytes / ROUND_BYTES_PER_MS;
     while (this.mayRun(next, mostBytes, lastMs) && this.rewrites(tasks[next])) this.runTask(tasks[next++]);
+    this.runLast();
     this.isFull = next < tasks.length;
     while (next < tasks.length) this.again.push(tasks[next++]);
     this.trimReplyLogs();
   }
+
+  /** Runs the tasks that have no place in the queue's order. */
+  protected runLast(): void {}
 
   private mayRun(next: number, mostBytes: number, untilMs: number): boolean {
     return next < this.tasks.length && this.bytes < mostBytes && this.world.elapsedMs() <= untilMs;
@@ -55,9 +59,7 @@ export class ShardBatch extends Batch {
   protected runTask(task: Task): void {
     const { operation } = task;
     const id = operation.request.step?.id;
-    const mustWait = task.isHeld || this.state.isBlocked(task, task.entries);
-    // A step waits with the one before it, or it would overtake that one.
-    if (mustWait || (id !== undefined && this.held?.get(id.replyLog)?.has(id.after)))
+    if (task.isHeld || this.state.isBlocked(task, task.entries) || this.isBehindHeld(task))
       return this.hold(task, id);
     task.replay = undefined;
     task.publishes = false;
@@ -127,7 +129,13 @@ export class ShardBatch extends Batch {
     return true;
   }
 
-  private hold(task: Task, id: StepId | undefined): void {
+  /** A step waits with the one before it, or it would overtake that one. */
+  protected isBehindHeld({ operation }: Task): boolean {
+    const id = operation.request.step?.id;
+    return id !== undefined && this.held?.get(id.replyLog)?.has(id.after) === true;
+  }
+
+  protected hold(task: Task, id: StepId | undefined): void {
     this.again.push(task);
     if (id === undefined) return;
     this.held ??= new Map();

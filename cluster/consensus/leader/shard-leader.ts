@@ -2,6 +2,8 @@ import { assert } from '../../../storage/invariants.js';
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_BALLOT } from '../../paxos/index.js';
 import { lacksWriters } from '../../rpc/index.js';
+import { BlockedFirst, type BlockedOnKeys } from '../blocked/blocked-first.js';
+import { ServingBatch } from '../blocked/serving-batch.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import type { ReplyLog } from '../reply-log.js';
 import { entriesOf, isRead, isStep, type Task } from '../task.js';
@@ -53,6 +55,7 @@ export class ShardLeader extends Leader {
   readonly horizon: ExpiryHorizon;
   private waitsForHorizon = false;
   private readonly lagging: LaggingKeys;
+  private readonly blockedFirst: BlockedFirst;
   private readonly roundDelay: RoundDelay;
   private readonly replyLogs = new Map<number, ReplyLog>();
   /**
@@ -91,8 +94,9 @@ export class ShardLeader extends Leader {
   private electedMs = Number.NEGATIVE_INFINITY;
   private isLinkWanted = false;
 
-  constructor(register: number, world: LeaderHost) {
+  constructor(register: number, world: LeaderHost, blocked: () => BlockedOnKeys | null) {
     super(register, world);
+    this.blockedFirst = new BlockedFirst(world, this.queue, blocked, () => world.plan(this));
     this.tenureCheck = new TenureCheck(register, world, {
       takeId: () => world.takeId(this),
       ended: (ask) => this.confirmed(ask),
@@ -184,6 +188,7 @@ export class ShardLeader extends Leader {
   override take(task: Task): void {
     super.take(task);
     task.operation.horizon = this.horizon;
+    this.blockedFirst.arrived(task);
     this.hasNewReads ||= isRead(task.operation);
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
@@ -230,7 +235,9 @@ export class ShardLeader extends Leader {
 
   protected override park(): void {
     const { lagging } = this;
+    this.blockedFirst.retry();
     super.park();
+    this.blockedFirst.park();
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
     const mustWait = this.horizonTest();
     if (mustWait !== undefined) this.queue.park((task) => !task.isHeld && mustWait(task, task.entries));
@@ -382,6 +389,7 @@ export class ShardLeader extends Leader {
       this.heldTasks.wake();
     }
     this.tenureCheck.tick(now);
+    this.blockedFirst.tick();
     super.tick(now);
     // Unpin the kept entries here, because an idle leader gets no further tick.
     if (super.idle) this.keep([]);
@@ -434,9 +442,15 @@ export class ShardLeader extends Leader {
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
     if (!this.isLinked) replyLogs.clear();
-    const batch = new ShardBatch(world, tasks, this.batchState(replyLogEntries, knows));
+    const state = this.batchState(replyLogEntries, knows);
+    const blocked = this.blockedFirst.blocked();
+    const batch =
+      blocked === null
+        ? new ShardBatch(world, tasks, state)
+        : new ServingBatch(world, tasks, state, this.blockedFirst, blocked);
     this.run(batch, tasks);
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > batch.again.length;
+    this.blockedFirst.batchEnded();
     if (batch.waiting.length > 0 || mustLink) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
@@ -485,7 +499,8 @@ export class ShardLeader extends Leader {
     return [];
   }
 
-  private readonly knowsSettled = (entry: RecordEntry): boolean => !entry.unsettled && this.knows(entry);
+  private readonly knowsSettled = (entry: RecordEntry): boolean =>
+    !entry.unsettled && this.knows(entry) && !this.blockedFirst.isOwed(entry);
 }
 
 const NOBODY = { loaded: (): void => {} };

@@ -1,5 +1,5 @@
-import type { AwaitedKey, Visit } from '../../../../cluster/blocking/index.js';
-import type { Operation } from '../../../../cluster/replication/index.js';
+import { type AwaitedKey, nameOfWaiter, type Visit } from '../../../../cluster/blocking/index.js';
+import type { Operation, Pop } from '../../../../cluster/replication/index.js';
 import { slotOf } from '../../../../cluster/ring/index.js';
 import type { PeerId } from '../../../../cluster/rpc/index.js';
 import {
@@ -15,6 +15,7 @@ import { encodeCommand, type Payload, type RemoteSettings } from '../call-codec.
 import { type CallOwner, CommandCall } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { ExecHost } from '../exec-host.js';
+import { becomesStep } from '../promotion.js';
 import { withPagesExplained } from '../working-set.js';
 
 /**
@@ -29,13 +30,14 @@ export const WAITS = '@';
  * happen atomically.
  */
 export class BlockingAttempt extends CommandCall {
+  readonly pop: Pop;
   private readonly queues = this.server.blocking.blocking.queues;
   private readonly waiter: { readonly peer: PeerId; readonly id: number };
   /** The keys in this attempt's slot that the client waits for. */
   private readonly keysHere: readonly AwaitedKey[];
 
   constructor(
-    { server, coordinator }: ExecHost,
+    { server, coordinator, node }: ExecHost,
     { argv, row, client }: Pick<CommandRun, 'argv' | 'row' | 'client'>,
     settings: RemoteSettings,
     readonly awaited: Awaited,
@@ -47,13 +49,17 @@ export class BlockingAttempt extends CommandCall {
     super(server, coordinator);
     this.init(argv, row, client, owner, server.nowMs());
     this.applySettings(settings);
+    this.waiter = { peer, id: visit.id };
+    const { type, target, most = 1 } = awaited;
+    const keys = [...new Set(awaited.keys)];
+    const names = keys.filter((key) => slotOf(key) === visit.slot);
+    const isStep = row.isWrite && node.ready && (this.serial || becomesStep(node, this));
+    const waitsForTurn = isStep && (names.length === keys.length || node.topology.unsharded);
+    this.pop = { client: nameOfWaiter(this.waiter), waitsForTurn };
     // An attempt that only joins the wait queues is not a write.
     this.isWrite = visit.takes;
     this.serial &&= visit.takes;
-    this.waiter = { peer, id: visit.id };
-    const { type, target, most = 1 } = awaited;
-    const place = { db: this.command.physical[this.command.db], slot: visit.slot, type, most };
-    const names = [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);
+    const place = { db: this.command.physical[this.command.db], slot: visit.slot, type, most, waitsForTurn };
     this.keysHere = names.map((key) => ({ ...place, key, of: awaited.of?.(key) ?? '' }));
     for (const key of names) this.command.takeKey(key);
     if (target !== undefined && !names.includes(target)) this.command.takeKey(target);

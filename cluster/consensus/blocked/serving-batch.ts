@@ -1,0 +1,182 @@
+import { INTERNAL_DB, type RecordEntry } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+import { type BatchState, type BatchWorld, PROPOSAL_BYTES } from '../leader/batch.js';
+import { ShardBatch } from '../leader/shard-batch.js';
+import { isRead, type Task } from '../task.js';
+import type { BlockedFirst, BlockedOnKeys, DueClient } from './blocked-first.js';
+
+/** A write waits for the pops of at most so many clients of a key. The others pop in later rounds. */
+const POPS_PER_WRITE = 256;
+/** Pops join a proposal until it has so many bytes. */
+const SERVING_BYTES = 16 * PROPOSAL_BYTES;
+
+type Draft = readonly [index: number, record: KeyRecord];
+
+/**
+ * The batch of a shard while clients are blocked on this node's keys. It has two rules:
+ * - A write that brings elements for blocked clients is dropped, and runs again once their pops have arrived.
+ *   These run right behind it, in the clients' order. So no reader ever finds such an element.
+ * - If a key still has an element for a blocked client, as after a `BLMOVE`, its other steps wait.
+ */
+export class ServingBatch extends ShardBatch {
+  /** The pops of called clients that have yet to run, by client. No other step follows or precedes a pop. */
+  private readonly pops: Map<number, Task>;
+  /** The running task, if its run may be dropped. */
+  private droppable: Task | undefined;
+  /** Its writes. Null means that they go straight into the proposal, and undefined that it has none yet. */
+  private drafts: Draft[] | null | undefined;
+  private isDropped = false;
+
+  constructor(
+    world: BatchWorld,
+    tasks: readonly Task[],
+    state: BatchState,
+    private readonly first: BlockedFirst,
+    private readonly blocked: BlockedOnKeys,
+  ) {
+    const pops = new Map<number, Task>();
+    const others = tasks.filter((task) => {
+      const client = task.operation.request.pop?.client;
+      if (client === undefined || pops.has(client) || !blocked.isCalled(client)) return true;
+      pops.set(client, task);
+      return false;
+    });
+    super(world, others, state);
+    this.pops = pops;
+  }
+
+  protected override runTask(task: Task): void {
+    if (this.isBehindHeld(task)) return super.runTask(task);
+    const { operation, entries } = task;
+    const mayWait = operation.suspension === null && this.first.mayWait(task);
+    if (entries.some(this.isAwaited)) {
+      if (this.mustWait(task) && mayWait) return this.wait(task);
+      this.runEarlierPops(task);
+    }
+    // A pop changes the wait queues when it runs, so it cannot be dropped.
+    this.droppable = mayWait && operation.request.pop === undefined ? task : undefined;
+    this.isDropped = false;
+    super.runTask(task);
+    this.droppable = undefined;
+    if (this.isDropped) {
+      this.runEarlierPops(task);
+      this.first.wait(task);
+    } else if (operation.wrote && this.pops.size > 0) this.serve(entries);
+  }
+
+  /** The pops that no write has needed find an element that was there before, or queue again. */
+  protected override runLast(): void {
+    for (const pop of this.pops.values()) {
+      const mustWait = this.mustWait(pop) || this.isBehindPromise(pop);
+      if (!this.pops.has(pop.operation.request.pop!.client)) continue;
+      if (mustWait && this.first.mayWait(pop)) this.wait(pop);
+      else if (this.bytes >= SERVING_BYTES) this.again.push(pop);
+      else this.runPop(pop, []);
+      this.pops.delete(pop.operation.request.pop!.client);
+    }
+  }
+
+  private readonly isAwaited = (entry: RecordEntry): boolean => this.blocked.isAwaited(entry);
+
+  /** Serves the clients that are due before the task, and tells whether it must wait for more of them. */
+  private mustWait(task: Task): boolean {
+    const { operation, entries, awaitedPops } = task;
+    const { pop } = operation.request;
+    const isOwed = !this.serve(entries, pop?.client);
+    if (pop !== undefined) return isOwed && pop.waitsForTurn;
+    if (isRead(operation)) return isOwed;
+    if (isOwed || this.isBehindPromise(task)) return true;
+    const isMissing = (client: number): boolean => !this.pops.has(client) && this.blocked.isCalled(client);
+    if (!awaitedPops?.some(isMissing)) return false;
+    this.promise(task);
+    return true;
+  }
+
+  private isBehindPromise({ operation, entries }: Task): boolean {
+    const { promised } = this.first;
+    return operation.request.pop?.waitsForTurn !== false && entries.some((entry) => promised.has(entry));
+  }
+
+  private promise({ entries }: Task): void {
+    for (const entry of entries) if (this.isAwaited(entry)) this.first.promised.add(entry);
+  }
+
+  private wait(task: Task): void {
+    this.hold(task, task.operation.request.step?.id);
+    this.first.wait(task);
+  }
+
+  /** Runs the pops that are due on these keys, up to that of the client `own`. False if one is missing. */
+  private serve(entries: readonly RecordEntry[], own?: number): boolean {
+    const awaited = entries.filter(this.isAwaited);
+    for (;;) {
+      let next: DueClient | undefined;
+      for (const entry of awaited) {
+        const due = this.blocked.callDue(entry, this.view(entry), 1).at(0);
+        if (due !== undefined && (next === undefined || due.ticket < next.ticket)) next = due;
+      }
+      if (next === undefined || next.client === own) return true;
+      const pop = this.pops.get(next.client);
+      if (pop === undefined || this.bytes >= SERVING_BYTES) return false;
+      this.runPop(pop, awaited);
+    }
+  }
+
+  /** Then serves the keys that the caller does not, because a `BLMOVE` brings an element too. */
+  private runPop(pop: Task, served: readonly RecordEntry[]): void {
+    this.pops.delete(pop.operation.request.pop!.client);
+    super.runTask(pop);
+    if (pop.operation.wrote) this.serve(pop.entries.filter((entry) => !served.includes(entry)));
+  }
+
+  /**
+   * A pop shows only that its client was there when it was sent. So it must not take the element of a write
+   * that has arrived later: it runs first, and its client is called again.
+   */
+  private runEarlierPops({ operation, entries, sinceMs }: Task): void {
+    if (isRead(operation) || operation.request.pop !== undefined) return;
+    for (const pop of this.pops.values())
+      if (pop.sinceMs < sinceMs && pop.entries.some((entry) => entries.includes(entry))) this.runPop(pop, []);
+  }
+
+  override write(index: number, record: KeyRecord): void {
+    const { droppable } = this;
+    if (droppable === undefined) return super.write(index, record);
+    if (this.drafts === undefined) {
+      const { entries } = droppable;
+      // A flush has an internal key, and raises its marks outside the drafts.
+      this.drafts = entries.some(this.isAwaited) && !entries.some(({ db }) => db === INTERNAL_DB) ? [] : null;
+    }
+    if (this.drafts === null) return super.write(index, record);
+    this.drafts.push([index, record]);
+    droppable.operation.places[index].found = record;
+  }
+
+  protected override execute(task: Task): void {
+    super.execute(task);
+    const { drafts } = this;
+    this.drafts = undefined;
+    if (!drafts) return;
+    task.awaitedPops = this.clientsToServe(task, drafts);
+    this.isDropped = task.awaitedPops.some(
+      (client) => !((this.pops.get(client)?.sinceMs ?? -1) >= task.sinceMs),
+    );
+    if (!this.isDropped) {
+      for (const [index, record] of drafts) super.write(index, record);
+      return;
+    }
+    this.promise(task);
+    // The task keeps its place, as any run does that has lacked something.
+    task.operation.wrote = false;
+    task.operation.obtain = (done) => done();
+  }
+
+  private clientsToServe({ entries }: Task, drafts: readonly Draft[]): number[] {
+    return [...new Map(drafts)].flatMap(([index, record]) =>
+      this.blocked
+        .callDue(entries[index], record, POPS_PER_WRITE)
+        .filter(({ waitsForTurn }) => waitsForTurn)
+        .map(({ client }) => client),
+    );
+  }
+}
