@@ -139,7 +139,8 @@ export class LocalKeyspace {
   }
 
   private nextSlot({ db, end }: ScanRequest, first: number): number | undefined {
-    for (let slot = first; slot < end; slot++) if (!this.isEmpty(db, slot)) return slot;
+    const isEmpty = this.emptyIn(db);
+    for (let slot = first; slot < end; slot++) if (!isEmpty(slot)) return slot;
     return undefined;
   }
 
@@ -152,7 +153,8 @@ export class LocalKeyspace {
   /** Lists about `count` keys of the given slots. The next cursor is 0 when the slots have no more keys. */
   scanSlots(db: number, slots: readonly number[], count: number, done: Scanned): void {
     const marked = new Uint8Array(SLOTS);
-    for (const slot of slots) if (!this.isEmpty(db, slot)) marked[slot] = 1;
+    const isEmpty = this.emptyIn(db);
+    for (const slot of slots) if (!isEmpty(slot)) marked[slot] = 1;
     scanRuns(
       marked,
       0,
@@ -193,12 +195,13 @@ export class LocalKeyspace {
   }
 
   /**
-   * Returns true if the slot is known to have no keys in this database. Skipping such slots matters because
+   * Tells whether a slot is known to have no keys in this database. Skipping such slots matters because
    * databases share the disk order, so a scan of a small one passes the keys of all others.
    */
-  private isEmpty(db: number, slot: number): boolean {
-    const isCounted = this.counted.known && this.byPolicy?.concerns(db) !== true;
-    return isCounted && this.counts.slot(db, slot) === 0 && !this.counted.isMiscounted(db, slot);
+  private emptyIn(db: number): (slot: number) => boolean {
+    const { counted, counts } = this;
+    const isCounted = counted.known && this.byPolicy?.concerns(db) !== true;
+    return (slot) => isCounted && counts.slot(db, slot) === 0 && !counted.isMiscounted(db, slot);
   }
 
   thereIn(db: number, type: VersionType | undefined, now: number): IsThere {
