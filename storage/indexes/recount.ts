@@ -224,7 +224,7 @@ export class Recounter {
     return new Set(Array.from(this.doubts.values(), slotId));
   }
 
-  /** Notes that these slots were counted. Those with a damaged record, or with a newer doubt, stay suspect. */
+  /** Notes that these slots were counted. Those with a damaged record or a newer doubt stay suspect. */
   private trust(slots: Iterable<number>, { guessed }: Tally): void {
     const { doubtedSlots, miscounted } = this;
     for (const id of slots) if (!doubtedSlots.has(id)) miscounted.delete(id);
