@@ -9,11 +9,12 @@ import {
 } from '../../storage/records/index.js';
 import { type KeyRecord, presence, SLOTS, standing, TOMBSTONE } from '../../storage/values/index.js';
 
-/**
- * The most rows of the expiry index that one count reads. If more are due, the further keys count as live
- * until they are swept, as in a Redis whose expiry cycle is behind.
- */
-const MAX_ROWS = 10_000;
+/** The most keys that one count loads. If more are due, it is cheaper to list the live ones. */
+export const DUE_KEYS_MAX = 20_000;
+const ROWS_AT_ONCE = 10_000;
+
+/** `areAll` is false if further keys may have expired. */
+type Counted = (keys: number, areAll: boolean) => void;
 
 /** Counts the keys that have expired, but that `LiveCounts` includes until the sweeper has removed them. */
 export class ExpiredKeys {
@@ -24,10 +25,10 @@ export class ExpiredKeys {
   ) {}
 
   /** Counts such keys in these slots as of this call, whatever is written or swept before it ends. */
-  count(db: number, slots: readonly number[], now: number, done: (keys: number) => void): void {
+  count(db: number, slots: readonly number[], now: number, done: Counted): void {
     const { store, counts } = this;
     const from = this.unsweptFrom();
-    if (from > now || counts.withExpiry(db) === 0) return done(0);
+    if (from > now || counts.withExpiry(db) === 0) return done(0, true);
     const wanted = slots.length === SLOTS ? null : new Set(slots);
     const isWanted = (row: DataKey): boolean => row.db === db && (wanted?.has(row.slot) ?? true);
     const judged = new Set<string>();
@@ -42,23 +43,30 @@ export class ExpiredKeys {
       judge(entry, entry.record ?? null);
       return true;
     };
-    const end = (): void => {
-      counts.watchers.delete(judge);
-      done(expired);
-    };
     counts.watchers.add(judge);
-    this.readDue(from, now, (due) => visitRecords(store, due.filter(isWanted), visit, end));
+    this.readDue(from, now, isWanted, (due) =>
+      visitRecords(store, due ?? [], visit, () => {
+        counts.watchers.delete(judge);
+        done(expired, due !== undefined);
+      }),
+    );
   }
 
-  /** Lists the keys with an expiry in this span of time. A read error cuts the list short. */
-  private readDue(from: number, until: number, done: (due: readonly DataKey[]) => void): void {
+  /** Lists the keys with an expiry in this span of time. Gives undefined for too many, or a read error. */
+  private readDue(
+    from: number,
+    until: number,
+    isWanted: (row: DataKey) => boolean,
+    done: (due: readonly DataKey[] | undefined) => void,
+  ): void {
     const iterator = this.store.iterate({ ...expiryRange(until, from), keysOnly: true });
     const due: DataKey[] = [];
     const readMore = (): void =>
-      iterator.next(MAX_ROWS - due.length, (error, rows, finished) => {
-        for (const { key } of rows) due.push(parseExpiryKey(key).data);
-        if (error === null && !finished && due.length < MAX_ROWS) readMore();
-        else iterator.close(() => done(due));
+      iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+        due.push(...rows.map(({ key }) => parseExpiryKey(key).data).filter(isWanted));
+        if (error !== null || due.length > DUE_KEYS_MAX) iterator.close(() => done(undefined));
+        else if (finished) iterator.close(() => done(due));
+        else readMore();
       });
     readMore();
   }

@@ -174,12 +174,20 @@ export class LocalKeyspace {
     return this.counted.miscountedIn(db);
   }
 
-  size(db: number, slots: readonly number[], done: (keys: number) => void, now?: number): void {
+  /** Unless the count `isExact`, it includes expired keys. */
+  size(
+    db: number,
+    slots: readonly number[],
+    done: (keys: number, isExact: boolean) => void,
+    now?: number,
+  ): void {
     this.counted.whenCounted(() => {
       let keys = 0;
       if (slots.length === SLOTS) keys = this.counts.total(db);
       else for (const slot of slots) keys += this.counts.slot(db, slot);
-      this.expired.count(db, slots, now ?? this.clock.now(), (expired) => done(Math.max(0, keys - expired)));
+      this.expired.count(db, slots, now ?? this.clock.now(), (expired, areAll) =>
+        done(Math.max(0, keys - expired), areAll),
+      );
     });
   }
 

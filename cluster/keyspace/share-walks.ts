@@ -114,22 +114,31 @@ export class ShareWalks {
     const { local } = this.world;
     const { job, db, now } = walk;
     const miscounted = local.miscountedIn(db).filter((slot) => job.slots!.has(slot));
-    if (miscounted.length === 0)
-      return local.size(db, job.slots!.list, (keys) => this.end(walk, String(keys)), now);
+    let [total, parts, isExact] = [0, miscounted.length === 0 ? 1 : 2, true];
+    const add = (keys: number, areLive = true): void => {
+      total += keys;
+      isExact &&= areLive;
+      if (--parts > 0) return;
+      if (isExact) this.end(walk, String(total));
+      else
+        this.whenWhole(walk, () => this.count(walk, job.slots!.marks, (all) => this.end(walk, String(all))));
+    };
+    if (miscounted.length === 0) return local.size(db, job.slots!.list, add, now);
     const marks = new Uint8Array(SLOTS);
     for (const slot of miscounted) marks[slot] = 1;
-    let [total, parts] = [0, 2];
-    const add = (keys: number): void => {
-      total += keys;
-      if (--parts === 0) this.end(walk, String(total));
-    };
+    const counted = job.slots!.list.filter((slot) => marks[slot] === 0);
+    local.size(db, counted, add, now);
+    this.count(walk, marks, add);
+  }
+
+  /** Counts the keys of the marked slots by their names. */
+  private count(walk: Walk, marks: Uint8Array, done: (keys: number) => void): void {
+    let total = 0;
     const take: TakePage = (keys, goOn) => {
       total += keys.length;
       goOn();
     };
-    const counted = job.slots!.list.filter((slot) => marks[slot] === 0);
-    local.size(db, counted, add, now);
-    this.listMoment(walk, marks, take, (rest) => add(rest.length));
+    this.listMoment(walk, marks, take, (rest) => done(total + rest.length));
   }
 
   private list(walk: Walk): void {

@@ -30,6 +30,8 @@ interface LeaderRead {
   readonly isRepeatable: boolean;
   /** True if a script or transaction waits for the read. Neither it nor those behind it may time out. */
   readonly isEnclosed: boolean;
+  /** The time of that script or transaction, in Unix ms, if the read is to judge expiry by it. */
+  readonly now?: number;
   /**
    * Set if the read is of something that stays on a former leader, such as a cursor. Returns true for the
    * result of a node that lacks it. The replicas are then asked one by one.
@@ -82,7 +84,7 @@ export class LeaderReads implements NodePart {
   ) {}
 
   start(read: LeaderRead): void {
-    const question = `${this.jobs.newName(read.share?.slots, read.isEnclosed)} ${read.request}`;
+    const question = `${this.jobs.newName(read.share?.slots, read.isEnclosed, read.now)} ${read.request}`;
     const sinceMs = this.world.clock.elapsed();
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }

@@ -26,7 +26,7 @@ export const Told = { Done: 'D', Piece: 'P', Running: 'R', NotBegun: 'N', Lost: 
 /** The request of a walk of the keyspace begins with this. */
 export const WALK = 'walk ';
 
-/** The name of a read has this if a script or transaction waits for the read. */
+/** The name of a read has this if a script or transaction waits for the read. That one's time may follow. */
 const ENCLOSED = '!';
 
 /** A question without a result is answered after this many ms, so that its sender does not time out. */
@@ -45,7 +45,10 @@ export interface ReadsWorld extends Pick<NodeContext, 'clock' | 'progress' | 're
 export interface ReadJob {
   readonly request: string;
   readonly slots: SlotRanges | undefined;
-  /** The time at which its barrier began. No step that ran before then is still extending a key's life. */
+  /**
+   * The time by which to judge expiry: that of its script, or else the start of its barrier. No step that ran
+   * before then is still extending a key's life.
+   */
   readonly now: number;
   /** True once no node waits for the result. */
   readonly isAbandoned: boolean;
@@ -98,8 +101,9 @@ export class ReadJobs {
     private readonly process: string,
   ) {}
 
-  newName(slots?: SlotRanges, isEnclosed = false): string {
-    const name = `${this.process}.${this.world.requests.next()}${isEnclosed ? ENCLOSED : ''}${TAKES_PIECES}`;
+  newName(slots?: SlotRanges, isEnclosed = false, now?: number): string {
+    const mark = isEnclosed ? `${ENCLOSED}${now ?? ''}` : '';
+    const name = `${this.process}.${this.world.requests.next()}${mark}${TAKES_PIECES}`;
     return slots === undefined ? name : `${slots.text}@${name}`;
   }
 
@@ -203,7 +207,7 @@ export class ReadJobs {
 
   private begin(job: Job, now = job.now): void {
     if (!this.waiting.delete(job)) return;
-    job.now = now;
+    job.now = Number.parseInt(job.name.split(ENCLOSED)[1], 10) || now;
     job.state = Told.Running;
     if (job.request.startsWith(WALK)) this.walk(job);
     else this.run(job);

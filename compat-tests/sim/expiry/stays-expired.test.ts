@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DUE_KEYS_MAX } from '../../../cluster/keyspace/expired-keys.js';
 import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { textOf } from '../unsharded/three-nodes.js';
@@ -10,6 +11,7 @@ const AHEAD_MS = 450;
 const PAUSE_MS = 200;
 const KEY = '{k}key';
 const FIELDS = '{k}fields';
+const LARGE = '{k}large';
 const words = (line: string): Command => line.split(' ');
 const script = (body: string): Command => ['EVAL', `return ${body}`, '1', '{k}other'];
 
@@ -26,8 +28,9 @@ const LOOKS: [name: string, commands: Command[], reply: string][] = [
   ['PERSIST', [words(`PERSIST ${KEY}`)], '0'],
   ['a field', [words(`HGET ${FIELDS} brief`)], 'nil'],
   ['all fields', [words(`HKEYS ${FIELDS}`)], '[lasting]'],
+  ['a large hash', [words(`HMGET ${LARGE} brief`)], '[nil]'],
   ['KEYS', [words('KEYS *key')], '[]'],
-  ['DBSIZE', [['DBSIZE']], '1'],
+  ['DBSIZE', [['DBSIZE']], '2'],
   ['KEYS in a script', [script(`redis.call('keys', '*key')`)], '[]'],
 ];
 const OF_ALL: (typeof LOOKS)[number] = ['a quorum read', [words(`KV.AT ALL HGET ${KEY} color`)], 'nil'];
@@ -72,6 +75,8 @@ class Scene extends Expiring {
     leader.skewMs = AHEAD_MS;
     this.send(leader, `HSET ${KEY} color red`, `PEXPIREAT ${KEY} ${at}`);
     this.send(leader, `HSET ${FIELDS} brief 1 lasting 1`, `HPEXPIREAT ${FIELDS} ${at} FIELDS 1 brief`);
+    const many = Array.from({ length: 1000 }, (_, i) => `field${i} value`).join(' ');
+    this.send(leader, `HSET ${LARGE} brief 1 ${many}`, `HPEXPIREAT ${LARGE} ${at} FIELDS 1 brief`);
     this.runTo(at - AHEAD_MS + 1);
     for (const line of [`HGET ${KEY} color`, `HGET ${FIELDS} brief`])
       expect(this.send(leader, line)).toBe('nil');
@@ -172,4 +177,26 @@ it('expired keys are not dropped in bulk under a script that holds all keys', ()
   expect(reply.replaceAll(' nil', '')).toBe('[3 3 v]');
   scene.world.runFor(3000);
   expect(scene.send(leader, 'DBSIZE')).toBe('0');
+});
+
+it("a search in a script judges expiry by the script's time", () => {
+  const scene = new Scene('unsharded');
+  const [leader] = scene.replicas;
+  scene.send(leader, 'FT.CREATE idx SCHEMA color TAG', `HSET ${KEY} color red`, `PEXPIRE ${KEY} 300`);
+  const search = SEARCH[1][0].join(' ');
+  const steps = [search, ...Array<string>(60).fill('get other'), search];
+  const since = scene.timeIn(0);
+  const reply = scene.begin(leader, [['EVAL', LONG_SCRIPT, '1', 'other', ...steps]])();
+  expect(scene.timeIn(0)).toBeGreaterThan(since + 300);
+  expect([reply.replaceAll(' nil', ''), scene.send(leader, search)]).toEqual(['[[1] [1]]', '[0]']);
+});
+
+it('DBSIZE counts no expired key, however many wait for the sweeper', () => {
+  const scene = new Scene('unsharded');
+  const [leader] = scene.replicas;
+  const at = scene.timeIn(1000);
+  const fill = `for i = 0, ${DUE_KEYS_MAX} do redis.call('set', i, 1, 'pxat', ${at}) end`;
+  expect(scene.begin(leader, [words('SET lasting 1'), script(`(function() ${fill} end)()`)])()).toBe('nil');
+  scene.runTo(at + 1);
+  expect(scene.send(leader, 'MULTI', 'RANDOMKEY', 'DBSIZE', 'EXEC')).toBe('[lasting 1]');
 });

@@ -93,7 +93,7 @@ function withDialect({ argv, server }: ServerCall): readonly string[] {
 
 /** Has the leader run the `answer` of the call's row with these arguments. */
 export function askLeader(call: ServerCall, argv: readonly string[], done: Told): void {
-  const { server, client, rights, isInner } = call;
+  const { server, client, rights, isInner, now } = call;
   const spec = call.row.spec as ReadingSpec;
   const { noCursor } = spec;
   const isRepeatable = spec.isRepeatable !== false;
@@ -108,6 +108,7 @@ export function askLeader(call: ServerCall, argv: readonly string[], done: Told)
       request,
       isRepeatable,
       isEnclosed: isInner,
+      now,
       isMiss: noCursor === undefined ? undefined : (reply) => reply.startsWith(`-${noCursor}`),
       // A client that has only closed its sending side still reads its replies.
       isWanted: () => !client.hasLeft || server.clients.has(client.id),
@@ -221,7 +222,7 @@ class RunningRead implements IndexRead {
     const listed = search.catalog.find(this.argv[spec.indexAt ?? 1]);
     if (listed === undefined) throw new CommandError(unknownIndex(spec, this.argv));
     checkRights({ rights: rightsFrom(this.rights), row: this.row }, listed);
-    this.index = search.open(listed, this.isAbandoned);
+    this.index = search.open(listed, this.isAbandoned, this.job.now);
     if (spec.isLight) return spec.answer(this);
     if (this.timeoutMs === undefined) this.startTimeout(spec);
     if (this.index.mustWait) {

@@ -1,4 +1,4 @@
-import { hasLargeValue } from '../../../cluster/replication/index.js';
+import { largeOf } from '../../../storage/records/index.js';
 import {
   hasExpired,
   haveFieldsExpired,
@@ -6,7 +6,9 @@ import {
   SingleRecord,
   TOMBSTONE,
 } from '../../../storage/values/index.js';
+import { namedElements } from '../../services/table/index.js';
 import type { CommandRun } from './command-run.js';
+import { LONG_REPLY } from './long-reply.js';
 
 /** A replica's answer to a forwarded read that must become a step. No client gets it. */
 export const ASK_LEADER = '-ASKLEADER\r\n';
@@ -16,7 +18,7 @@ export const ASK_LEADER = '-ASKLEADER\r\n';
  * A step that began before the expiry may be extending the key's life, and the other replicas know nothing of
  * it yet. And a key that is about to expire here may have expired by the leader's clock.
  *
- * The exception is a long reply from a large hash with expired fields, which a step cannot send in slices.
+ * The exception is a long reply from a very large hash, which a step cannot send in slices.
  */
 export function restsOnExpiry(command: CommandRun, record: KeyRecord | null): boolean {
   const { row, argv, operation, server } = command;
@@ -26,6 +28,8 @@ export function restsOnExpiry(command: CommandRun, record: KeyRecord | null): bo
   const { siblings } = record;
   if (siblings.every((version) => version.type === TOMBSTONE || hasExpired(version, now)))
     return siblings.some((version) => hasExpired(version, now));
-  if (hasLargeValue(record) && row.mayReplyAtLength(argv)) return false;
+  const { size = 0, bytes = 0 } = largeOf(record)?.collection.elements ?? {};
+  const isLong = (size > LONG_REPLY.elements || bytes > LONG_REPLY.bytes) && row.mayReplyAtLength(argv);
+  if (isLong && namedElements(row.spec, argv) === undefined) return false;
   return siblings.some((version) => haveFieldsExpired(version, now));
 }

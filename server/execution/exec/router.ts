@@ -123,8 +123,14 @@ export class Forwarded extends ForwardedRequest {
 
 /** A plain read that goes to a replica, because this node may lack the large value that it reads. */
 export class ForwardedRead extends Forwarded {
-  /** In a pipeline, only the coordinator is certain to have the connection's earlier writes. */
-  override avoidsFilling = !this.request.isPipelined;
+  constructor(
+    host: ExecHost,
+    protected override readonly request: Routable & { askLeader: unknown },
+  ) {
+    super(host, request);
+    // In a pipeline, only the coordinator is certain to have the connection's earlier writes.
+    this.avoidsFilling = !request.isPipelined;
+  }
 
   /**
    * A replica must build a forwarded reply whole, and refuses if that takes too much memory. This node can
@@ -133,6 +139,7 @@ export class ForwardedRead extends Forwarded {
   override answered(answer: string): void {
     const { host, request } = this;
     if (answer === ASK_LEADER) {
+      request.askLeader = null;
       request.promote();
       route(host, request);
     } else if (request.keys.count === 1 && answer.startsWith(`-${NEEDS_MEMORY} `))

@@ -72,8 +72,8 @@ export class ClusterSearch {
   }
 
   /** Returns this node's rows of an index of `catalog`. */
-  open(index: ListedIndex, isAbandoned?: () => boolean): SearchIndex {
-    return this.world.indexes.get(this.localId(index), isAbandoned)!;
+  open(index: ListedIndex, isAbandoned?: () => boolean, now?: number): SearchIndex {
+    return this.world.indexes.get(this.localId(index), isAbandoned, now)!;
   }
 
   /** Returns a clock reading between the writes that this node has seen and those that it will make. */

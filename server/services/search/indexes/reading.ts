@@ -89,7 +89,6 @@ export class Reading implements RowWatcher {
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
   rowsRead = 0;
-  readonly now: number;
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
   private seenSeq = 0;
@@ -104,9 +103,9 @@ export class Reading implements RowWatcher {
     readonly definition: IndexDefinition,
     readonly mostBytes: number,
     private readonly isAbandoned: () => boolean,
+    readonly now = context.clock.now(),
   ) {
     this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
-    this.now = context.clock.now();
   }
 
   replacing(key: string, record: KeyRecord | null): void {

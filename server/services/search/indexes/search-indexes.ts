@@ -124,10 +124,10 @@ export class SearchIndexes {
     }
   }
 
-  /** Opens an index for one request, whose reads end early once it `isAbandoned`. */
-  get(id: string, isAbandoned = (): boolean => false): SearchIndex | undefined {
+  /** Opens an index for one request. Its reads judge expiry by `now`, and end early once it `isAbandoned`. */
+  get(id: string, isAbandoned = (): boolean => false, now?: number): SearchIndex | undefined {
     const known = this.byId.get(id);
-    return known && new SearchIndex(this, id, known.definition, isAbandoned);
+    return known && new SearchIndex(this, id, known.definition, isAbandoned, now);
   }
 }
 
@@ -152,6 +152,7 @@ export class SearchIndex {
     readonly id: string,
     readonly definition: IndexDefinition,
     private readonly isAbandoned: () => boolean,
+    private readonly now?: number,
   ) {}
 
   /** A flush or damage replaces the set. It is undefined once the index is dropped. */
@@ -269,6 +270,7 @@ export class SearchIndex {
         this.definition,
         mostBytes,
         this.isAbandoned,
+        this.now,
       );
       reading.set.watchers.add(reading);
       result = yield* read(reading);
