@@ -3,4 +3,4 @@
 export type { BlockedClient, Ending, Visit } from './blocked-client.js';
 export { OUTCOME_LOST } from './blocked-client.js';
 export { Blocking } from './blocking.js';
-export { type AwaitedKey, nameOf as nameOfWaiter } from './wait-queues.js';
+export { type AwaitedKey, nameOfWaiter } from './wait-queues.js';

@@ -132,7 +132,7 @@ class Queue {
     const stays = before?.ticket === place.ticket;
     if (stays) this.uncount(before);
     else if (before !== undefined) this.delete(before);
-    this.places.set(nameOf(place), place);
+    this.places.set(nameOfWaiter(place), place);
     this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + place.most);
     if (stays) return;
     // A client that queues again, as after a change of coordinator, keeps its old ticket (its number in the
@@ -142,7 +142,7 @@ class Queue {
   }
 
   delete(place: Place): void {
-    this.places.delete(nameOf(place));
+    this.places.delete(nameOfWaiter(place));
     this.uncount(place);
   }
 
@@ -178,10 +178,10 @@ export class WaitQueues implements BlockedOnKeys {
   private readonly changedQueues = new Set<Queue>();
   /** Recent wake-ups, oldest first, for expiring their reservations. */
   private calls: { readonly place: Place; readonly at: number }[] = [];
-  /** The wake-ups that a leader has asked for in its batch. They wait for `flush`, because a pop may start. */
+  /** The calls that a leader has asked for. They wait for `flush`, so that no pop starts inside a batch. */
   private readonly untold: Place[] = [];
   private readonly leftListeners = new Set<() => void>();
-  /** The nodes that have let a client's time pass, and sent no pop since. No command waits for their clients. */
+  /** The nodes that have let a client's time pass, and sent no pop since. No step waits for them. */
   private readonly latePeers = new Set<PeerId>();
   private lastTicket = 0;
   private ticks = 1;
@@ -200,7 +200,7 @@ export class WaitQueues implements BlockedOnKeys {
    */
   mayTake(key: AwaitedKey, waiter: Waiter, count: number): boolean {
     const queue = this.queues.get(queueName(key));
-    const place = queue?.places.get(nameOf(waiter));
+    const place = queue?.places.get(nameOfWaiter(waiter));
     const { of = '' } = key;
     if (queue === undefined || place?.wasCalled) return count > 0;
     const due = (queue.waiting.get(of) ?? 0) - (place?.of === of ? place.most : 0);
@@ -222,14 +222,14 @@ export class WaitQueues implements BlockedOnKeys {
       if (this.queues.size === 1) this.host.watch(true);
     }
     this.latePeers.delete(waiter.peer);
-    const before = queue.places.get(nameOf(waiter));
-    if (before !== undefined) this.placesOf.get(nameOf(waiter))!.delete(before);
+    const before = queue.places.get(nameOfWaiter(waiter));
+    if (before !== undefined) this.placesOf.get(nameOfWaiter(waiter))!.delete(before);
     const { peer, id } = waiter;
     const { type, of = '' } = key;
     const place = {
       peer,
       id,
-      client: nameOf(waiter),
+      client: nameOfWaiter(waiter),
       waitsForTurn: key.waitsForTurn === true,
       queue,
       type,
@@ -241,8 +241,8 @@ export class WaitQueues implements BlockedOnKeys {
       isLate: false,
     };
     queue.add(place, before);
-    const places = this.placesOf.get(nameOf(waiter));
-    if (places === undefined) this.placesOf.set(nameOf(waiter), new Set([place]));
+    const places = this.placesOf.get(nameOfWaiter(waiter));
+    if (places === undefined) this.placesOf.set(nameOfWaiter(waiter), new Set([place]));
     else places.add(place);
     queue.news = { record };
     this.plan(queue);
@@ -252,8 +252,8 @@ export class WaitQueues implements BlockedOnKeys {
   /** Removes the client from all queues. */
   leave(waiter: Waiter): void {
     this.latePeers.delete(waiter.peer);
-    for (const place of this.placesOf.get(nameOf(waiter)) ?? []) this.dismiss(place);
-    this.placesOf.delete(nameOf(waiter));
+    for (const place of this.placesOf.get(nameOfWaiter(waiter)) ?? []) this.dismiss(place);
+    this.placesOf.delete(nameOfWaiter(waiter));
   }
 
   /** Called when a key's record has changed. Schedules a check of the key's queue. */
@@ -268,7 +268,7 @@ export class WaitQueues implements BlockedOnKeys {
    * Wakes the client regardless of what the key holds, if it is in the key's queue and is not already woken.
    */
   callNow(key: AwaitedKey, waiter: Waiter): void {
-    const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
+    const place = this.queues.get(queueName(key))?.places.get(nameOfWaiter(waiter));
     if (place?.calledAt === 0) this.callPlace(place);
   }
 
@@ -371,7 +371,7 @@ export class WaitQueues implements BlockedOnKeys {
     while (late < this.calls.length && this.ticks - this.calls[late].at >= RESERVED_TICKS) late++;
     for (const { place, at } of this.calls.splice(0, late)) {
       const { queue } = place;
-      if (place.calledAt !== at || queue.places.get(nameOf(place)) !== place) continue;
+      if (place.calledAt !== at || queue.places.get(nameOfWaiter(place)) !== place) continue;
       queue.delete(place);
       place.calledAt = 0;
       place.isLate = true;
@@ -484,7 +484,7 @@ function isEnough(count: number, due: number, most: number): boolean {
 }
 
 /** Returns one number for the client. */
-export function nameOf({ peer, id }: Waiter): number {
+export function nameOfWaiter({ peer, id }: Waiter): number {
   return peer * 2 ** 32 + id;
 }
 

@@ -81,7 +81,7 @@ export function settingRefusal(server: ServerContext, queued: Queue): string | n
   return `ERR ${settingOf(setting)} cannot precede commands with keys in this transaction: send it before MULTI`;
 }
 
-/** Returns an error line if the user takes away own rights. All commands are checked before the first runs. */
+/** Returns an error line if the user gives up rights, because all commands are checked beforehand. */
 export function rightsRefusal(user: string, queued: Queue): string | null {
   const lowers = ({ row, argv }: QueuedCommand, i: number): boolean =>
     row.name === 'acl|setuser' &&
