@@ -1,14 +1,18 @@
 import { storedDatabases } from '../../storage/records/index.js';
 import type { Registers } from '../consensus/index.js';
 import { numbers } from '../keyspace/index.js';
+import { READ_LEASE_MS } from '../paxos/index.js';
 import type { Coordinator } from '../replication/index.js';
 import type { PeerId, Peers } from '../rpc/index.js';
-import type { CutHost } from '../snapshot/index.js';
+import { CUT_AGAIN_MS, type CutHost } from '../snapshot/index.js';
 import type { HybridClock } from '../versions/index.js';
 import { fence } from './fences.js';
 import { type AskMember, FlushCut } from './flush-cut.js';
 import type { KeptMarks } from './kept-marks.js';
 import { FlushQuery, OUTLIVED, REFUSED, STORED } from './wire.js';
+
+/** To leave out a member that has paused, a flush needs another attempt and its final wait: this many ms. */
+const LEAVING_OUT_MS = CUT_AGAIN_MS + READ_LEASE_MS;
 
 interface FlushWorld {
   readonly node: Peers & { readonly coordinator: Coordinator };
@@ -27,11 +31,25 @@ interface WantedFlush {
 export class Flushing {
   /** The flushes that wait for the running cut. They share the next one, so that pauses do not pile up. */
   private waiting: WantedFlush[] | undefined;
+  /** The latest attempt that has counted this node as a paused member, and when that pause began. */
+  private attempt = { name: '', pausedMs: Number.NEGATIVE_INFINITY };
 
   constructor(
     private readonly world: FlushWorld,
     private readonly databases: number,
-  ) {}
+  ) {
+    world.keptMarks.onRaise = (dbs) => {
+      if (this.mayHaveMissed) world.node.coordinator.shipments.missedFlush(dbs);
+    };
+  }
+
+  /** Whether a flush may have been acknowledged before this node ran its latest plain writes. */
+  private get mayHaveMissed(): boolean {
+    const { node, snapshots } = this.world;
+    const { name, pausedMs } = this.attempt;
+    if (!node.ready || node.topology.hasSteps || node.coordinator.pause.has(name)) return false;
+    return snapshots.cutHost.clock.elapsed() >= pausedMs + LEAVING_OUT_MS;
+  }
 
   /** Flushes one stored database, or all if `db` is undefined. */
   flush(db: number | undefined, done: WantedFlush['done']): void {
@@ -61,8 +79,10 @@ export class Flushing {
   answer(from: PeerId, kind: number, payload: string, reply: (answer: string) => void): void {
     const { node, keptMarks, registers, snapshots } = this.world;
     const confirm = (isDone: boolean): void => reply(isDone ? STORED : REFUSED);
-    if (kind === FlushQuery.Clock) reply(JSON.stringify(keptMarks.clocks));
-    else if (kind === FlushQuery.Marks) keptMarks.receive(from, numbers(payload), confirm);
+    if (kind === FlushQuery.Clock) {
+      if (payload !== '') this.attempt = { name: payload, pausedMs: node.coordinator.pause.beganMs };
+      reply(JSON.stringify(keptMarks.clocks));
+    } else if (kind === FlushQuery.Marks) keptMarks.receive(from, numbers(payload), confirm);
     else if (kind === FlushQuery.CutMarks) {
       const marks = numbers(payload.slice(payload.indexOf(' ') + 1));
       keptMarks.receive(from, marks, (isStored) =>

@@ -34,6 +34,8 @@ interface MarksWorld {
 export class KeptMarks implements MarkKeeper, WriteAheadFact, NodePart {
   readonly row = FLUSH_ROW;
   readonly own: FlushMarks;
+  /** Called with the databases whose marks have risen. */
+  onRaise: (dbs: readonly number[]) => void = () => {};
   private readonly heard: FlushMarks;
   /** The marks of peers that were too far ahead of this node's clock. The peers keep sending them. */
   private readonly refused = new Map<PeerId, readonly number[]>();
@@ -83,6 +85,7 @@ export class KeptMarks implements MarkKeeper, WriteAheadFact, NodePart {
     store.tap?.flushed(raised);
     writeAhead.grew(this);
     this.world.flushed(raised);
+    this.onRaise(raised);
   }
 
   /**

@@ -162,12 +162,17 @@ export class Shipment implements Carrier {
       else if (operation.deadline <= cutoff) late++;
     }
     if (late === 0) return 0;
-    const waiting = this.operations;
-    this.operations = waiting.filter((operation) => operation.deadline > cutoff);
-    for (const operation of waiting)
-      if (operation.deadline <= cutoff)
-        this.joint.end(operation, this, lostWrite(this.acks, operation.needed, null));
+    this.fail(({ deadline, needed }) => (deadline <= cutoff ? lostWrite(this.acks, needed, null) : null));
     return late;
+  }
+
+  /** Ends the waiting operations for which `failureOf` returns a failure. */
+  fail(failureOf: (operation: Operation) => Failure | null): void {
+    const waiting = this.operations;
+    const failures = waiting.map(failureOf);
+    this.operations = waiting.filter((_, i) => failures[i] === null);
+    for (const [i, failure] of failures.entries())
+      if (failure !== null) this.joint.end(waiting[i], this, failure);
   }
 
   /** Fails all operations that are still waiting for their quorum. */

@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import { dropBuffer, type KeyRecord, payloadBytes } from '../../storage/values/index.js';
 import type { Fallback, ReplicaSet } from '../ring/index.js';
-import { type IncomingCall, Message, renewed } from '../rpc/index.js';
+import { Effect, Failure, type IncomingCall, Message, renewed } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import { DeferredShipments, lossesOf } from './deferred-shipments.js';
@@ -28,6 +28,11 @@ const MAX_AHEAD_BYTES = 4 * 1024 * 1024;
  * collection would be sent, instead of only its change.
  */
 const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
+
+const MISSED_FLUSH = Failure.of(
+  'NOQUORUM the write ran on a node that had missed a flush, which may erase it: read the key again',
+  Effect.InDoubt,
+);
 
 /**
  * Manages all shipments, which are batches of writes for the same replicas. Writes are gathered until the
@@ -261,6 +266,26 @@ export class Shipments {
 
   missedBy(members: Iterable<number>): void {
     for (const member of members) this.missedMs[member] = this.elapsedMs();
+  }
+
+  /**
+   * Called when this node learns of a flush that may have been acknowledged before the waiting writes were
+   * sent. If they build on flushed values, or lie below the mark, the flush erases them.
+   * Each majority has a node that sends the mark ahead of its confirmation, so none has been acknowledged.
+   */
+  missedFlush(dbs: readonly number[]): void {
+    const topology = this.context.topology();
+    const failureOf = ({ request, needed, places, count }: Operation): Failure | null => {
+      // A register has its fences, and a write below a majority has no such promise.
+      if (request.serial || request.step !== undefined || needed === 1) return null;
+      const isExposed = places
+        .slice(0, count)
+        .some(({ db, slot }) => dbs.includes(db) && needed >= topology.majorityOf(slot));
+      return isExposed ? MISSED_FLUSH : null;
+    };
+    const committing = [...this.shipmentsOfSeq.values()].flat();
+    for (const shipment of new Set([...this.gathering.values(), ...committing, ...this.sent.values()]))
+      shipment.fail(failureOf);
   }
 
   /** Counts a member that is down as having refused all shipments that it has not answered. */

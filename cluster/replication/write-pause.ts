@@ -10,6 +10,8 @@ export type AskOwner = (done: (isNeeded: boolean) => void) => void;
 export class WritePause {
   /** True while at least one pause holds. */
   isOn = false;
+  /** When the latest pause began or was renewed, by `Clock.elapsed`. */
+  beganMs = Number.NEGATIVE_INFINITY;
   /** The timer that ends each pause, by the pause's name. */
   private readonly timers = new Map<string, TimerHandle>();
   private readonly waiting = new Map<object, () => void>();
@@ -32,6 +34,7 @@ export class WritePause {
     this.clock.clearTimer(this.timers.get(name));
     this.timers.set(name, timer);
     this.isOn = true;
+    this.beganMs = this.clock.elapsed();
   }
 
   /** Whether the named pause still holds. If it does not, writes may have run since it began. */

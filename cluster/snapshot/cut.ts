@@ -10,7 +10,7 @@ import { LONG_PAUSE_MS, type Question, WRITTEN, YES } from './wire.js';
  */
 const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, LONG_PAUSE_MS];
 /** Delay between two attempts, in ms, during which clients can write again. */
-const AGAIN_MS = 250;
+export const CUT_AGAIN_MS = 250;
 /**
  * A member that has made this many attempts fail is left out of the cut, if the other members suffice.
  * Failures due to a pause that was too short (`WRITTEN`) do not count.
@@ -139,7 +139,7 @@ export abstract class Cut<Result> {
   }
 
   private again(reason: string): void {
-    if (this.attempts < PAUSES_MS.length) this.host.clock.setTimer(AGAIN_MS, () => this.attempt());
+    if (this.attempts < PAUSES_MS.length) this.host.clock.setTimer(CUT_AGAIN_MS, () => this.attempt());
     else
       this.end(
         this.gaveUp(

@@ -190,6 +190,7 @@ function useNoBounds(): () => void {
 
 function play(world: SimWorld, plan: Plan): Report {
   const { troubles = NO_TROUBLES, rounds = 1 } = plan;
+  world.checker.flushes.areWritesByMajority = areWritesByMajority(plan);
   plan.prepare?.(world);
   world.form();
   plan.formed?.(world);
@@ -363,6 +364,12 @@ function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
  */
 function readsMeet(plan: Plan): boolean {
   return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) * 2 > n);
+}
+
+/** With one replica, or a fallback for it, a node that has missed a flush is a majority by itself. */
+function areWritesByMajority(plan: Plan): boolean {
+  const levels = [...(plan.levels ?? [DEFAULT]), ...(plan.collections?.levels ?? [])];
+  return sizesOf(plan)[0] > 1 && writesMeet({ ...plan, levels });
 }
 
 /** Returns true if any two write quorums overlap. */

@@ -8,9 +8,12 @@ interface Ending {
 /**
  * What the flushes of database 0 say about a write, by its simulated times in ms. A flush that has reached
  * all nodes deletes exactly what was acknowledged before it, and keeps what is sent after it. Any other flush
- * goes by the clocks of the nodes that it missed.
+ * goes by the clocks of the nodes that it missed, but if it has succeeded, it too keeps the later writes that
+ * a majority has acknowledged.
  */
 export class FlushWatch {
+  /** True if every write of the run needs a majority. */
+  areWritesByMajority = false;
   private underWay = 0;
   /** When the latest successful flush began. */
   private lastBeganAt = -1;
@@ -18,7 +21,7 @@ export class FlushWatch {
   private exactlyBefore = -1;
   /** Writes made up to this time may be flushed. */
   private doubtfulUntil = -1;
-  /** When the last flush ended, if it has reached all nodes. Otherwise Infinity. */
+  /** When the last flush ended, if it keeps all later writes. Otherwise Infinity. */
   private settledAt = -1;
 
   constructor(
@@ -26,11 +29,6 @@ export class FlushWatch {
     /** Largest possible difference between the nodes' clocks, in ms. */
     private readonly clocksOffMs: number,
   ) {}
-
-  /** True if any flush may have taken effect. */
-  get hasAny(): boolean {
-    return this.doubtfulUntil >= 0;
-  }
 
   /** The time before which an acknowledged write must be gone from every node. */
   get goneBefore(): number {
@@ -45,9 +43,10 @@ export class FlushWatch {
       this.underWay--;
       if (outcome === 'refused') return;
       const isExact = outcome === 'done' && reachedAll;
-      const slackMs = isExact ? 0 : this.clocksOffMs;
+      const keepsLater = isExact || (outcome === 'done' && this.areWritesByMajority);
+      const slackMs = keepsLater ? 0 : this.clocksOffMs;
       this.doubtfulUntil = Math.max(this.doubtfulUntil, this.now() + slackMs);
-      this.settledAt = isExact ? this.doubtfulUntil : Number.POSITIVE_INFINITY;
+      this.settledAt = keepsLater ? this.doubtfulUntil : Number.POSITIVE_INFINITY;
       if (outcome === 'done') this.lastBeganAt = Math.max(this.lastBeganAt, beganAt);
       if (isExact) this.exactlyBefore = Math.max(this.exactlyBefore, beganAt);
     };
@@ -70,7 +69,7 @@ export class FlushWatch {
 
   /**
    * The same for a change of a counter or collection. A node that has missed a flush may build on the flushed
-   * value at any later time, and the change then goes with that value.
+   * value at any later time. The change then goes with that value, so no majority may acknowledge it.
    */
   mayEraseChange(sentAt: number): boolean {
     return sentAt <= this.settledAt;

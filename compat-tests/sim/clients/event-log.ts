@@ -174,11 +174,11 @@ export class EventLog implements Game {
     return runStreamCommand(line, elements, AT_THE_END).reply;
   }
 
-  faults(elements: Elements, wasFlushed: boolean): string[] {
+  faults(elements: Elements, mayBeFlushed: (sentAt: number) => boolean): string[] {
     const there = this.note(entriesIn(this.look(`XRANGE ${this.key} - +`, elements))).map(([id]) => id);
     this.checkOrder(there);
     // A flush may remove older parts of a stream, such as the group, and leave newer ones.
-    if (wasFlushed) return this.wrong;
+    if (mayBeFlushed(0)) return this.wrong;
     const toCome = new Set(this.toCome(elements, there));
     const missed = [...this.added].filter((id) => !this.delivered.has(id) && !toCome.has(id));
     const undone = [...this.acknowledged].filter((id) => toCome.has(id));

@@ -94,10 +94,11 @@ class GameClient extends BusyClient {
     const move = game.next(random, `${name}.${++this.asked}`);
     const said = `${move.name} ${game.key}`;
     world.tell(`${name} asks ${node.address}: ${said}`, [game.key]);
-    this.open = { what: () => said, node: node.address, at: queue.now };
+    const sentAt = queue.now;
+    this.open = { what: () => said, node: node.address, at: sentAt };
     play(world.checker, node, game, move, random.pick(habits.levels), ({ failure, dots }, elements) => {
       for (const dot of dots) world.checker.told(game.key, dot);
-      move.answered(fateOf(failure), elements);
+      move.answered(fateOf(failure), elements, sentAt);
       if (failure !== null)
         count(this.failures, `${move.name.split(' ')[0]}: ${failure.replace(/\d+/g, '#').slice(0, 60)}`);
       // Defer the next request: a real client's would arrive with a later read of the socket.
@@ -166,7 +167,7 @@ export class Games {
       read();
       if (!this.world.runUntil(() => found !== undefined))
         checker.violation(`${game.key} could not be read at the end`, game.key);
-      for (const fault of game.faults(found ?? NOTHING, checker.flushes.hasAny))
+      for (const fault of game.faults(found ?? NOTHING, (sentAt) => checker.flushes.mayEraseChange(sentAt)))
         checker.violation(`${game.key} ${fault}`, game.key);
     }
   }

@@ -24,10 +24,10 @@ export interface Game {
   /** Returns the next operation. `value` is a unique string that the operation may write. */
   next(random: SimRandom, value: string): Move;
   /**
-   * Returns the problems in the collection's contents after the heal. If `wasFlushed` is true, missing data
-   * is allowed.
+   * Returns the problems in the collection's contents after the heal. A change may be missing if `mayBeFlushed`
+   * is true for the time at which it was sent.
    */
-  faults(elements: Elements, wasFlushed: boolean): string[];
+  faults(elements: Elements, mayBeFlushed: (sentAt: number) => boolean): string[];
 }
 
 export interface Move {
@@ -37,7 +37,7 @@ export interface Move {
    */
   edits(elements: Elements, moment: Moment): readonly Edit[];
   /** Reports the operation's outcome. `elements` is the collection as it was before the operation. */
-  answered(fate: Fate, elements: Elements): void;
+  answered(fate: Fate, elements: Elements, sentAt: number): void;
 }
 
 /**
@@ -46,7 +46,7 @@ export interface Move {
  */
 export class Tally implements Game {
   readonly type = HASH;
-  private readonly counted = new Map<string, number>();
+  private readonly counted: { readonly name: string; readonly sentAt: number }[] = [];
   private readonly mayBeCounted = new Map<string, number>();
 
   constructor(readonly key: string) {}
@@ -56,16 +56,16 @@ export class Tally implements Game {
     return {
       name: `count ${name}`,
       edits: () => [{ name, to: { add: 1 } }],
-      answered: (fate) => {
+      answered: (fate, _, sentAt) => {
         if (fate !== 'not done') count(this.mayBeCounted, name);
-        if (fate === 'done') count(this.counted, name);
+        if (fate === 'done') this.counted.push({ name, sentAt });
       },
     };
   }
 
-  faults(elements: Elements, wasFlushed: boolean): string[] {
+  faults(elements: Elements, mayBeFlushed: (sentAt: number) => boolean): string[] {
     return [...this.mayBeCounted].flatMap(([name, most]) => {
-      const least = wasFlushed ? 0 : (this.counted.get(name) ?? 0);
+      const least = this.counted.filter((one) => one.name === name && !mayBeFlushed(one.sentAt)).length;
       const element = elements.get(name);
       const value = element === undefined ? 0 : Number(textOf(element));
       return value < least || value > most
@@ -81,7 +81,8 @@ export class Tally implements Game {
  */
 export class Queue implements Game {
   readonly type = LIST;
-  private readonly pushed = new Set<string>();
+  /** When each acknowledged element was sent. */
+  private readonly pushed = new Map<string, number>();
   private readonly mayBePushed = new Set<string>();
   private readonly popped = new Set<string>();
   /** Number of pops whose outcome is in doubt. Each excuses one missing element. */
@@ -97,9 +98,9 @@ export class Queue implements Game {
     return {
       name: `push ${value}`,
       edits: () => [{ at: 'last', to: value }],
-      answered: (fate) => {
+      answered: (fate, _, sentAt) => {
         if (fate !== 'not done') this.mayBePushed.add(value);
-        if (fate === 'done') this.pushed.add(value);
+        if (fate === 'done') this.pushed.set(value, sentAt);
       },
     };
   }
@@ -120,15 +121,17 @@ export class Queue implements Game {
     };
   }
 
-  faults(elements: Elements, wasFlushed: boolean): string[] {
+  faults(elements: Elements, mayBeFlushed: (sentAt: number) => boolean): string[] {
     const there = Array.from(elements, ([, element]) => textOf(element)!);
     const found = there.flatMap((one) => {
       if (this.popped.has(one)) return [`has ${one} again, which was popped`];
       return this.mayBePushed.has(one) ? [] : [`has ${one}, which nobody pushed`];
     });
     if (new Set(there).size < there.length) found.push('has something twice');
-    const lost = [...this.pushed].filter((one) => !this.popped.has(one) && !there.includes(one));
-    if (!wasFlushed && lost.length > this.unknownPops)
+    const lost = [...this.pushed.keys()].filter(
+      (one) => !this.popped.has(one) && !there.includes(one) && !mayBeFlushed(this.pushed.get(one)!),
+    );
+    if (lost.length > this.unknownPops)
       found.push(`has lost ${lost.join(' ')}, and ${this.unknownPops} pops may have taken something`);
     return found;
   }

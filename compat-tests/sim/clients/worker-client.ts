@@ -13,7 +13,8 @@ const LATE_MS = 30_000;
 
 /** Tracks which jobs of a queue were added and taken. */
 export class Jobs {
-  readonly added = new Set<string>();
+  /** When each acknowledged job was sent and acknowledged, in simulated ms. */
+  readonly added = new Map<string, { readonly sentAt: number; readonly doneAt: number }>();
   /** Number of times that each job was taken. */
   readonly taken = new Map<string, number>();
   /** Number of failed requests that may have taken a job. Each excuses one missing job. */
@@ -26,7 +27,7 @@ export class Jobs {
   ) {}
 
   get lost(): string[] {
-    return [...this.added].filter((job) => !this.taken.has(job));
+    return [...this.added.keys()].filter((job) => !this.taken.has(job));
   }
 }
 
@@ -46,11 +47,12 @@ export class BossClient extends BusyClient {
   protected ask(): void {
     const { world, jobs } = this;
     const value = `${this.name}.${++this.asked}`;
-    this.open = { what: () => `join ${value}`, node: this.node.address, at: world.queue.now };
+    const sentAt = world.queue.now;
+    this.open = { what: () => `join ${value}`, node: this.node.address, at: sentAt };
     this.node.ask(
       { kind: 'join', keys: [jobs.key], value, level: world.random.pick(jobs.levels) },
       ({ failure }) => {
-        if (failure === null) jobs.added.add(value);
+        if (failure === null) jobs.added.set(value, { sentAt, doneAt: world.queue.now });
         else this.node = world.random.pick(world.nodes);
         world.queue.defer(() => this.next(failure === null ? this.thinkMs : RETRY_MS));
       },
@@ -128,16 +130,22 @@ export class JobQueue {
   }
 
   /**
-   * Checks that every added job was taken or is still queued. Each request in doubt excuses one missing job.
+   * Checks that every added job was taken, is still queued, or was sent before a flush ended. Each request in
+   * doubt excuses one missing job.
    */
   check(): void {
     const { world, jobs } = this;
     const { failure, members = [] } = world.askAnybody({ kind: 'get', keys: [jobs.key] });
     if (failure !== null)
       world.checker.violation(`the jobs could not be read at the end: ${failure}`, jobs.key);
-    const lost = jobs.lost.filter((job) => !members.includes(job));
-    // A flush excuses any missing job.
-    if (lost.length > jobs.inDoubt && !world.checker.flushes.hasAny)
+    const { flushes } = world.checker;
+    for (const [job, { doneAt }] of jobs.added)
+      if (flushes.mustErase(doneAt) && members.includes(job))
+        world.checker.violation(`the job ${job} has come back, although it was flushed`, jobs.key);
+    const lost = jobs.lost.filter(
+      (job) => !members.includes(job) && !flushes.mayEraseChange(jobs.added.get(job)!.sentAt),
+    );
+    if (lost.length > jobs.inDoubt)
       world.checker.violation(
         `of the jobs ${lost.join(' ')} are lost, and ${jobs.inDoubt} in doubt`,
         jobs.key,

@@ -3,6 +3,7 @@ import { FlushCut } from '../../../cluster/flush/flush-cut.js';
 import { KeptMarks } from '../../../cluster/flush/kept-marks.js';
 import { ClockGuard } from '../../../cluster/membership/clock-guard.js';
 import { Hold } from '../../../cluster/replication/holds/hold.js';
+import { Shipments } from '../../../cluster/replication/shipments.js';
 import { stateOf } from '../../../cluster/versions/replica-entry.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
 import * as scenes from './flush-scenes.js';
@@ -41,6 +42,12 @@ export const flushMutants: readonly Mutant[] = [
     'a write above the mark goes unnoticed',
     scenes.markBehindPause('dynamo'),
     () => replace(KeptMarks.prototype, 'areUnbroken', () => () => true),
+  ),
+  inScene(
+    'erased write acknowledged',
+    'a node that has missed a flush acknowledges the writes that it ran without the mark',
+    scenes.writeAfterMissedFlush('INCR {06S}n', 'GET {06S}n', '1'),
+    () => replace(Shipments.prototype, 'missedFlush', () => () => {}),
   ),
   inScene('read passes a flush', 'a pending flush makes no reader wait', scenes.readAtFollower, () =>
     replace(PendingFlushes.prototype, 'add', () => () => {}),

@@ -14,6 +14,8 @@ const KEY = '{06S}key';
 const write = (command: string): string[] => ['MULTI', command, 'SET {06S}other 1', 'EXEC'];
 const APPEND = write(`APPEND ${KEY} new`);
 
+const LATE_MS = 1500;
+
 const hasMark = ({ instance }: SimNode): boolean => instance!.store.flushedUpTo(COMMANDS_DB) > 0;
 
 function withOldValue(seed: number, sharding: Sharding): ThreeNodes {
@@ -77,6 +79,29 @@ export const unknowingCoordinator =
       world.checker.violation('the scene has not come about');
     scene.ask(first, ...commands);
     return expectNothingOld(scene);
+  };
+
+/**
+ * In Dynamo mode, a coordinator that the flush has missed runs a later write, and gets its confirmations
+ * behind the mark. If the write is acknowledged, `read` must give `kept`.
+ */
+export const writeAfterMissedFlush =
+  (command: string, read: string, kept: string): Scene =>
+  (seed) => {
+    const scene = new ThreeNodes(seed, { sharding: 'dynamo', sloppy: 'default' });
+    const { world, first, second, third } = scene;
+    scene.ask(first, command);
+    // The others' messages are late, so that the flush leaves the first node out.
+    for (const { address } of [second, third]) world.network.lag(address, first.address, LATE_MS);
+    scene.expect('the flush', scene.ask(second, 'FLUSHDB'), 'OK');
+    const written = scene.send(first, command);
+    world.runFor(10);
+    if (hasMark(first)) world.checker.violation('the scene has not come about');
+    const reply = written();
+    world.runFor(2 * NOTICED_MS);
+    if (!reply.includes('had missed a flush'))
+      scene.expect(`the read after the reply ${reply}`, scene.ask(second, read), kept);
+    return scene.violations;
   };
 
 /** In Dynamo mode, two of five nodes are cut off during a flush, and go on taking writes. */

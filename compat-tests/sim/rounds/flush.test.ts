@@ -10,6 +10,7 @@ import {
   unknowingCoordinator,
   unknowingLeader,
   unknowingPair,
+  writeAfterMissedFlush,
   writeBeforeFence,
 } from './flush-scenes.js';
 
@@ -34,6 +35,14 @@ it.each(['APPEND {06S}key new', 'SETRANGE {06S}key 3 new', 'SETBIT {06S}key 30 1
     expect(unknowingCoordinator(command)(SEED)).toEqual([]);
   },
 );
+
+it.each([
+  ['INCR {06S}n', 'GET {06S}n', '1'],
+  ['HINCRBY {06S}hash n 1', 'HGET {06S}hash n', '1'],
+  ['RPUSH {06S}list job', 'LLEN {06S}list', '1'],
+])('in Dynamo mode, a flush does not erase an acknowledged %s of a node that it has missed', (...scene) => {
+  expect(writeAfterMissedFlush(...scene)(SEED)).toEqual([]);
+});
 
 it('at the level ALL, a flush needs a dead node only if its transaction has keys', () => {
   const scene = new ThreeNodes(SEED);
