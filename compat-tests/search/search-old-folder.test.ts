@@ -11,7 +11,7 @@ const REPLIES: Record<string, string> = {
   'FT.SEARCH alias run SORTBY n NOCONTENT': '2,h:2,h:1',
   'FT.SEARCH h %gardan% NOCONTENT': '1,h:3',
   'FT.SEARCH h @geoshape:round NOCONTENT': '1,h:1',
-  'FT.SEARCH h @c:{red} NOCONTENT': '2,h:1,h:2',
+  'FT.SEARCH h @c:{red} NOCONTENT': '2,h:2,h:1',
   'FT.SEARCH h @n:[2,5] NOCONTENT': '1,h:1',
   'FT.SEARCH h * GEOFILTER g 2 48 9 km NOCONTENT': '1,h:2',
   'FT.SEARCH h ismissing(@n) DIALECT 2 NOCONTENT': '1,h:3',

@@ -55,8 +55,8 @@ function following(ms: bigint, { lastId }: Stream): string | undefined {
 }
 
 /**
- * Fills in the idempotent ID for IDMPAUTO, where `name` is empty. It is Redis's hash of the field-value pairs,
- * which ignores their order. So a retry is recognised after the stream has moved between the two servers.
+ * Fills in the idempotent ID for IDMPAUTO, where `name` is empty. It is Redis's hash of the fields and
+ * values, which ignores the order of the pairs. So a retry is recognised after a move between the servers.
  */
 function named({ producer, name }: Origin, texts: readonly string[]): Origin {
   if (name !== '') return { producer, name };

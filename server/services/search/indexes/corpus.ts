@@ -1,9 +1,9 @@
 import type { Task } from '../../../../cluster/long-work.js';
 import type { DerivedSet, RowWatcher } from '../../../../storage/records/index.js';
-import type { Corpus } from '../query/index.js';
+import type { Corpus, TagField } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
 import { Cursor, KEY_OVERHEAD, READING, type Reading } from './reading.js';
-import { spanOf, termName, WORDS } from './row-names.js';
+import { spanOf, startOf, termName, WORDS } from './row-names.js';
 
 /** The count of a term with more documents than this is kept for later searches. */
 const COMMON_DOCUMENTS = 1000;
@@ -32,7 +32,7 @@ class CommonTerms implements RowWatcher {
 export class IndexCorpus implements Corpus {
   readonly documents: number;
   readonly averageLength: number;
-  /** A score cannot wait for the disk. If it has asked for these terms, it must be repeated after `count`. */
+  /** A score cannot wait for the disk. If it has asked for these rows, it must be repeated after `count`. */
   readonly uncounted = new Set<string>();
   private readonly counted = new Map<string, number>();
 
@@ -45,24 +45,24 @@ export class IndexCorpus implements Corpus {
     this.averageLength = reading.set.sum(COUNTS.words) / this.documents || 1;
   }
 
-  documentsWith(term: string): number {
-    if (this.countCached !== undefined) return Math.min(this.documents, this.countCached(term));
-    const count = this.counted.get(term);
-    if (count === undefined) this.uncounted.add(term);
+  documentsWith(term: string, field?: TagField): number {
+    if (this.countCached !== undefined) return Math.min(this.documents, this.countCached(term, field));
+    const name = termName(field === undefined ? WORDS : startOf(field), term);
+    const count = this.counted.get(name);
+    if (count === undefined) this.uncounted.add(name);
     return count ?? 1;
   }
 
   *count(): Task<void> {
-    for (const term of this.uncounted) yield* this.countTerm(term);
+    for (const name of this.uncounted) yield* this.countTerm(name);
     this.uncounted.clear();
   }
 
-  private *countTerm(term: string): Task<void> {
-    const name = termName(WORDS, term);
+  private *countTerm(name: string): Task<void> {
     const count =
       CommonTerms.of(this.reading.set)?.counts.get(name)?.documents ?? (yield* this.countRows(name));
-    this.counted.set(term, Math.max(1, Math.min(this.documents, count)));
-    this.reading.bytes += term.length + KEY_OVERHEAD;
+    this.counted.set(name, Math.max(1, Math.min(this.documents, count)));
+    this.reading.bytes += name.length + KEY_OVERHEAD;
   }
 
   private *countRows(name: string): Task<number> {

@@ -100,3 +100,8 @@ export class IndexingFailure {
     readonly reason: string,
   ) {}
 }
+
+/** Compares by id, because each change of the catalog may make new objects of the same fields. */
+export function isOversized({ oversized }: Document, { id }: Field): boolean {
+  return oversized.size > 0 && [...oversized.keys()].some((field) => field.id === id);
+}

@@ -34,6 +34,38 @@ test('rare, weighted and optional words rank a document higher', () => {
   expect(hashes.ranked('fox ~red')).toBe('ac');
 });
 
+const scoresOf = (index: PlainIndex, query: string): string[] =>
+  index.hits(query).map(({ key, score }) => `${key} ${score.toFixed(5)}`);
+
+// The numbers of the next two tests are those of Redis 8.6.
+test('a word that is asked for in one field is counted in all', () => {
+  const index = new PlainIndex('SCHEMA t TEXT NOSTEM u TEXT NOSTEM', {
+    a: { t: 'fox', u: 'fox fox' },
+    b: { t: 'fox fox', u: 'wolf' },
+  });
+  expect(scoresOf(index, '@t:fox')).toEqual(['a 0.28651', 'b 0.25069']);
+  expect(scoresOf(index, '@u:fox')).toEqual(['a 0.28651']);
+});
+
+test('a tag scores like a word that occurs once', () => {
+  const index = new PlainIndex('SCHEMA t TEXT NOSTEM c TAG', {
+    a: { t: 'fox den', c: 'red,old' },
+    b: { t: 'fox cub', c: 'old' },
+    c: { t: 'fox', c: 'red' },
+    d: { t: 'wolf den', c: 'grey' },
+    ...Object.fromEntries([...'efghij'].map((key) => [key, { c: 'none' }])),
+  });
+  expect(scoresOf(index, '@c:{red}')).toEqual(['c 1.26059', 'a 0.84195']);
+  expect(scoresOf(index, '@c:{grey}')).toEqual(['d 1.13223']);
+  expect(scoresOf(index, 'fox | @c:{red}')).toEqual(['c 2.23490', 'a 1.49268', 'b 0.65074']);
+  expect(index.ranked('@c:{red|old}')).toBe('acb');
+});
+
+test('only one of the words that fit a pattern scores', () => {
+  const index = new PlainIndex('SCHEMA t TEXT NOSTEM', { a: { t: 'fog fox' }, b: { t: 'foe den' } });
+  expect(scoresOf(index, 'fo*')).toEqual([...scoresOf(index, 'fox'), ...scoresOf(index, 'foe')]);
+});
+
 test('SORTBY compares numbers by value and sortable texts in lower case, and puts missing values last', () => {
   expect(['n', 'n DESC', 't'].map((order) => hashes.ranked('*', `SORTBY ${order}`))).toEqual([
     'bac',

@@ -4,7 +4,7 @@ import type { Document } from './document.js';
 import { matcherOf } from './match.js';
 import { type Knn, nodesOf } from './query.js';
 import type { ColumnReader, Corpus, Hit, Rank, Selection } from './request.js';
-import type { Field } from './schema.js';
+import { type Field, textFields } from './schema.js';
 import { scoringOf } from './score.js';
 import { distanceTo } from './vectors.js';
 
@@ -75,14 +75,16 @@ export function hitOrder({ sortBy, query: { knn } }: Selection): Order {
 /** Searches without an index, and returns all hits in order. Tests compare indexes with this function. */
 export function plainHits(selection: Selection, documents: ReadonlyMap<string, Document>): Hit[] {
   const all = [...documents.values()];
-  const fields = selection.definition.fields
-    .filter((field) => field.type === 'TEXT')
-    .filter((field) => field.isIndexed);
+  const fields = textFields(selection.definition);
   const hitOf = hitMaker(selection, {
     documents: all.length,
     averageLength: all.reduce((sum, document) => sum + document.length, 0) / all.length,
-    documentsWith: (term) =>
-      all.filter((document) => fields.some((field) => document.terms(field).has(term))).length,
+    documentsWith: (term, tagField) =>
+      all.filter((document) =>
+        tagField
+          ? document.tags(tagField).includes(term)
+          : fields.some((field) => document.terms(field).has(term)),
+      ).length,
   });
   const hits = [...documents].flatMap(([key, document]) => hitOf(key, document) ?? []);
   const { knn } = selection.query;

@@ -14,6 +14,7 @@ export {
   type Document,
   type HashFields,
   IndexingFailure,
+  isOversized,
   type Source,
   Unjudged,
   Unsifted,
@@ -49,6 +50,7 @@ export {
   SKIP_SCAN,
   type TagField,
   type TextField,
+  textFields,
   type VectorField,
 } from './schema.js';
 export { isOfTermsAlone, ScoreFormula, weightOf } from './score.js';

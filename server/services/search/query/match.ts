@@ -105,11 +105,15 @@ function tagTestOf(node: TagNode): (tag: string, effort: Effort) => boolean {
   return (tag, effort) => tags.has(tag) || node.patterns.some((pattern) => effort.fits(pattern, tag));
 }
 
-/** Returns the function that picks the tags that score: each named one, and one other that fits a pattern. */
+/** Returns the function that picks the tags that score: each named one, and the least that fits a pattern. */
 export function tagPickerOf(node: TagNode): (tags: readonly string[], effort: Effort) => string[] {
   const named = new Set(node.tags);
   return (tags, effort) => {
-    const other = tags.find((tag) => !named.has(tag) && node.patterns.some((one) => effort.fits(one, tag)));
+    let other: string | undefined;
+    for (const tag of tags) {
+      if (named.has(tag) || (other !== undefined && tag > other)) continue;
+      if (node.patterns.some((one) => effort.fits(one, tag))) other = tag;
+    }
     return tags.filter((tag) => tag === other || named.has(tag));
   };
 }

@@ -10,7 +10,7 @@ import { NOTHING, nodesOf, type Query, type QueryNode } from './query.js';
 import { QueryOptions } from './query-options.js';
 import type { SearchRequest } from './request.js';
 import { beyondLimit, parseBound } from './scanner.js';
-import { fieldNamed, type IndexDefinition } from './schema.js';
+import { fieldNamed, type IndexDefinition, textFields } from './schema.js';
 import { shown, Words } from './words.js';
 
 const FLAGS = ['NOCONTENT', 'WITHSCORES', 'WITHSORTKEYS', 'WITHCOUNT', 'WITHOUTCOUNT'] as const;
@@ -72,12 +72,17 @@ export function parseSearch(definition: IndexDefinition, argv: readonly string[]
 function isRanked(definition: IndexDefinition, { root, knn }: Query): boolean {
   const nodes = nodesOf(root);
   if (nodes.some((node) => node.kind === 'optional' || node.weight !== undefined)) return true;
-  return knn === undefined && (definition.scoreField !== undefined || nodes.some(scoresUnevenly));
+  return knn === undefined && (definition.scoreField !== undefined || scoresUnevenly(definition, root));
 }
 
-function scoresUnevenly(node: QueryNode): boolean {
-  if (node.kind === 'tag') return node.tags.length + Math.min(1, node.patterns.length) > 1;
-  return node.kind === 'or' ? nodesOf(node).some(({ kind }) => kind === 'tag') : 'fields' in node;
+function scoresUnevenly(definition: IndexDefinition, node: QueryNode): boolean {
+  // A tag's score depends on its rarity, and on the length of the document's texts.
+  if (node.kind === 'tag')
+    return node.tags.length > 1 || node.patterns.length > 0 || textFields(definition).length > 0;
+  if (node.kind === 'or' && nodesOf(node).some(({ kind }) => kind === 'tag')) return true;
+  return 'children' in node
+    ? node.children.some((child) => scoresUnevenly(definition, child))
+    : 'fields' in node;
 }
 
 function readReturned(definition: IndexDefinition, words: Words): SearchRequest['returned'] {

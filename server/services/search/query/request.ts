@@ -1,7 +1,7 @@
 import type { Document } from './document.js';
 import type { ExcerptOptions } from './excerpts/excerpt-options.js';
 import type { Query } from './query.js';
-import type { Field, IndexDefinition } from './schema.js';
+import type { Field, IndexDefinition, TagField } from './schema.js';
 
 export type Scorer = 'BM25STD' | 'BM25STD.TANH' | 'BM25' | 'TFIDF' | 'TFIDF.DOCNORM' | 'DISMAX' | 'DOCSCORE';
 
@@ -40,8 +40,11 @@ export interface Corpus {
   readonly documents: number;
   /** The mean of `Document.length`. */
   readonly averageLength: number;
-  /** Counts the documents with the term in any text field. A query asks once for each term that it meets. */
-  documentsWith(term: string): number;
+  /**
+   * Counts the documents with the term in any text field, or else with the tag in `field`. A query asks once
+   * for each term that it meets.
+   */
+  documentsWith(term: string, field?: TagField): number;
 }
 
 /** The part of a hit that decides its place in the reply. */

@@ -89,3 +89,8 @@ export function fieldNamed(definition: IndexDefinition, name: string): Field | u
 export function coversKey(definition: IndexDefinition, key: string): boolean {
   return definition.prefixes.some((prefix) => key.startsWith(prefix));
 }
+
+/** Returns the text fields that are indexed. */
+export function textFields({ fields }: IndexDefinition): TextField[] {
+  return fields.filter((field) => field.type === 'TEXT').filter(({ isIndexed }) => isIndexed);
+}

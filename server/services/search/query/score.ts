@@ -1,11 +1,11 @@
 // The scorers of Redis (https://redis.io/docs/latest/develop/ai/search-and-query/advanced-concepts/scoring/).
 
-import type { Document } from './document.js';
+import { type Document, isOversized } from './document.js';
 import { Effort } from './effort.js';
 import { conditionOf, locatorOf, needsPositions, shortestSpan, tagPickerOf, termsFound } from './match.js';
 import type { PatternNode, QueryNode, TagNode, TermNode } from './query.js';
 import type { Corpus, Scorer } from './request.js';
-import type { IndexDefinition, TextField } from './schema.js';
+import { type IndexDefinition, type TagField, type TextField, textFields } from './schema.js';
 import { STEM_PREFIX } from './text.js';
 
 export const SCORERS: readonly Scorer[] = [
@@ -48,7 +48,9 @@ export function scoringOf(
   if (scorer === 'DOCSCORE') return (document) => document.score;
   const effort = new Effort();
   const formula = new ScoreFormula(scorer, corpus);
-  const part = effort.bounded(formula.ofTree(root, new DocumentLeaves(formula, effort)));
+  const part = effort.bounded(
+    formula.ofTree(root, new DocumentLeaves(textFields(definition), formula, effort)),
+  );
   const sum: Measure = (document) => formula.ofSum(part(document), document.score);
   if (isOfTermsAlone(scorer)) return sum;
   const spread = effort.bounded(spreadOf(root, effort));
@@ -61,6 +63,7 @@ export function scoringOf(
 
 class DocumentLeaves implements Leaves<Document> {
   constructor(
+    private readonly fields: readonly TextField[],
     private readonly formula: ScoreFormula,
     private readonly effort: Effort,
   ) {}
@@ -71,27 +74,50 @@ class DocumentLeaves implements Leaves<Document> {
 
   terms(node: TermNode | PatternNode | TagNode): PartScore<Document> {
     const { formula, effort } = this;
+    const lengthOf = (document: Document, terms: number): number =>
+      formula.isStandard && terms > 0 ? document.length : 0;
+    // Fields and terms are added up in a fixed order, so that a cached score is rounded alike.
     if (node.kind === 'tag') {
       const pick = tagPickerOf(node);
-      return (document) => formula.union(pick(effort.on(document.tags(node.field, node)), effort), () => 1);
+      return (document) => {
+        const tags = pick(effort.on(document.tags(node.field, node)), effort).sort();
+        const length = lengthOf(document, tags.length);
+        return formula.union(tags, (tag) => formula.ofTerm(formula.rarityOf(tag, node.field), 1, length));
+      };
     }
-    // Fields and terms are added up in a fixed order, so that a cached score is rounded alike.
-    const fields = [...new Set(node.fields)].sort((a, b) => a.id - b.id);
+    const named = new Set(node.fields.map(({ id }) => id));
     return (document) => {
-      const frequencies = new Map<string, number>();
-      for (const field of fields) {
-        const terms = document.terms(field, node);
-        for (const term of new Set(termsFound(node, terms, effort)))
-          frequencies.set(
-            term,
-            (frequencies.get(term) ?? 0) + weightOf(field, term) * terms.get(term)!.length,
-          );
+      const frequencies = this.frequencies(document, node, named);
+      const length = lengthOf(document, frequencies.size);
+      let total: number | undefined;
+      for (const term of [...frequencies.keys()].sort()) {
+        const score = formula.ofTerm(formula.rarityOf(term), frequencies.get(term)!, length);
+        total = formula.withWord(node, total ?? 0, score);
       }
-      const length = formula.isStandard && frequencies.size > 0 ? document.length : 0;
-      return formula.union([...frequencies.keys()].sort(), (term) =>
-        formula.ofTerm(formula.rarityOf(term), frequencies.get(term)!, length),
-      );
+      return total;
     };
+  }
+
+  /** The `named` fields decide which terms are found. As in Redis, those are then counted in all fields. */
+  private frequencies(
+    document: Document,
+    node: TermNode | PatternNode,
+    named: ReadonlySet<number>,
+  ): Map<string, number> {
+    const frequencies = new Map<string, number>();
+    for (const field of node.fields)
+      for (const term of termsFound(node, document.terms(field, node), this.effort)) frequencies.set(term, 0);
+    if (frequencies.size === 0) return frequencies;
+    for (const field of this.fields) {
+      if (!named.has(field.id) && isOversized(document, field)) continue;
+      const terms = document.terms(field, node);
+      for (const term of this.effort.on([...frequencies.keys()]))
+        frequencies.set(
+          term,
+          frequencies.get(term)! + weightOf(field, term) * (terms.get(term)?.length ?? 0),
+        );
+    }
+    return frequencies;
   }
 }
 
@@ -165,6 +191,11 @@ export class ScoreFormula {
     return this.scorer === 'DISMAX' ? Math.max(total, score) : total + score;
   }
 
+  /** Adds the score of one more word that the node has found. As in Redis, one word of a pattern counts. */
+  withWord({ kind }: TermNode | PatternNode, total: number, score: number): number {
+    return kind === 'pattern' ? Math.max(total, score) : this.either(total, score);
+  }
+
   ofTerm(rarity: number, frequency: number, length: number): number {
     if (this.scorer === 'DISMAX') return frequency;
     const product = frequency * rarity;
@@ -173,17 +204,18 @@ export class ScoreFormula {
     return this.scorer === 'BM25' ? product / (frequency + (K1 * (1 + average)) / 2) : product;
   }
 
-  /** Returns the inverse document frequency. */
-  rarityOf(term: string): number {
+  /** Returns the inverse document frequency of a word, or of a tag of the field. */
+  rarityOf(term: string, field?: TagField): number {
     if (this.scorer === 'DISMAX') return 1;
-    let rarity = this.rarities.get(term);
+    const name = `${field?.id ?? ''} ${term}`;
+    let rarity = this.rarities.get(name);
     if (rarity === undefined) {
-      const some = Math.max(1, this.corpus.documentsWith(term));
+      const some = Math.max(1, this.corpus.documentsWith(term, field));
       const all = Math.max(some, this.corpus.documents);
       rarity = this.isStandard
         ? Math.log(1 + (all - some + 0.5) / (some + 0.5))
         : Math.floor(Math.log2(1 + (all + 1) / some));
-      this.rarities.set(term, rarity);
+      this.rarities.set(name, rarity);
     }
     return rarity;
   }
@@ -197,8 +229,7 @@ export function weightOf({ weight }: TextField, term: string): number {
 function highestFrequency(definition: IndexDefinition, document: Document): number {
   const frequencies = new Map<string, number>();
   let highest = 0;
-  for (const field of definition.fields) {
-    if (field.type !== 'TEXT' || !field.isIndexed) continue;
+  for (const field of textFields(definition)) {
     for (const [term, positions] of document.terms(field)) {
       const frequency = (frequencies.get(term) ?? 0) + weightOf(field, term) * positions.length;
       frequencies.set(term, frequency);

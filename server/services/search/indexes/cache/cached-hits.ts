@@ -77,12 +77,13 @@ export class CachedHits {
     yield* keysOf(this.doubted, (number) => table.keyOf(number));
   }
 
-  /** Counts the cached documents that have a word of the query. */
-  readonly documentsWith = (term: string): number => {
-    const id = this.words!.terms.find(term);
+  /** Counts the cached documents that have a word or tag of the query. */
+  readonly documentsWith: Corpus['documentsWith'] = (term, field) => {
+    const postings = field === undefined ? this.words! : this.matches.projection(specs.tags(field));
+    const id = postings.terms.find(term);
     if (id < 0) return 0;
     let [count, last] = [0, -1];
-    for (const entries = this.words!.entriesOf(id); entries.next(); last = entries.number)
+    for (const entries = postings.entriesOf(id); entries.next(); last = entries.number)
       if (entries.number !== last && this.counted.has(entries.number)) count++;
     return count;
   };

@@ -10,6 +10,7 @@ import {
   type QueryNode,
   type TagNode,
   type TermNode,
+  textFields,
 } from '../../query/index.js';
 import { latitudesOf } from '../planner.js';
 import { Bitmap } from './bitmap.js';
@@ -65,7 +66,7 @@ export class Matches {
   /** Returns for each of the index's `textFields` whether the node looks at it. */
   fieldsOf(node: TermNode | PatternNode): boolean[] {
     const ids = new Set(node.fields.map(({ id }) => id));
-    return specs.textFields(this.definition).map(({ id }) => ids.has(id));
+    return textFields(this.definition).map(({ id }) => ids.has(id));
   }
 
   private *evaluate(node: QueryNode): Steps<Matched> {

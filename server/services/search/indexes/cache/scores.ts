@@ -6,10 +6,10 @@ import {
   type ScoreFormula,
   type TagNode,
   type TermNode,
+  textFields,
   weightOf,
 } from '../../query/index.js';
 import { Bitmap } from './bitmap.js';
-import type { Column } from './column.js';
 import type { Matches } from './matches.js';
 import type { Entries } from './postings.js';
 import * as specs from './specs.js';
@@ -57,38 +57,43 @@ export class Scores {
     return scores;
   }
 
-  /** Each named tag scores, and one other that fits a pattern. */
+  /** Each named tag scores, and the least other one that fits a pattern. */
   private *ofTags({ field, tags, patterns }: TagNode): Steps<Float64Array> {
     const postings = this.matches.projection(specs.tags(field));
     const sums = new Float64Array(this.listed.length);
     const named = new Set(tags);
     const withOther = new Bitmap();
-    for (const id of yield* this.matches.idsOf(postings, tags, patterns)) {
-      this.addTag(sums, postings.entriesOf(id), named.has(postings.terms.at(id)) ? undefined : withOther);
+    for (const id of yield* postings.terms.sorted(yield* this.matches.idsOf(postings, tags, patterns))) {
+      const tag = postings.terms.at(id);
+      const rarity = this.formula.rarityOf(tag, field);
+      this.addTag(sums, postings.entriesOf(id), rarity, named.has(tag) ? undefined : withOther);
       yield;
     }
     return sums;
   }
 
-  private addTag(sums: Float64Array, entries: Entries, scored: Bitmap | undefined): void {
+  private addTag(sums: Float64Array, entries: Entries, rarity: number, scored: Bitmap | undefined): void {
+    const { matches, formula } = this;
+    const lengths = textFields(matches.definition).length > 0 ? matches.projection(specs.LENGTHS) : undefined;
     for (let place = 0; entries.next(); ) {
       place = seek(this.listed, entries.number, place);
       if (this.listed[place] !== entries.number || scored?.has(place)) continue;
       scored?.add(place);
-      sums[place] = this.formula.either(sums[place], 1);
+      const length = (lengths?.at(entries.number) as number | undefined) ?? 0;
+      sums[place] = formula.either(sums[place], formula.ofTerm(rarity, 1, length));
     }
   }
 
   private *ofWords(node: TermNode | PatternNode): Steps<Float64Array> {
     const { matches } = this;
     const words = matches.projection(specs.words(matches.definition));
-    const lengths = matches.projection(specs.LENGTHS);
-    const [fields, isWanted] = [specs.textFields(matches.definition), matches.fieldsOf(node)];
+    const fields = textFields(matches.definition);
+    const isWanted = matches.fieldsOf(node);
     const sums = new Float64Array(this.listed.length);
     for (const id of yield* words.terms.sorted(yield* matches.wordsOf(node))) {
       const term = words.terms.at(id);
-      const weights = fields.map((field, place) => (isWanted[place] ? weightOf(field, term) : undefined));
-      this.addWord(sums, words.entriesOf(id), this.formula.rarityOf(term), weights, lengths);
+      const weights = fields.map((field) => weightOf(field, term));
+      this.addWord(sums, words.entriesOf(id), this.formula.rarityOf(term), weights, { node, isWanted });
       yield;
     }
     return sums;
@@ -98,23 +103,24 @@ export class Scores {
     sums: Float64Array,
     entries: Entries,
     rarity: number,
-    weights: readonly (number | undefined)[],
-    lengths: Column,
+    weights: readonly number[],
+    { node, isWanted }: { readonly node: TermNode | PatternNode; readonly isWanted: readonly boolean[] },
   ): void {
     const { formula } = this;
+    const lengths = this.matches.projection(specs.LENGTHS);
     for (let hasMore = entries.next(), place = 0; hasMore; ) {
       const { number } = entries;
       let frequency = 0;
       let isFound = false;
       for (; hasMore && entries.number === number; hasMore = entries.next()) {
-        const weight = weights[entries.payload % weights.length];
-        if (weight === undefined) continue;
-        frequency += weight * Math.floor(entries.payload / weights.length);
-        isFound = true;
+        const field = entries.payload % weights.length;
+        frequency += weights[field] * Math.floor(entries.payload / weights.length);
+        isFound ||= isWanted[field];
       }
       place = seek(this.listed, number, place);
       if (this.listed[place] !== number || !isFound) continue;
-      sums[place] = formula.either(
+      sums[place] = formula.withWord(
+        node,
         sums[place],
         formula.ofTerm(rarity, frequency, lengths.at(number) as number),
       );

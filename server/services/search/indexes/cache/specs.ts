@@ -2,16 +2,16 @@
 
 import {
   type ColumnReader,
-  type Document,
   type Field,
   type GeoField,
   type IndexDefinition,
+  isOversized,
   type NumericField,
   nodesOf,
   type Selection,
   sortColumn,
   type TagField,
-  type TextField,
+  textFields,
 } from '../../query/index.js';
 import { Column } from './column.js';
 import { Coordinates } from './coordinates.js';
@@ -22,10 +22,6 @@ import type { ProjectionSpec } from './projection.js';
 const GUESSED_FIELDS = 16;
 /** A word that one field has more often does not fit into a payload. */
 const MOST_PAYLOAD = 2 ** 31 - 1;
-
-export function textFields({ fields }: IndexDefinition): TextField[] {
-  return fields.filter((field) => field.type === 'TEXT').filter(({ isIndexed }) => isIndexed);
-}
 
 /** A payload is the term's count in a field times the number of `textFields`, plus the field's place. */
 export function words(definition: IndexDefinition): ProjectionSpec<Postings> {
@@ -91,6 +87,8 @@ export function specsOf({ definition, query, scorer, sortBy }: Selection): Proje
     else if (node.kind === 'missing') specs.push(missing(node.field));
     else if (node.kind === 'range' || node.kind === 'geo') specs.push(coordinates(node.field));
   }
+  const scoresTags = scorer !== undefined && nodes.some(({ kind }) => kind === 'tag');
+  if (scoresTags && textFields(definition).length > 0) specs.push(LENGTHS);
   if (scorer !== undefined && definition.scoreField !== undefined) specs.push(SCORES);
   if (sortBy?.field !== undefined) specs.push(column(sortColumn(sortBy.field)));
   return [...new Map(specs.map((spec) => [spec.name, spec])).values()];
@@ -105,9 +103,4 @@ export function likelySpecs({ fields }: IndexDefinition): ProjectionSpec[] {
     if (field.isIndexed && field.type === 'NUMERIC') specs.push(coordinates(field));
   }
   return specs;
-}
-
-/** Compares by id, because each change of the catalog may make new objects of the same fields. */
-function isOversized({ oversized }: Document, { id }: Field): boolean {
-  return oversized.size > 0 && [...oversized.keys()].some((field) => field.id === id);
 }
