@@ -71,8 +71,9 @@ export class Hits {
       return { total: hits.length, page: hits.sort(hitOrder(request)).splice(offset, limit) };
     }
     const kept = new KeptHits(this.reading, wanted, hitOrder(request), neededBy(request));
+    if (listsAllByKey(request)) this.reading.askForTotal();
     yield* this.begin();
-    let known = this.knownTotal(request);
+    let known = this.reading.total;
     let total = 0;
     const visit = (hit: Hit): boolean => {
       // The documents before the page would only take memory.
@@ -95,12 +96,6 @@ export class Hits {
     const { page, lost } = yield* kept.takePage(offset);
     for (const key of lost) this.cache.find(this.reading)?.replacing(key, null, null);
     return { total: total - lost.length, page };
-  }
-
-  /** Returns the number of hits if it is that of the documents, and the first keys make the page. */
-  private knownTotal({ query, keys, scorer, sortBy, limit }: SearchRequest): number | undefined {
-    const isByKey = limit === 0 || (scorer === undefined && sortBy === undefined);
-    return query.root.kind === 'all' && keys === undefined && isByKey ? this.reading.total : undefined;
   }
 
   private *nearest(needed: Needed): Task<Hit[]> {
@@ -154,6 +149,12 @@ export class Hits {
     this.hitOf = undefined;
     return this.corpus.count();
   };
+}
+
+/** Whether the number of hits is that of the documents, and the first keys make the page. */
+function listsAllByKey({ query, keys, scorer, sortBy, limit }: SearchRequest): boolean {
+  const isByKey = limit === 0 || (scorer === undefined && sortBy === undefined);
+  return query.root.kind === 'all' && keys === undefined && isByKey;
 }
 
 function neededBy({ hasContent, returned, definition }: SearchRequest): Needed {

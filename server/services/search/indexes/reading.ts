@@ -30,6 +30,7 @@ import {
   Unsifted,
 } from '../query/index.js';
 import { COUNTS } from './document-rows.js';
+import { LatePuts } from './late-puts.js';
 import type { Span } from './row-names.js';
 import { storedDocument } from './stored-source.js';
 
@@ -89,6 +90,8 @@ export class Reading implements RowWatcher {
   /** The number of documents at the start, if the index's counts give it exactly. */
   total: number | undefined;
   rowsRead = 0;
+  /** Set between `askForTotal` and the end of `begin`. */
+  private late: LatePuts | undefined;
   private isBroken = false;
   /** The last commit that holds a record which the request has seen. */
   private seenSeq = 0;
@@ -108,8 +111,9 @@ export class Reading implements RowWatcher {
     this.old = new OldRecords(context.store, set, mostBytes * READING.oldShare);
   }
 
-  replacing(key: string, record: KeyRecord | null): void {
+  replacing(key: string, record: KeyRecord | null, next: KeyRecord | null): void {
     this.old.keep(key, record);
+    this.late?.add(key, record, next);
   }
 
   changed(name: string, key: string): void {
@@ -125,12 +129,19 @@ export class Reading implements RowWatcher {
     return id + 1 < this.set.filledParts;
   }
 
+  /** Has `begin` set `total`. Call it in the turn in which the request starts. */
+  askForTotal(): void {
+    this.late = new LatePuts(this.context.store, this.definition);
+  }
+
   /** Waits until the rows of all earlier puts can be read. */
   *begin(): Task<void> {
     const { set } = this;
     yield* wait((resume) => whenCommitted(this.context.store, set.changedSeq, resume));
     const doubtful = set.sum(COUNTS.expiring) + set.sum(COUNTS.unread) + set.sum(SUMS.unsure);
-    if (set.isComplete && doubtful === 0) this.total = set.sum(COUNTS.documents);
+    const added = set.isComplete && doubtful === 0 ? this.late?.addedDocuments(this.now) : undefined;
+    if (added !== undefined) this.total = set.sum(COUNTS.documents) - added;
+    this.late = undefined;
   }
 
   /** Waits until the records that the request has seen are in the log. */

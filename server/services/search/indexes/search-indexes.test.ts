@@ -36,6 +36,22 @@ function costOf(bench: IndexBench, ...words: string[]): { total: number; rows: n
   return { total, rows: bench.rowsRead - rows, records: bench.store.counters.lookups - records };
 }
 
+it('the total of * leaves out later writes that share a commit with earlier ones', () => {
+  const bench = filled(20);
+  let found: Found | undefined;
+  bench.write('doc:early', bench.hash({ n: '1' }));
+  bench.index.search(bench.request('*', 'NOCONTENT', 'LIMIT', '0', '1'), 1 << 20, (_, result) => {
+    found = result;
+  });
+  bench.runDue();
+  bench.write('doc:!first', bench.hash({ n: '1' }));
+  bench.write('doc:!second', bench.hash({ n: '1' }));
+  bench.write('doc:1', bench.hash({ n: 'no number' }));
+  bench.until(() => found !== undefined);
+  expect([found!.total, found!.page.map(({ key }) => key)]).toEqual([21, ['doc:0']]);
+  expect(bench.search('*').total).toBe(22);
+});
+
 const shared = filled();
 
 it.each([
