@@ -33,6 +33,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'Memory',
     'Large requests',
   ],
+  'full-cluster.test.ts carries it out': ['Full disks'],
   'table-copy.test.ts has the data for it': ['A node copies table files'],
   'other programs take the steps of Upgrading, Growing and Shrinking': [
     'Under a supervisor',
