@@ -72,7 +72,7 @@ describe.each(['auto', 'consensus'] as const)('with sharding %s', (sharding) => 
     const scene = start();
     const mover = scene.block(scene.leader, 'BLMOVE {q} {q}next LEFT LEFT 0');
     const worker = scene.block(scene.followers[0], 'BLPOP {q}next 0');
-    expect(scene.ask(scene.leader, 'RPUSH {q} a', 'LLEN {q}next', 'LPOP {q}next')).toBe('1 0 nil');
+    expect(scene.ask(scene.leader, 'RPUSH {q} a', 'LPOP {q}', 'LPOP {q}next')).toBe('1 nil nil');
     expect([mover(), worker()]).toEqual(['a', '[{q}next a]']);
   });
 
@@ -125,21 +125,19 @@ describe.each(['auto', 'consensus'] as const)('with sharding %s', (sharding) => 
 
   it('a client that has left takes nothing of a later push, although its pop was waiting', () => {
     const scene = start();
-    const [sick, well] = scene.followers;
-    scene.block(sick, 'BLPOP {q} 0');
-    const leaver = new ClientLink(well);
+    const [far, near] = scene.followers;
+    const worker = scene.block(far, 'BLPOP {q} 0');
+    const leaver = new ClientLink(near);
     leaver.send([['BLPOP', '{q}', '0']], () => {});
     scene.world.runFor(SOON_MS);
-    sick.freeze();
+    scene.world.network.lag(far.address, scene.leader.address, 5 * SOON_MS);
     // The second write brings nothing, but the leader cannot know that, and calls the second client for it.
-    const earlier = ['RPUSH {q} a', 'LREM {q} 0 none'].map((line) => scene.block(scene.leader, line));
+    for (const line of ['RPUSH {q} a', 'LREM {q} 0 none']) scene.block(scene.leader, line);
     leaver.close();
     scene.world.runFor(SOON_MS);
-    expect(scene.ask(scene.leader, 'RPUSH {q} b c')).toMatch(/^\d$/);
-    for (const reply of earlier) reply();
-    sick.crash();
-    scene.world.runFor(NOTICED_MS);
-    expect(scene.ask(scene.leader, 'LRANGE {q} -2 -1')).toBe('[b c]');
+    const ms = scene.timed(() => expect(scene.ask(scene.leader, 'RPUSH {q} b')).toBe('1'));
+    expect([worker(), scene.ask(scene.leader, 'LRANGE {q} 0 -1')]).toEqual(['[{q} a]', '[b]']);
+    expect(ms).toBeLessThan(5 * SOON_MS);
   });
 
   it('a client whose node dies takes nothing, although its pop was waiting', () => {
