@@ -29,7 +29,8 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
   const needs = new ScriptNeeds();
   const atomic = {
     needs,
-    input: { settings: { resp: 2 } },
+    input: {},
+    respOf: () => 2,
     rights: ALL_RIGHTS,
     executor: { server },
     traces: [],
