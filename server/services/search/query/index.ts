@@ -49,7 +49,6 @@ export {
   type NumericField,
   SKIP_SCAN,
   type TagField,
-  type TextField,
   textFields,
   type VectorField,
 } from './schema.js';
