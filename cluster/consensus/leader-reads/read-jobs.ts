@@ -195,6 +195,9 @@ export class ReadJobs {
     const checked = (isPassed: boolean): void => {
       this.checkingUntilMs.delete(text);
       const now = clock.now();
+      // The sender of a read that only waits for an expiry must stay. Its next try could depose this leader.
+      for (const job of covered)
+        if (this.waiting.has(job)) job.state = isPassed ? Told.Running : Told.NotBegun;
       if (!isPassed || !this.barrier.isPastHorizon(slots, begunAt, now)) return;
       // A key that a script may still renew must not be shown as expired. The next tick tries again.
       const due = mayRenew(now) ? covered.filter(({ name }) => name.includes(ENCLOSED)) : covered;
