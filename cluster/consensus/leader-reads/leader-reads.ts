@@ -89,9 +89,17 @@ export class LeaderReads implements NodePart {
     this.ask({ read, question, sinceMs, majorityMs: sinceMs, tries: 0 });
   }
 
-  /** Splits the slots by the node that runs their reads. */
+  /**
+   * Splits the slots by the node that runs their reads. A shard of which this node reaches no majority is a
+   * share of its own, because its leader may be a node that this one takes for dead.
+   */
   sharesOf(slots: SlotRanges): SlotRanges[] {
-    return slots.byLeader(this.world.node.topology, this.jobs.barrier.leaderAt);
+    const { topology } = this.world.node;
+    const isCutOff = (slot: number): boolean =>
+      topology.hasSteps && topology.liveReplicas(slot) < topology.majorityOf(slot);
+    return slots.byLeader(topology, (slot) =>
+      isCutOff(slot) ? topology.members.length + topology.shardOf(slot) : this.jobs.barrier.leaderAt(slot),
+    );
   }
 
   tick(_: number, elapsedMs: number): void {
