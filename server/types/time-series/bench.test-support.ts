@@ -1,5 +1,6 @@
 import { NamedElements, TOMBSTONE } from '../../../storage/values/index.js';
 import { CommandError, joined, ReplyWriter, type RespVersion } from '../../protocol/resp/index.js';
+import { ALL_RIGHTS } from '../../services/acl/index.js';
 import type { ServerCall } from '../../services/call/index.js';
 import { seriesCommands } from './commands/all.js';
 import { TIME_SERIES } from './layout.js';
@@ -43,6 +44,7 @@ export class SeriesBench {
       argv,
       reply,
       now: this.now,
+      rights: ALL_RIGHTS,
       whole: { receivedAt: this.now } as ServerCall['whole'],
       server: { settings: { values } } as unknown as ServerCall['server'],
       typeOf: (key) => (keys.has(key) ? TIME_SERIES : TOMBSTONE),
