@@ -9,7 +9,11 @@ const [GOOD, BAD, OTHER] = [1, 2, 3];
  * undefined.
  */
 class Bench {
-  private readonly health = new PeerHealth(() => false);
+  isAccused = false;
+  private readonly health = new PeerHealth(
+    () => false,
+    () => this.isAccused,
+  );
   private now = 0;
 
   run(ms: number, waits: readonly (readonly [peer: number, waitMs: number])[]): number | undefined {
@@ -92,6 +96,32 @@ it('a peer must stay healthy for longer after each relapse, and relapses are for
     [BAD, 1],
   ]);
   expect(bench.relapse()).toBe(1);
+});
+
+it.each([
+  [false, undefined],
+  [true, 150],
+])('if another member accuses a peer (%s), a short stall makes it slow after %s ms', (isAccused, due) => {
+  const bench = new Bench();
+  bench.isAccused = isAccused;
+  expect(
+    bench.run(250, [
+      [GOOD, 1],
+      [BAD, 250],
+    ]),
+  ).toBe(due);
+});
+
+it('the stalls of another peer neither hide a slow one nor let it recover', () => {
+  const bench = new Bench();
+  const [stalled, well] = [400, 1].map((ms): [number, number][] => [
+    [GOOD, ms],
+    [BAD, 600],
+  ]);
+  bench.run(400, stalled);
+  expect(bench.run(1000, well)).toBeLessThanOrEqual(200);
+  for (let i = 0; i < 10; i++)
+    expect([bench.run(400, stalled), bench.run(400, well)]).toEqual([undefined, undefined]);
 });
 
 it('one late answer restarts the recovery period of a slow peer', () => {

@@ -21,6 +21,8 @@ export const LATE_MS = SLOW_MS / TIMES_SLOWER;
 const LONGEST_WAIT_MS = 125;
 /** A peer counts as stalled for this many ms after a delay that reached `LONGEST_WAIT_MS`. */
 const STALLED_MS = 300;
+/** A peer's stall is over after this many ticks in a row with a delay of at most `SLOW_MS`. */
+const CALM_TICKS = 3;
 /**
  * A slow peer must respond promptly for this many ms to count as healthy again. The time doubles with each
  * relapse, up to `LONGEST_REST_MS`.
@@ -34,6 +36,9 @@ interface Health {
   /** The peer's latest response delay in ms, capped at `LONGEST_WAIT_MS`. `average` is its moving average. */
   waitMs: number;
   average: number;
+  /** The moving average of the delays up to `SLOW_MS`, and for how many ticks there has been no other. */
+  calmAverage: number;
+  calmTicks: number;
   isSlow: boolean;
   /** When the peer last kept this node waiting for `LONGEST_WAIT_MS`, unlike the others. */
   stalledMs: number;
@@ -62,8 +67,12 @@ export class PeerHealth {
    */
   isAnyLate = false;
 
-  /** `isBusy` returns true if the peer's load explains its delay. */
-  constructor(private readonly isBusy: (peer: PeerId) => boolean) {}
+  constructor(
+    /** Returns true if the peer's load explains its delay. */
+    private readonly isBusy: (peer: PeerId) => boolean,
+    /** Returns true if another member finds the peer slow. Half of `SLOW_MS` then confirms that. */
+    private readonly isAccused: (peer: PeerId) => boolean,
+  ) {}
 
   isSlow(peer: PeerId): boolean {
     return this.known.get(peer)?.isSlow === true;
@@ -86,20 +95,23 @@ export class PeerHealth {
       const health = this.healthOf(peer, elapsedMs);
       health.waitMs = Math.min(waitMs, LONGEST_WAIT_MS);
       health.average += (health.waitMs - health.average) / MEMORY;
+      health.calmTicks = waitMs > SLOW_MS ? 0 : health.calmTicks + 1;
+      if (health.calmTicks > 0) health.calmAverage += (waitMs - health.calmAverage) / MEMORY;
       if (health.average > LATE_MS) this.isAnyLate = true;
       if (health.relapses > 0) isAnyMarked = true;
     }
     if (!this.isAnyLate && !isAnyMarked) return false;
     // A single peer cannot be compared with any other, so it cannot become slow. It can still recover.
     const isOnly = waits.size === 1;
-    const averages = [...waits.keys()].map((peer) => this.known.get(peer)!.average).sort((a, b) => a - b);
+    const usual = [...waits.keys()].map((peer) => usualMsOf(this.known.get(peer)!)).sort((a, b) => a - b);
     let changed = false;
     for (const peer of waits.keys()) {
       const health = this.known.get(peer)!;
       const before = health.isSlow;
       if (isOnly && !before) continue;
-      const othersMs = isOnly ? 0 : medianWithout(health.average, averages);
-      const most = Math.max(SLOW_MS, TIMES_SLOWER * othersMs);
+      const othersMs = isOnly ? 0 : medianWithout(usualMsOf(health), usual);
+      const leastMs = !before && this.isAccused(peer) ? SLOW_MS / 2 : SLOW_MS;
+      const most = Math.max(leastMs, TIMES_SLOWER * othersMs);
       if (health.waitMs === LONGEST_WAIT_MS && health.waitMs > most && !this.isBusy(peer))
         health.stalledMs = elapsedMs;
       if (before) markHealthyIfRested(health, most, elapsedMs);
@@ -116,6 +128,8 @@ export class PeerHealth {
       health = {
         waitMs: 0,
         average: 0,
+        calmAverage: 0,
+        calmTicks: 0,
         isSlow: false,
         stalledMs: Number.NEGATIVE_INFINITY,
         relapses: 0,
@@ -127,8 +141,17 @@ export class PeerHealth {
   }
 }
 
+/**
+ * Returns the delay of a peer with which the others are compared. A stall that is over does not count: it
+ * stays in the average for seconds, and would hide a slow peer for as long.
+ */
+function usualMsOf({ average, calmAverage, calmTicks }: Health): number {
+  return calmTicks >= CALM_TICKS ? Math.min(average, calmAverage) : average;
+}
+
 function markSlowIfLate(health: Health, mostMs: number, now: number): void {
-  if (health.average > mostMs) {
+  // A peer that answers promptly again may have had a single stall.
+  if (health.average > mostMs && health.calmTicks === 0) {
     health.isSlow = true;
     health.relapses++;
     health.wellSinceMs = now;

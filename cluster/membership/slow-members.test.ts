@@ -7,6 +7,7 @@ it.each<[string, Record<number, number[]>, number[]]>([
   ['the slow one accuses another', { 1: [2], 2: [1], 3: [2] }, [2]],
   ['the slow one accuses all others', { 1: [2], 2: [1, 3], 3: [2] }, [2]],
   ['two accuse each other: a third reaches both', { 1: [2], 2: [1] }, [1, 2]],
+  ['two accuse each other, and both the third', { 1: [2, 3], 2: [1, 3] }, [3]],
   ['two are slow, of which one is found by fewer as yet', { 1: [2, 3], 4: [2], 5: [2, 3] }, [2, 3]],
   [
     'one names itself, and decides between two that accuse each other',
@@ -15,5 +16,5 @@ it.each<[string, Record<number, number[]>, number[]]>([
   ],
 ])('the right members are marked as slow when %s', (_, accusations, expected) => {
   const list = Object.entries(accusations).map(([by, whom]) => [Number(by), whom] as const);
-  expect([...slowestOf(new Map(list))].sort()).toEqual(expected);
+  expect([...slowestOf(new Map(list), Math.max(3, ...list.map(([by]) => by)))].sort()).toEqual(expected);
 });

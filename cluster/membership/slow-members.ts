@@ -123,7 +123,10 @@ interface Sign {
  */
 export class SlowMembers implements NodePart {
   readonly rests = true;
-  private readonly health = new PeerHealth((peer) => this.isBusy(peer));
+  private readonly health = new PeerHealth(
+    (peer) => this.isBusy(peer),
+    (peer) => this.accused.has(peer),
+  );
   /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();
   /** The peers that this node's own measurements show to be slow. */
@@ -379,7 +382,11 @@ export class SlowMembers implements NodePart {
     for (const [peer, { askedMs, tookMs }] of this.signs) {
       if (slow[peer] === 0 || tookMs !== undefined || askedMs === now || firstLive.includes(peer)) continue;
       if (now - askedMs >= silentMs) calls.peerDown(peer);
-      else calls.peerSilent(peer);
+      else if (calls.isServedBy(peer)) {
+        calls.peerSilent(peer);
+        // A write can be given up only late in its half second, so a whole tick is too long to wait.
+        this.options.clock.setTimer(TICK_MS / 2, () => calls.peerSilent(peer));
+      }
     }
   }
 
@@ -443,18 +450,23 @@ export class SlowMembers implements NodePart {
   }
 
   /**
-   * Marks the slow members in the topology. Reads and calls that wait for a newly slow member are told, so
-   * that they can try other members.
+   * Marks the slow members in the topology. Reads and calls that wait for a slow member are told when
+   * they may find a better one.
    */
   private avoidSlowMembers(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
-    const members = slowestOf(accusations);
+    const members = slowestOf(accusations, topology.peers.length + 1);
     // With a report of each member, the slow one cannot outvote the first by accusing others.
     this.accused = new Set(
       [...accusations].flatMap(([by, named]) => named.filter((member) => member !== by)),
     );
     const isUnable = (member: PeerId): boolean => accusations.get(member)?.includes(member) === true;
-    const news = [...members].filter((member) => topology.slow[member] === 0 && member !== topology.self);
+    const { slow, unable, anySlow } = topology;
+    const hasRecovered = anySlow && slow.some((isSlow, member) => isSlow === 1 && !members.has(member));
+    // While no better member was left, requests went to slow ones too.
+    const isNews = (member: PeerId): boolean =>
+      hasRecovered || slow[member] === 0 || (isUnable(member) && !unable.includes(member));
+    const news = [...members].filter((member) => member !== topology.self && isNews(member));
     if (!topology.setSlow(members, [...members].filter(isUnable))) return;
     forwarder.changed();
     for (const member of news) {
@@ -484,9 +496,10 @@ export class SlowMembers implements NodePart {
  * Returns the members that count as slow, given each member's report. The member with the most accusations is
  * slow, and its own report is then ignored, since a lossy link makes it find others slow. If two members
  * accuse each other, the link between them is at fault: both count as slow, so that a third, which reaches
- * both, coordinates.
+ * both, coordinates. But if no other of the `count` members is left, they are still better than one that
+ * more members accuse. A member that names itself comes last anyway (`Topology.unable`).
  */
-export function slowestOf(accusations: Accusations): Set<PeerId> {
+export function slowestOf(accusations: Accusations, count: number): Set<PeerId> {
   const slow = new Set<PeerId>();
   for (;;) {
     const votes = new Map<PeerId, number>();
@@ -495,6 +508,9 @@ export function slowestOf(accusations: Accusations): Set<PeerId> {
         for (const member of accused) if (!slow.has(member)) votes.set(member, (votes.get(member) ?? 0) + 1);
     if (votes.size === 0) return slow;
     const most = Math.max(...votes.values());
-    for (const [member, count] of votes) if (count === most) slow.add(member);
+    const next = [...votes.keys()].filter((member) => votes.get(member) === most);
+    const isAble = (member: PeerId): boolean => accusations.get(member)?.includes(member) !== true;
+    if (slow.size + next.length === count && [...slow].some(isAble) && next.every(isAble)) return slow;
+    for (const member of next) slow.add(member);
   }
 }

@@ -104,6 +104,14 @@ describe('an old vote', () => {
   });
 });
 
+it("a stall of one voter does not excuse the leader's own disk", () => {
+  const tick = (): boolean => pass(50) && time.isOwnDiskLate();
+  voted.add(1).add(2);
+  expect(Array.from({ length: 8 }, tick)).not.toContain(true);
+  voted.add(3);
+  expect(tick()).toBe(true);
+});
+
 it('a long proposal is not sent again to replicas that may be busy with it', () => {
   pass(400);
   expect(time.again(elapsed, 1500)).toEqual([4]);

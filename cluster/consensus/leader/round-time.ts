@@ -29,10 +29,10 @@ export function isMajority(
  */
 export const ROUND_LIFE_MS = 10_000;
 /**
- * The least time that a leader's own vote must lag behind a majority of other votes before its disk counts as
- * too slow, in ms.
+ * The least time that a leader's own vote must lag behind the first other vote before its disk counts as too
+ * slow, in ms.
  */
-const OWN_VOTE_MS = 400;
+const OWN_VOTE_MS = 250;
 
 type World = Pick<
   LeaderWorld,
@@ -56,6 +56,8 @@ export class RoundTime {
    * missing. Unlike a clock, ticks stop while this node runs a long task.
    */
   private ticksBehind = 0;
+  /** The same since the first other vote. A later one may have met a stall, which would excuse this disk. */
+  private ticksBehindFirst = 0;
   private hasLostVoter = false;
   private readonly sending: Resending;
 
@@ -108,9 +110,10 @@ export class RoundTime {
    */
   isOwnDiskLate(): boolean {
     const { voted, world } = this;
-    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.register))
-      return false;
-    const behindMs = ++this.ticksBehind * TICK_MS;
+    if (voted.has(world.topology().self) || voted.size === 0) return false;
+    const behindMs = ++this.ticksBehindFirst * TICK_MS;
+    if (voted.size < world.topology().majorityOf(this.register)) return false;
+    this.ticksBehind++;
     if (behindMs < 4 * (this.lasted - behindMs)) return false;
     // The first tick may come just after the other votes.
     if (this.ticksBehind > 1) world.diskDelays();

@@ -36,7 +36,7 @@ export class SimNetwork {
   /** Rewrites each frame as it is sent, so that tests can drop or alter messages. */
   meddle: (frame: Buffer) => Buffer = (frame) => frame;
   /** Returns the one-way latency of a parcel, in ms. By default it is usually short and occasionally long. */
-  delay: () => number = () => this.usualDelay();
+  delay: (from: string, to: string) => number = () => this.usualDelay();
   /** Returns the bandwidth from one address to another, in bytes per ms. */
   bandwidth: (from: string, to: string) => number = () => Number.POSITIVE_INFINITY;
   /**
@@ -197,7 +197,7 @@ export class SimNetwork {
         this.open(from, target, hello);
       }
     };
-    this.queue.after(this.delay(), () => arrive(HANDSHAKE_MS));
+    this.queue.after(this.delay(from.address, to), () => arrive(HANDSHAKE_MS));
   }
 
   send(connection: Connection, from: End, parcel: Parcel): void {
@@ -213,7 +213,8 @@ export class SimNetwork {
       parcel = { kind: 'frame', bytes };
     }
     const resent = this.resentFor(to);
-    const arrives = this.queue.now + this.delay() + this.lagOf(from, to) + resent;
+    const delayMs = this.delay(from.transport.address, to.transport.address);
+    const arrives = this.queue.now + delayMs + this.lagOf(from, to) + resent;
     if (resent > 0) to.stalledUntil = Math.max(to.stalledUntil, arrives);
     const bandwidth = this.bandwidth(from.transport.address, to.transport.address);
     if (parcel.kind !== 'frame' || bandwidth === Number.POSITIVE_INFINITY)
@@ -231,8 +232,9 @@ export class SimNetwork {
 
   /** Delivers a message out of order after a random delay, if the connection is still up and not cut. */
   private sendStray(connection: Connection, to: End, bytes: Buffer): void {
-    this.queue.after(this.delay() + this.random.between(0, STRAY_MS), () => {
-      const from = connection.other(to);
+    const from = connection.other(to);
+    const delayMs = this.delay(from.transport.address, to.transport.address);
+    this.queue.after(delayMs + this.random.between(0, STRAY_MS), () => {
       if (!to.open || !to.up || this.isCut(from.transport.address, to.transport.address)) return;
       this.strayedAt = this.queue.now;
       this.arrive(connection, to, { kind: 'frame', bytes });
