@@ -6,6 +6,7 @@ import { FrameWriter, LENGTH_BYTES, slicesOf } from './frame-writer.js';
 import { type LaneEntry, Lanes } from './lanes.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
+import { DECLINED } from './steps.js';
 import type { Transport } from './transport.js';
 
 const PEER = 1;
@@ -33,7 +34,7 @@ function callsOn(transport: Transport, clock: Clock): Calls {
 }
 
 /** What the peer is told when a command that it sent here is answered so; undefined: nothing. */
-function told(answer: string, commands = 1): string | undefined {
+function told(answer: string, commands = 1, isGivenUp = false): string | undefined {
   const writer = (_: number, isEnd = false) => (isUp && (isEnd || !isFull) ? out : undefined);
   const transport = { writer, isUp: () => isUp } as unknown as Transport;
   const clock = {
@@ -43,7 +44,7 @@ function told(answer: string, commands = 1): string | undefined {
   } as unknown as Clock;
   asked = callsOn(transport, clock);
   asked.linkUp(PEER);
-  asked.serve({ forwarded: (call) => call.reply(answer), query: () => {} });
+  asked.serve({ forwarded: (call) => Object.assign(call, { isGivenUp }).reply(answer), query: () => {} });
   const command = new FrameWriter(LONGEST);
   for (const number of [7, 0, 2000]) command.u32(number);
   command.latin1('INCR');
@@ -100,6 +101,10 @@ it('a node that stops waits until a long reply has found room in the queue', () 
   isFull = false;
   runTimers();
   expect([heard()?.length, isServed]).toEqual([5000, true]);
+});
+
+it('a command that was given up returns to its sender, who may have time left', () => {
+  expect(told('-NOQUORUM too late\r\n', 1, true)).toBe(DECLINED);
 });
 
 it('no reply is sent to a peer that has disconnected', () => {

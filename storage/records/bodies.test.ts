@@ -211,6 +211,19 @@ it('an old version stays readable during the grace and under a hold, and is no d
   expect(bench.store.counters.corrupt).toBe(0);
 });
 
+it('a hold on a collection without a body keeps the pages that it gets later', () => {
+  const bench = new Bench();
+  const all = (value: string) =>
+    Object.fromEntries(Array.from({ length: MEMBERS }, (_, i) => [`member ${i}`, value]));
+  const held = bench.changed(null, all('first'));
+  bench.store.bodies.hold(held);
+  bench.write('set', held);
+  const [payload, unread] = [payloadOf(bench.stored('set')), bench.stored('set')];
+  bench.write('set', bench.changed(bench.stored('set')!, all('other')));
+  bench.reclaim();
+  expect(payloadOf(unread)).toBe(payload);
+});
+
 it('a deleted collection that comes back takes its pages back', () => {
   const bench = new Bench();
   const record = bench.many('set');

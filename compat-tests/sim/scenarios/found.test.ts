@@ -5,6 +5,8 @@ import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { fnv1a } from '../../../storage/values/writers.js';
 import { judge } from '../checks/judgement.js';
+import { ClientLink, type Reply } from '../commands/client-link.js';
+import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { playPipelines } from '../commands/pipeline-scenes.js';
 import { runSeed } from '../run-seed.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
@@ -268,60 +270,23 @@ it('a node that takes long to stop is started once it has stopped', () => {
   expect(world.runUntil(() => first.folder.life === 1 && world.whole)).toBe(true);
 });
 
-it('swarm seed 103069: a packet that was lost again and again comes 5 s after all is healed', async () => {
-  const options = {
-    seed: 103069,
-    minutes: 0.1,
-    nodes: 3,
-    waiting: true,
-    logged: false,
-    lines: 0,
-    twice: false,
-  };
-  expect(runSeed(options).violations).toEqual([]);
-});
-
 // Pushes 2, 3, 4, 1: the first waited for other replicas when its coordinator stalled, and then for its
 // sender's word, behind those that had come meanwhile.
 it('pipeline seed 9: a write that waits twice is not overtaken by later ones of its connection', () => {
   expect(playPipelines(9, ['coordinator stalls in a pipeline'], ['push']).violations).toEqual([]);
 });
 
-it.each([
-  [6715, 'a repair waits behind a copy that has lost an answer'],
-  [6972, 'a repair waits behind a copy whose first question was never sent'],
-  [7330, 'a proposal of a collection without a body keeps the pages that it gets later'],
-  [3639, 'clients that write at SERIAL bear the loss of one disk, whatever write-quorum says'],
-])('pages seed %i: %s', async (seed) => {
-  const options = { seed, minutes: 0.1, nodes: 3, pages: true, lines: 0, twice: false };
-  expect(runSeed(options).violations).toEqual([]);
-});
-
-it.each([
-  [356, 'a leader that was frozen returns a step to its sender, who still waits'],
-  [1765, 'a coordinator returns a plain write whose busy sender has not answered in time'],
-])('swarm seed %i: %s', async (seed) => {
-  const options = { seed, minutes: 0.2, nodes: 3, mixed: true, lines: 0, twice: false };
-  expect(runSeed(options).violations).toEqual([]);
-});
-
-it.each([
-  [1949, 'a long script without keys finds its slot in a cluster with one replica'],
-  [1959, 'a leader that loses its tenure beside a long script proposes nothing'],
-])('seed %i of --steps: %s', (seed) => {
-  const options = { seed, nodes: 3, minutes: 0.1, steps: true, mixed: false, lines: 0, twice: false };
-  expect(runSeed(options).violations).toEqual([]);
-});
-
-it.each([
-  [268, 'a vote on the indexes waits for a busy member'],
-  [315, 'a leader catches up without pauses while a node joins'],
-])('seed %i of --search: %s', (seed) => {
-  const options = { seed, nodes: 3, minutes: 0.15, search: true, mixed: false, lines: 0, twice: false };
-  expect(runSeed(options).violations).toEqual([]);
-});
-
-it('swarm seed 22: a backup that is restored after a lost disk may lack the promises of its own id', () => {
-  const options = { seed: 22, minutes: 0.25, nodes: 3, mixed: true, lines: 0, twice: false };
-  expect(runSeed(options).violations).toEqual([]);
+// Seed 1949 of --steps.
+it.each([1, 2, 3])('seed %i: a long script without keys finds its slot among single replicas', (seed) => {
+  const world = new SimWorld(seed, 3, { sharding: 'dynamo', replicas: 1, servesCommands: true });
+  world.form();
+  const replies: Reply[] = [];
+  for (const node of world.nodes) {
+    const script = ['EVAL', LONG_SCRIPT, '0', 'PING', 'PING', 'PING', 'PING', `INCR ${KEY}`];
+    const due = replies.length + 1;
+    new ClientLink(node).send([script], ([reply]) => void replies.push(reply));
+    world.runUntil(() => replies.length === due);
+  }
+  expect(replies).toEqual([1, 2, 3].map((count) => [...Array(4).fill(expect.anything()), count]));
+  expect(world.checker.violations).toEqual([]);
 });

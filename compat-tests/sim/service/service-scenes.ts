@@ -107,6 +107,20 @@ export function queuedAtPausedLeader(line: string, due: string): Scene {
   };
 }
 
+/** A change of the users needs the vote of a member that is busy for longer than `request-timeout`. */
+export const voterIsBusy: Scene = (seed) => {
+  const scene = new ThreeNodes(seed);
+  const { world, first, second, third } = scene;
+  third.crash();
+  // A node that copies a large collection names itself as slow, so its silence ends the queries to it.
+  second.instance!.node.replica.bases.copies.isBehind = () => true;
+  world.runFor(NOTICED_MS);
+  second.work(2 * NOTICED_MS);
+  const reply = scene.ask(first, 'ACL SETUSER cook on');
+  scene.expect('the change', reply, `OK but not yet confirmed by ${third.address}`);
+  return scene.violations;
+};
+
 function replaced(harm: (leader: SimNode, scene: ThreeNodes) => void, afterMs = 0): Scene {
   return (seed) => {
     const scene = new ThreeNodes(seed);
