@@ -24,8 +24,8 @@ export interface Game {
   /** Returns the next operation. `value` is a unique string that the operation may write. */
   next(random: SimRandom, value: string): Move;
   /**
-   * Returns the problems in the collection's contents after the heal. A change may be missing if `mayBeFlushed`
-   * is true for the time at which it was sent.
+   * Returns the problems in the collection's contents after the heal. A change may be missing if
+   * `mayBeFlushed` is true for the time at which it was sent.
    */
   faults(elements: Elements, mayBeFlushed: (sentAt: number) => boolean): string[];
 }

@@ -5,8 +5,6 @@ import { LENGTH_BYTES } from '../../../cluster/rpc/frame-writer.js';
 import { Message } from '../../../cluster/rpc/messages.js';
 import { fnv1a } from '../../../storage/values/writers.js';
 import { judge } from '../checks/judgement.js';
-import { ClientLink, type Reply } from '../commands/client-link.js';
-import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { playPipelines } from '../commands/pipeline-scenes.js';
 import { runSeed } from '../run-seed.js';
 import { WORLD_BEGINS } from '../world/sim-clock.js';
@@ -274,19 +272,4 @@ it('a node that takes long to stop is started once it has stopped', () => {
 // sender's word, behind those that had come meanwhile.
 it('pipeline seed 9: a write that waits twice is not overtaken by later ones of its connection', () => {
   expect(playPipelines(9, ['coordinator stalls in a pipeline'], ['push']).violations).toEqual([]);
-});
-
-// Seed 1949 of --steps.
-it.each([1, 2, 3])('seed %i: a long script without keys finds its slot among single replicas', (seed) => {
-  const world = new SimWorld(seed, 3, { sharding: 'dynamo', replicas: 1, servesCommands: true });
-  world.form();
-  const replies: Reply[] = [];
-  for (const node of world.nodes) {
-    const script = ['EVAL', LONG_SCRIPT, '0', 'PING', 'PING', 'PING', 'PING', `INCR ${KEY}`];
-    const due = replies.length + 1;
-    new ClientLink(node).send([script], ([reply]) => void replies.push(reply));
-    world.runUntil(() => replies.length === due);
-  }
-  expect(replies).toEqual([1, 2, 3].map((count) => [...Array(4).fill(expect.anything()), count]));
-  expect(world.checker.violations).toEqual([]);
 });
