@@ -19,7 +19,13 @@ const NOW = Date.UTC(2026, 0, 1);
 
 function keyspaceOf({ store, counts }: StoreBench, node: Peers, elapsed: () => number): ReplicaWalks {
   const clock = { now: () => NOW, elapsed } as Clock;
-  const recounter = { known: false, isRight: false, whenCounted: (run: () => void) => run() };
+  const recounter = {
+    known: false,
+    isRight: false,
+    isMiscounted: () => false,
+    miscountedIn: () => [],
+    whenCounted: (run: () => void) => run(),
+  };
   const expired = new ExpiredKeys(store, counts, () => 0);
   const local = new LocalKeyspace(store, counts, recounter, expired, clock, undefined, () => {});
   const context = { clock, random: { next: () => 0 }, progress: testProgress(() => clock.elapsed()) };
