@@ -26,7 +26,7 @@ const REFUSED = /^-(?!ERR )|^-ERR (so many keys|the names of the keys)/;
 const KEYS_PER_PAGE = '1000';
 
 /** The members of an `AtomicRun` that these reads use. That class explains them. */
-interface Run {
+export interface Run {
   readonly executor: ExecHost;
   readonly needs: ScriptNeeds;
   readonly operation: Operation | null;

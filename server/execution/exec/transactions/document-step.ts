@@ -3,13 +3,17 @@
 import { parsePage, SEARCH_NEEDS_ROOM } from '../../../commands/index.js';
 import { joined } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
-import type { AtomicRun } from '../atomic-run.js';
-import { answersOf, LacksAnswer, prepareRead } from '../enclosed-reads.js';
+import { answersOf, LacksAnswer, prepareRead, type Run } from '../enclosed-reads.js';
 
 const PAGE = 'documents';
 
+interface DeletingRun extends Run {
+  expectRoom(moreBytes: number): void;
+  runCommand(command: QueuedCommand): unknown;
+}
+
 /** Returns the step's reply. If it throws `NotAtHand`, call it again once that is obtained. */
-export function deleteDocuments(run: AtomicRun, command: QueuedCommand): string {
+export function deleteDocuments(run: DeletingRun, command: QueuedCommand): string {
   prepareRead(run);
   const { replies } = answersOf(run);
   const page = replies.get(PAGE);
