@@ -302,7 +302,8 @@ export class WaitQueues implements BlockedOnKeys {
   callAhead(key: StoredKey, count: number): void {
     let left = Math.min(count, CALLED_AT_ONCE);
     for (const place of this.queues.get(queueName(key))?.inOrder() ?? []) {
-      if (!place.waitsForTurn || this.isLate(place)) continue;
+      // Each entry of a stream calls all its plain readers anyway.
+      if ((!place.waitsForTurn && place.of !== '') || this.isLate(place)) continue;
       this.callLater(place);
       if (--left === 0) return;
     }

@@ -85,9 +85,9 @@ export class ServingBatch extends ShardBatch {
     const isOwed = !this.serve(entries, pop?.client);
     if (pop !== undefined) return isOwed && pop.waitsForTurn;
     if (isRead(operation)) return isOwed;
-    if (isOwed || this.isBehindPromise(task)) return true;
+    if (this.isBehindPromise(task)) return true;
     const isMissing = (client: number): boolean => !this.pops.has(client) && this.blocked.isCalled(client);
-    if (!awaitedPops?.some(isMissing)) return false;
+    if (!isOwed && !awaitedPops?.some(isMissing)) return false;
     this.promise(task);
     return true;
   }
