@@ -4,7 +4,6 @@ import type { Reading, ServerCommandSpec } from '../../services/call/index.js';
 import {
   type Entry,
   INVALID_ID,
-  idText,
   nextId,
   parseId,
   type Stream,
@@ -73,16 +72,6 @@ function read(call: Call, { keys, ids, count }: ReadRequest, only?: string): voi
   writeStreams(call.reply, found);
 }
 
-/**
- * Returns `argv` with each `$` replaced by its stream's current last ID, so that a blocked client waits for
- * entries after that ID.
- */
-function fixed(call: Call, { keys, ids }: ReadRequest): readonly string[] {
-  const { argv } = call;
-  const now = ids.map((text, i) => (text === '$' ? idText(streamOf(call, keys[i]).lastId) : text));
-  return [...argv.slice(0, -ids.length), ...now];
-}
-
 function parseReading(argv: readonly string[]): Reading | string {
   const request = parseRead(argv);
   if (typeof request === 'string') return request;
@@ -96,7 +85,7 @@ function parseReading(argv: readonly string[]): Reading | string {
     take: (call, key) => read(call, request, key),
     nothing: nullArray,
     readAll: (call) => read(call, request),
-    fix: ids.includes('$') ? (call) => fixed(call, request) : undefined,
+    fromLastId: keys.flatMap((key, i) => (ids[i] === '$' ? [{ key, at: argv.length - ids.length + i }] : [])),
   };
 }
 

@@ -193,7 +193,7 @@ function parseReading(argv: readonly string[]): Reading | string {
     take: (call, key) => read(call, request, key),
     nothing: nullArray,
     readAll: (call) => read(call, request),
-    fix: undefined,
+    fromLastId: [],
     most: request.count,
     isDue: claim === undefined ? undefined : (call, key) => hasClaimable(call, key, group, claim),
     neverWaits: ids.some((id) => id !== '>'),

@@ -302,11 +302,8 @@ export interface Reading extends Omit<Awaited, 'timeoutMs'> {
   readonly neverWaits?: boolean;
   /** Reads all streams, and writes the reply. */
   readAll(call: ServerCall): void;
-  /**
-   * Returns the arguments with relative IDs such as `$` replaced by fixed ones, so that they mean the same
-   * after waiting. It is undefined if there are none.
-   */
-  readonly fix: ((call: Call) => readonly string[]) | undefined;
+  /** The streams whose ID is `$`, each with the index of that argument. A blocked client needs a fixed ID. */
+  readonly fromLastId: readonly { readonly key: string; readonly at: number }[];
 }
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */

@@ -1,6 +1,7 @@
 // In a cluster, as in Redis, blocked clients are served before the next command, in the order of their arrival.
 import { describe, expect, it } from 'vitest';
 import { ClientLink } from '../../commands/client-link.js';
+import { Shards } from '../../shards/scenes.js';
 import { NOTICED_MS, ThreeNodes, textOf } from '../../unsharded/three-nodes.js';
 import type { SimNode } from '../../world/sim-node.js';
 
@@ -109,6 +110,32 @@ describe.each(['auto', 'consensus'] as const)('with sharding %s', (sharding) => 
     expect(ms).toBeLessThan(150);
   });
 
+  it('workers that block on two slots again and again hold up no pipeline of pushes', () => {
+    const scene = start();
+    let isOver = false;
+    for (let i = 0; i < 30; i++) {
+      const link = new ClientLink(scene.world.nodes[i % 3]);
+      const pop = () =>
+        link.send([['BRPOP', '{q}', 'other', '0']], () => isOver || scene.world.queue.defer(pop));
+      pop();
+    }
+    scene.world.runFor(SOON_MS);
+    const pushes = Array.from({ length: 2000 }, (_, i) => `LPUSH {q} ${i}`);
+    const ms = scene.timed(() => expect(scene.ask(scene.followers[0], ...pushes)).toMatch(/^[\d ]+$/));
+    isOver = true;
+    expect(ms).toBeLessThan(1000);
+  });
+
+  it('XREAD BLOCK with $ waits, also if another node has to find the last ID', () => {
+    const scene = start();
+    scene.ask(scene.leader, 'XADD {q} 1-1 f v', 'PEXPIRE {q} 400');
+    const readers = scene.world.nodes.map((node) =>
+      scene.block(node, 'XREAD BLOCK 0 STREAMS {q} {q}none $ $'),
+    );
+    scene.ask(scene.leader, 'XADD {q} 2-1 f v');
+    expect(new Set(readers.map((reader) => reader()))).toEqual(new Set(['[[{q} [[2-1 [f v]]]]]']));
+  });
+
   it.each(['freeze', 'crash'] as const)("a push waits briefly if its client's node should %s", (fault) => {
     const scene = start();
     const [sick, well] = scene.followers;
@@ -164,4 +191,13 @@ describe.each(['auto', 'consensus'] as const)('with sharding %s', (sharding) => 
     expect([push(), ...got.sort()]).toEqual(['3', '[{q} a]', '[{q} b]']);
     expect(scene.ask(scene.followers[1], 'LRANGE {q} 0 -1')).toBe('[c]');
   });
+});
+
+it('XREAD BLOCK with $ waits on a node that has no replica of the stream', () => {
+  const scene = new Shards(1, 4);
+  scene.ask(scene.first, 'XADD {q} 1-1 f v');
+  const reader = scene.send(scene.outsiderOf('{q}'), 'XREAD BLOCK 0 STREAMS {q} $');
+  scene.world.runFor(SOON_MS);
+  scene.ask(scene.first, 'XADD {q} 2-1 f v');
+  expect(reader()).toBe('[[{q} [[2-1 [f v]]]]]');
 });

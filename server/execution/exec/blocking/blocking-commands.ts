@@ -2,9 +2,9 @@ import { type Blocking, type Ending, OUTCOME_LOST } from '../../../../cluster/bl
 import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
-import { Errors, isError, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { Errors, isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
 import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
-import { type Call, CommandRow, type Levels } from '../../../services/table/index.js';
+import type { CommandRow, Levels } from '../../../services/table/index.js';
 import { type CommandCall, callOf, type ReplyDone, replyingTo } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
@@ -20,6 +20,8 @@ const NO_ENTRIES: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
  * attempt took an element.
  */
 const CLUSTER_CODES = ['NOQUORUM', 'OVERLOADED', 'CLUSTERDOWN', 'MISCONF'];
+const NO_SUCH_KEY = '-ERR no such key\r\n';
+const LAST_ID = /last-generated-id\r\n\$\d+\r\n([\d-]+)/;
 const REPLY_LOST = '-ERR the command was run';
 
 /** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
@@ -97,21 +99,38 @@ export class BlockingCommands implements BlockingCalls {
    */
   read(command: CommandRun, reading: Reading): void {
     const call = callOf(command);
-    const { timeoutMs, fix } = reading;
+    const { timeoutMs, fromLastId } = reading;
     command.later();
     if (timeoutMs === undefined)
       return this.executor.admit(this.readOf(call, (reply) => call.answered(reply)));
-    if (fix === undefined) return this.readOrWait(call, reading);
-    const run = (part: Call): void => {
-      command.argv = fix(part);
-      part.reply.ok();
-    };
-    const fixed = (reply: ReplyBytes): void =>
-      reply === '+OK\r\n' ? this.readOrWait(call, reading) : call.answered(reply);
-    // Look up the streams' last IDs at the default level, whatever the client's level is. That read need not
-    // be linearizable.
-    const row = new CommandRow({ ...command.row.spec, run }, undefined);
-    this.executor.admit(this.readOf(call, fixed, row, DEFAULT_LEVELS));
+    if (fromLastId.length === 0) this.readOrWait(call, reading);
+    else this.fixLastIds(call, reading);
+  }
+
+  /**
+   * Replaces each `$` by its stream's last ID. XINFO finds that on any node, at the default level whatever
+   * the client's level is, because this read need not be linearizable.
+   */
+  private fixLastIds(call: CommandCall, reading: Reading): void {
+    const { command } = call;
+    const argv = [...command.argv];
+    let left = reading.fromLastId.length;
+    let error: string | undefined;
+    for (const { key, at } of reading.fromLastId) {
+      const take: ReplyDone = (reply) => {
+        const text = joined(reply);
+        if (isError(text) && text !== NO_SUCH_KEY) error ??= text;
+        argv[at] = LAST_ID.exec(text)?.[1] ?? '0-0';
+        if (--left > 0) return;
+        if (error !== undefined) return call.answered(error);
+        command.argv = argv;
+        this.readOrWait(call, reading);
+      };
+      const asked = ['xinfo', 'stream', key];
+      const info = this.executor.partOf(call, asked, take, call.server.table.resolve(asked) as CommandRow);
+      info.takeLevels(DEFAULT_LEVELS);
+      this.executor.admit(info);
+    }
   }
 
   private readOrWait(call: CommandCall, { neverWaits }: Reading): void {
@@ -135,15 +154,9 @@ export class BlockingCommands implements BlockingCalls {
   }
 
   /** Creates a call that reads the streams without waiting. The caller starts it. */
-  private readOf(
-    call: CommandCall,
-    done: ReplyDone,
-    row = call.command.row,
-    levels: Levels = call,
-  ): CommandCall {
-    const read = this.executor.partOf(call, call.command.argv, done, row);
+  private readOf(call: CommandCall, done: ReplyDone): CommandCall {
+    const read = this.executor.partOf(call, call.command.argv, done);
     read.command.reply.resp = call.command.reply.resp;
-    read.takeLevels(levels);
     // Promote the read to a step here, because the executor does not do that for blocking commands.
     if (this.executor.node.ready && becomesStep(this.executor.node, read)) read.promote();
     return read;
