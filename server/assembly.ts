@@ -345,6 +345,7 @@ export class ServerAssembly {
       ...{ server: this.frontend.server, engine, counts, siblings, quarantine },
       diskFigures: () => this.disk.figures(),
       handover: cluster.followTraffic.handover,
+      transactions: cluster.transactions,
       tls: opened.tls?.figures(),
       transport: opened.bus.transport.counters,
       nodeId: folder.nodeId,

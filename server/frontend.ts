@@ -4,14 +4,14 @@ import { LongWork } from '../cluster/long-work.js';
 import type { Assembly } from '../cluster/node/index.js';
 import { RingMeter } from '../cluster/rebalance/index.js';
 import { ONLY_SHARD } from '../cluster/ring/index.js';
-import type { Transport } from '../cluster/rpc/index.js';
+import { SELF, type Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { commandTable, openTwins, runIndexRead } from './commands/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
 import { Backups } from './execution/backup/index.js';
-import { BlockingCommands, Executor, RemoteCommands } from './execution/exec/index.js';
+import { BlockingCommands, Executor, joinShards, RemoteCommands } from './execution/exec/index.js';
 import {
   ClusterUsers,
   DATABASES_ROW,
@@ -128,6 +128,7 @@ export class Frontend {
     this.executor = new Executor(this.server, node, () => joining.waitsFor, host.backPressure, clock.defer);
     this.blocking = new BlockingCommands(this.executor, host.blocking);
     this.remote = new RemoteCommands(this.executor);
+    joinShards(this.executor, cluster, () => this.remote.clientOf(SELF));
     this.listener = this.makeListener();
     node.addPart({ formed: resume, tick: () => this.server.search.tick() });
     node.addPart(new LostSlots(this.server, resume));
@@ -402,7 +403,7 @@ export class Frontend {
       availability: cluster.availability,
       roles: new Roles(cluster.availability, this.replicas, (client) => this.masters.roleFor(client)),
       masters: this.masters,
-      crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
+      crossSlot: new CrossSlotWatch(cluster.crossSlotUses),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),
       physicalDatabases: () => keyspace.physical,

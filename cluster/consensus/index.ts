@@ -19,6 +19,7 @@ export { SlotRanges } from './leader-reads/slot-ranges.js';
 export { LeasedReads } from './read-lease/leased-reads.js';
 export { ReadLeases } from './read-lease/read-leases.js';
 export { VoteRecovery } from './recovery/vote-recovery.js';
+export { TOO_LARGE } from './refusals.js';
 export { Registers } from './registers.js';
 export { replyLogLifeMs } from './reply-log.js';
 export { SerialNames } from './serial-names.js';

@@ -20,6 +20,7 @@ import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
 import { admitsStamps } from './admitted-stamps.js';
 import type { BlockedOnKeys } from './blocked/blocked-first.js';
+import { unlessClaimed } from './diskless-parts.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
 import type { Batch } from './leader/batch.js';
 import type { Leader, LeaderHost } from './leader/leader.js';
@@ -27,14 +28,8 @@ import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
 import { ShardLeader } from './leader/shard-leader.js';
 import { SlotLeader } from './leader/slot-leader.js';
-import {
-  encodeProposal,
-  type Proposal,
-  type ProposalOutline,
-  pinKeys,
-  rebased,
-  sameProposal,
-} from './proposal.js';
+import { leaveLeader } from './leaving-task.js';
+import { encodeProposal, type Proposal, type ProposalOutline, pinKeys, rebased } from './proposal.js';
 import { Grants } from './read-lease/grants.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { UnreadableProposals } from './recovery/unreadable-proposals.js';
@@ -148,6 +143,13 @@ export class Registers implements SerialOperations {
     return this.acceptor.promised(register).proposer === proposer && this.options.mayVote(register);
   }
 
+  /** Whether a read of the key must wait for a transaction across shards, as far as this node knows. */
+  delaysRead({ slot, key }: StoredKey): boolean {
+    const topology = this.options.topology();
+    const leader = topology.shards > 1 ? this.leaders.get(topology.shardOf(slot)) : undefined;
+    return leader instanceof ShardLeader && leader.parts.queue.delaysRead(slot, key);
+  }
+
   grantsOf(register: number): Grants {
     if (!this.grants.has(register)) this.grants.set(register, new Grants(this.options.clock, this.startedMs));
     return this.grants.get(register)!;
@@ -166,20 +168,20 @@ export class Registers implements SerialOperations {
   begin(operation: Operation): void {
     const { topology, clock } = this.options;
     this.counters.operations++;
-    const { unsharded, hasSteps, shards, isReplica } = topology();
+    const { hasSteps, shards, isReplica } = topology();
     const { step, keys } = operation.request;
     if (
       step !== undefined &&
       !(step.id.isOfSlot ? shards === 0 : hasSteps && shards === (step.id.shards ?? 1))
     )
       return operation.move(notApplied(NOT_REPLICA, operation));
-    if (!unsharded && !keys.inOneSlot) return operation.end(Failure.of(CROSS_SLOT));
+    if (!keys.shareRegister(topology())) return operation.end(Failure.of(CROSS_SLOT));
     const register = topology().shardOf(keys.slot);
     if (isReplica[register] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
     operation.mayWait = true;
     if (lacksWriters(topology(), register) && isLoneRead(operation))
-      return new DisklessRead(this.options, operation).collect();
+      return unlessClaimed(this.options, operation, new DisklessRead(this.options, operation).collect);
     const entries = operation.places.map(this.pin);
     const leader = this.leaderOf(register);
     leader.take(new Task(operation, entries, clock.elapsed()));
@@ -487,7 +489,7 @@ export class Registers implements SerialOperations {
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),
       move: (task, failure, bounce) => {
-        this.keepNotices(task);
+        leaveLeader(task, this.held);
         for (const entry of task.entries) store.unpin(entry);
         task.operation.move(failure, bounce);
       },
@@ -531,21 +533,8 @@ export class Registers implements SerialOperations {
     this.running = undefined;
   }
 
-  /**
-   * Leaves the task's messages with its undecided proposal. A retry cannot send them: it finds its reply in
-   * the reply log, and does not run.
-   */
-  private keepNotices({ undecided, replay, operation: { request } }: Task): void {
-    if (undecided === null || replay !== undefined || request.notices == null) return;
-    const held = this.held.of(undecided.slot).find(({ proposal }) => sameProposal(proposal, undecided));
-    if (held === undefined) return;
-    held.notices ??= [];
-    held.notices.push(request.notices);
-    request.notices = null;
-  }
-
   private end(task: Task, failure: Failure | null): void {
-    this.keepNotices(task);
+    leaveLeader(task, this.held);
     const { operation, entries, suspendedIn } = task;
     if (suspendedIn !== undefined) this.options.scriptClaims.scriptEnded(suspendedIn);
     // If a retried step fails, the error would not tell the sender whether an earlier attempt was applied, so

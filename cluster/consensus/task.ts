@@ -2,6 +2,7 @@ import { assert } from '../../storage/invariants.js';
 import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
 import type { Operation } from '../replication/index.js';
 import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
+import type { PartQueue } from '../transactions/index.js';
 import { stateOf } from '../versions/index.js';
 import type { Proposal } from './proposal.js';
 import { NOT_KEPT } from './reply-log.js';
@@ -60,6 +61,8 @@ export class Task {
   awaitedPops?: readonly number[];
   /** The time (`Clock.elapsed`) at which the task first had to wait for the pops of blocked clients. */
   awaitsPopsSinceMs?: number;
+  /** The queue of parts in which the task may have a place. */
+  standsIn?: PartQueue | undefined;
 
   constructor(
     readonly operation: Operation,

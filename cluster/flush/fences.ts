@@ -3,15 +3,10 @@
 // has not seen it, and gives the marks to every proposer that has.
 
 import { INTERNAL_DB } from '../../storage/records/index.js';
-import { SLOTS, TOMBSTONE } from '../../storage/values/index.js';
+import { TOMBSTONE } from '../../storage/values/index.js';
 import { type Coordinator, type Operation, ownRequest } from '../replication/index.js';
 import { QUORUM, type Topology, tagOf } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
-
-/** Returns the first slot of each shard. */
-export function shardsOf({ shards }: Topology): number[] {
-  return Array.from({ length: shards }, (_, shard) => (shard * SLOTS) / shards);
-}
 
 /** Returns the member that leads a register's fence, or undefined if it needs none or can have none. */
 export function fencerOf(

@@ -1,6 +1,6 @@
 import { numbers, parse } from '../keyspace/index.js';
 import { READ_LEASE_MS } from '../paxos/index.js';
-import { ClusterLevel, majority, type Topology } from '../ring/index.js';
+import { ClusterLevel, majority, shardsOf, type Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import {
   type AskOne,
@@ -14,7 +14,7 @@ import {
   YES,
 } from '../snapshot/index.js';
 import { type HybridClock, marksOf } from '../versions/index.js';
-import { fencerOf, shardsOf } from './fences.js';
+import { fencerOf } from './fences.js';
 import { type Clocks, FlushQuery, OUTLIVED, STORED } from './wire.js';
 
 /**

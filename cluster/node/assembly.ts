@@ -49,6 +49,7 @@ import { CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { Snapshots } from '../snapshot/index.js';
 import type { TableCopy } from '../table-copy/index.js';
+import { Transactions } from '../transactions/index.js';
 import { type OwnClock, serialWriterId } from '../versions/index.js';
 import { Availability } from './availability.js';
 import { addClockParts, addKeptMarks, makeSweeper } from './clock-parts.js';
@@ -116,6 +117,7 @@ export class Assembly {
   readonly users: VotedFact;
   readonly searchIndexes: VotedFact;
   readonly leaderReads: LeaderReads;
+  readonly transactions: Transactions;
   readonly tableCopy: TableCopy | undefined;
   private readonly forgetting: ForgettingParts;
 
@@ -185,6 +187,7 @@ export class Assembly {
     this.add({ tick, skippedTick: tick, needsTicks: () => this.records.scrub.isDue });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
+    this.transactions = new Transactions(this.context, this.node);
     this.shardingChange = this.add(this.makeShardingChange());
     this.node.objection = () => this.shardingChange.refusal;
     this.migrationTasks = this.add(this.makeMigrationTasks());
@@ -418,12 +421,14 @@ export class Assembly {
   }
 
   private makeShardingChange(): ShardingChange {
-    const { node, gossip, registers, voteRecovery, driver, context } = this;
+    const { node, gossip, registers, voteRecovery, driver, context, transactions } = this;
     return new ShardingChange({
       ...context,
       requestTimeout: this.inputs.settings.requestTimeout,
-      isBusy: () => node.forwarder.underWay + node.coordinator.writing > 0 || node.forwarder.holdsAny,
-      isSettled: () => registers.held.size === 0 && voteRecovery.complete,
+      isBusy: () =>
+        node.forwarder.underWay + node.coordinator.writing + transactions.sender.underWay > 0 ||
+        node.forwarder.holdsAny,
+      isSettled: () => registers.held.size === 0 && voteRecovery.complete && !transactions.recovery.hasParts,
       epochOf: (peer) => gossip.factsOf(peer)?.ring?.epoch ?? 0,
       isVetoed: () => this.autoSharding.vetoes,
       takeBack: () => this.control.rollback(() => {}),

@@ -29,7 +29,7 @@ export class ReadParts {
   ) {
     const { coordinator, traffic, replica } = node;
     const leases = new ReadLeases(context, registers, proposerName(nodeId, startNumber));
-    this.leased = new LeasedReads(context, leases, coordinator, settings, traffic);
+    this.leased = new LeasedReads(context, leases, registers, coordinator, settings, traffic);
     coordinator.readLeased = (request) => this.leased.serve(request);
     this.cached = new CachedReads(context, this.leased, coordinator, settings, traffic);
     const plan = turn.addOnDemand('disk', () => this.checks.flush());

@@ -87,7 +87,7 @@ export class AutoSharding {
       const all = uses.all.toSorted((a, b) => Number(isSplit(a)) - Number(isSplit(b)));
       const named = all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
       const more = all.length > NAMED_USES ? '; and more' : '';
-      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them by slot: ${waysOn}, but first see ringkv shard --check`;
+      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them: ${waysOn}, but first see ringkv shard --check`;
     }
     const against = whoWants('no');
     if (against.length === 0) return null;

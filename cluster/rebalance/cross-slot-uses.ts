@@ -10,7 +10,7 @@ export const CROSS_SLOT_ROW = metaKey('cross-slot uses');
  */
 const MOST_USES = 16;
 /**
- * Follows the name of a command that a sharded cluster would split by slot. It is part of the name, because
+ * Follows the name of a command that a sharded cluster would run in parts. It is part of the name, because
  * version 0.28 passes on the uses of others without the fields that it does not know.
  */
 export const NOT_ATOMIC = ' (not atomic)';

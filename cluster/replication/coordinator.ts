@@ -14,7 +14,7 @@ import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { ReplyRoom } from './large/reply-room.js';
 import { SweepWaits } from './large/sweep-waits.js';
 import { answersAlone, mayReviveFlushed, mayWrite, reachLocal } from './local-copy.js';
-import { Operation, type Request } from './operation.js';
+import { Operation, type ReadCheck, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
 import { clockRefusal, othersSuffice, quorumRefusal } from './quorum-precheck.js';
@@ -61,6 +61,8 @@ export class Coordinator extends Versioning {
   begun = 0;
   /** Takes over a read that the leader of a shard can answer alone, or returns false. */
   readLeased: (request: Request) => boolean = () => false;
+  /** Returns the check of a plain read, if it needs one. */
+  readCheckFor: (operation: Operation) => ReadCheck | undefined = () => undefined;
   /** Called before a plain write runs. It may begin a `pause`, which then holds that write too. */
   beforePlainWrite: (() => void) | null = null;
   /** Called after a plain write has run. It may begin further operations. */
@@ -268,6 +270,7 @@ export class Coordinator extends Versioning {
       this.release(operation);
       return operation.fail(operation.failure);
     }
+    if (!operation.isWrite && this.isBeingChecked(operation)) return;
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.delays(operation)) return this.setDeadline(operation);
     if (operation.isWrite) {
@@ -287,12 +290,31 @@ export class Coordinator extends Versioning {
     else this.goOnLater(operation, operation.obtain);
   }
 
+  private isBeingChecked(operation: Operation): boolean {
+    if (operation.check === undefined) operation.check = this.readCheckFor(operation) ?? null;
+    if (operation.check === null) return false;
+    const pass = (failure: string | null): void => {
+      Object.assign(operation, { check: null, pending: 1, failure });
+      this.fetched(operation);
+    };
+    operation.check.fetched(pass, () => {
+      operation.endSuspension();
+      this.fetchAgain(operation);
+    });
+    return true;
+  }
+
   /**
    * Fetches the keys that a run has added without their records, and runs it again. Quorum reads of its other
    * keys are repeated, so that all records are of about one moment.
    */
   private fetchAdded(operation: Operation): void {
     operation.obtain = null;
+    operation.check = undefined;
+    this.fetchAgain(operation);
+  }
+
+  private fetchAgain(operation: Operation): void {
     operation.pending = 1;
     for (const [i, { entry }] of operation.places.entries())
       if (entry === undefined) this.fetchKey(operation, i);
@@ -304,6 +326,7 @@ export class Coordinator extends Versioning {
     operation.obtain = null;
     operation.suspension!.source = new PlainSource(operation, this);
     complete(() => {
+      operation.check = undefined;
       operation.pending = 1;
       this.beginLate(operation);
     });

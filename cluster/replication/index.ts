@@ -29,7 +29,15 @@ export { hasLargeValue, type ReplyRoom } from './large/reply-room.js';
 export { mayNeedSplit, splitSiblings } from './large/split-siblings.js';
 export { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
-export { askAgain, NotAtHand, Operation, type Pop, type Request, type Route } from './operation.js';
+export {
+  askAgain,
+  NotAtHand,
+  Operation,
+  type Pop,
+  type ReadCheck,
+  type Request,
+  type Route,
+} from './operation.js';
 export { Overlay } from './overlay.js';
 export { ownRequest } from './own-request.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';

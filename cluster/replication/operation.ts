@@ -2,6 +2,7 @@ import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/reco
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
+import type { Claim, PartQueue, PartStep } from '../transactions/index.js';
 import { contextDominates, stateOf } from '../versions/index.js';
 import type { Horizon, Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
@@ -134,6 +135,16 @@ export interface Request extends Route {
   /** True for one command, whose run touches only its declared keys and never waits for more. */
   readonly isCommand?: boolean;
   readonly pop?: Pop;
+  /** Set if the request is a step of a transaction across shards. */
+  readonly partStep?: PartStep | undefined;
+  /** Says more exactly than `keys` which queued parts the request must wait for. */
+  readonly claims?: readonly Claim[] | undefined;
+}
+
+/** Decides whether a plain read may run on the records that it has fetched. */
+export interface ReadCheck {
+  /** Ends with one of its callbacks. After `fetchAgain` it is called again. */
+  fetched(pass: (failure: string | null) => void, fetchAgain: () => void): void;
 }
 
 /** Prepares `next` as a follow-up of `before`: it serves the same client and inherits the deadline. */
@@ -298,6 +309,10 @@ export class Operation implements LoadWaiter, ReadOwner {
   horizon: Horizon | null = null;
   /** In a register, the writes of the steps before this one in its batch, which the store lacks as yet. */
   earlierWrites: Overlay<{ db: number; key: string; record: KeyRecord }> | undefined = undefined;
+  /** In a cluster with several shards, the queue of the register in which the operation runs. */
+  parts: PartQueue | undefined = undefined;
+  /** For a plain read: its check, or null if it needs none for its present records. */
+  check: ReadCheck | null | undefined = undefined;
   /**
    * The shipment that takes the operation's writes to the replicas (the first one, if there are several). It
    * is null until the operation writes, and while its writes go only through a register.

@@ -1,3 +1,5 @@
+import { hasTransactions, type Topology } from '../ring/index.js';
+
 /** A key with its slot and the number of the database that stores it. */
 export interface StoredKey {
   readonly db: number;
@@ -31,6 +33,14 @@ export class RequestKeys {
   get inOneSlot(): boolean {
     for (let i = 1; i < this.count; i++) if (this.list[i].slot !== this.list[0].slot) return false;
     return true;
+  }
+
+  /** Whether one register can run a request with these keys. */
+  shareRegister(topology: Topology): boolean {
+    if (topology.unsharded || this.inOneSlot) return true;
+    const shard = topology.shardOf(this.slot);
+    for (let i = 1; i < this.count; i++) if (topology.shardOf(this.list[i].slot) !== shard) return false;
+    return hasTransactions(topology);
   }
 
   add(db: number, slot: number, key: string): void {

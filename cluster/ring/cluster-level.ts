@@ -41,6 +41,8 @@ export const ClusterLevel = {
   ForwardedRights: 27,
   /** From this level, a step may delete the documents of a search index (`transactions/document-step.ts`). */
   DocumentSteps: 27,
+  /** From this level, shards run transactions together (`cluster/transactions`). */
+  Transactions: 28,
 } as const;
 
 /** Whether a flush is an ordinary atomic write, because one register, or one node, orders all keys. */
@@ -50,6 +52,15 @@ export function flushesInStep(topology: {
   readonly clusterLevel: number;
 }): boolean {
   return topology.alone || (topology.unsharded && topology.clusterLevel >= ClusterLevel.FlushSteps);
+}
+
+/** Whether the cluster has several shards, and runs requests across them as transactions. */
+export function hasTransactions(topology: {
+  readonly alone: boolean;
+  readonly shards: number;
+  readonly clusterLevel: number;
+}): boolean {
+  return topology.shards > 1 && !topology.alone && topology.clusterLevel >= ClusterLevel.Transactions;
 }
 
 /**

@@ -7,6 +7,7 @@ export {
   type ClusterLevels,
   clusterLevelObjection,
   flushesInStep,
+  hasTransactions,
   NEWEST_CLUSTER_LEVEL,
   OLDEST_CLUSTER_LEVEL,
   UNNAMED_CLUSTER_LEVEL,
@@ -75,6 +76,7 @@ export {
   modeName,
   ONLY_SHARD,
   type Sharding,
+  shardsOf,
   type ToldSharding,
   toldSharding,
 } from './shards.js';

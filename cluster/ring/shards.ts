@@ -1,5 +1,5 @@
 import { ClusterLevel, type ClusterLevels } from './cluster-level.js';
-import { slotOf } from './slot.js';
+import { SLOTS, slotOf } from './slot.js';
 
 /**
  * The number of the single shard of an unsharded cluster.
@@ -12,6 +12,11 @@ import { slotOf } from './slot.js';
  * shards. Keys are always stored under their own slot (`slotOf`), not under the shard's number.
  */
 export const ONLY_SHARD = 0;
+
+/** Returns the first slot of each shard. */
+export function shardsOf({ shards }: { readonly shards: number }): number[] {
+  return Array.from({ length: shards }, (_, shard) => (shard * SLOTS) / shards);
+}
 
 /** Whether the key belongs to this shard with any number of shards. A shard's width divides its number. */
 export function mayBeIn(shard: number, key: string): boolean {

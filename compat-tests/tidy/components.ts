@@ -33,7 +33,7 @@ export const COMPONENTS: readonly string[] = [
   ...under(
     'cluster',
     `environment.ts lines.ts long-work.ts memory-ledger.ts ring/ rpc/ settings.ts node-part.ts
-     membership/ versions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
+     membership/ versions/ transactions/ replication/ healing/ paxos/ consensus/ facts/ keyspace/ change-feed/ pubsub/
      rebalance/ handover/ eviction/ snapshot/ flush/ table-copy/ turn.ts blocking/ node/ transport/`,
   ),
   ...under('server', 'version.ts compiled-loops.ts start-node.ts bundle/'),

@@ -40,7 +40,7 @@ const MAY_IMPORT: readonly (readonly [component: RegExp, allowed: RegExp])[] = [
     /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
   [
-    /^compat-tests\/sim\/(large-values|queries|search|series|short-reads)\//,
+    /^compat-tests\/sim\/(large-values|queries|search|series|short-reads|transactions)\//,
     /^(compat-tests\/sim|cluster|server|storage)\//,
   ],
   // Simulated clients use the server's own stream commands.

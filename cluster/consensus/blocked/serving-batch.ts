@@ -48,7 +48,9 @@ export class ServingBatch extends ShardBatch {
   protected override runTask(task: Task): void {
     if (this.isBehindHeld(task)) return super.runTask(task);
     const { operation, entries } = task;
-    const mayWait = operation.suspension === null && this.first.mayWait(task);
+    // A step of a transaction across shards changes its queue, and the pops themselves wait for its part.
+    const isFree = operation.suspension === null && operation.request.partStep === undefined;
+    const mayWait = isFree && this.first.mayWait(task);
     if (entries.some(this.isAwaited)) {
       if (this.mustWait(task) && mayWait) return this.wait(task);
       this.runEarlierPops(task);

@@ -20,6 +20,7 @@ import {
 } from '../../replication/index.js';
 import { ClusterLevel, ONLY_SHARD } from '../../ring/index.js';
 import { Effect, Failure, type StepId, tooFewReachable } from '../../rpc/index.js';
+import type { PartQueue } from '../../transactions/index.js';
 import {
   contextDominates,
   FlushMarks,
@@ -55,6 +56,8 @@ export interface BatchState {
   readonly replyLogs: Map<number, ReplyLog>;
   /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */
   readonly replyLogEntries: ReplyLogEntries;
+  /** The shard's queue of parts, in a cluster with several shards. */
+  readonly parts?: PartQueue | undefined;
   /** Whether the entry is known to hold the key's latest record under the current tenure. */
   knows(entry: RecordEntry): boolean;
   /** Whether a suspended run holds one of the keys, so that the task must wait. */
@@ -302,11 +305,14 @@ export abstract class Batch {
     operation.isAhead = isOfSlot && this.written.size > 0;
     operation.earlierWrites = this.written;
     task.decided = false;
+    const { parts } = this.state;
+    const changes = parts?.changes;
+    operation.parts = parts;
     this.running = { task, wrote: false };
     this.execute(task);
     task.hasRun ||= operation.obtain === null;
     if (task.hasRun) this.world.replyRoom.ran(operation);
-    const { wrote } = this.running;
+    const wrote = this.running.wrote || parts?.changes !== changes;
     this.running = undefined;
     const { committedSeq } = this.world.store;
     // A crash could still undo such a plain write, so the reply waits for its commit (`endTask`).

@@ -73,15 +73,22 @@ export class Chain {
   }
 }
 
-/** The internal keys that a batch uses. `all` has the entries of both kinds. */
+/** The internal keys that a batch uses. `all` has their entries, and that of the queue of parts. */
 export interface InternalKeys {
   readonly chain: Chain;
   readonly replyLogEntries: ReplyLogEntries;
   readonly all: readonly RecordEntry[];
 }
 
-export function pinInternalKeys(store: RecordStore, register: number, tasks: readonly Task[]): InternalKeys {
+export function pinInternalKeys(
+  store: RecordStore,
+  register: number,
+  tasks: readonly Task[],
+  queue?: RecordEntry,
+): InternalKeys {
   const chain = new Chain(store, register);
   const replyLogEntries = pinReplyLogs(store, tasks, register);
-  return { chain, replyLogEntries, all: [...chain.entries, ...replyLogEntries.values()] };
+  const all = [...chain.entries, ...replyLogEntries.values()];
+  if (queue !== undefined) all.push(queue);
+  return { chain, replyLogEntries, all };
 }

@@ -35,7 +35,7 @@ export function reachKey(
 ): boolean {
   const { store } = world;
   // Another slot may have another register, at the latest after the next split of the shards.
-  if (slot !== entries[0]?.slot && !world.topology().unsharded) return false;
+  if (!world.topology().unsharded && !entries.some((entry) => entry.slot === slot)) return false;
   const entry = store.pin(db, slot, key);
   const record = store.loadNow(entry) ? recordOf(entry) : undefined;
   if (record === undefined || (record !== null && keyRefusal(entry, world) !== null)) {

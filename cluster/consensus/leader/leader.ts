@@ -318,8 +318,8 @@ export abstract class Leader {
     for (const entry of before) this.world.store.unpin(entry);
   }
 
-  protected keepInternal(tasks: readonly Task[]): InternalKeys {
-    const internal = pinInternalKeys(this.world.store, this.register, tasks);
+  protected keepInternal(tasks: readonly Task[], queue?: RecordEntry): InternalKeys {
+    const internal = pinInternalKeys(this.world.store, this.register, tasks, queue);
     this.keep(internal.all);
     return internal;
   }

@@ -1,4 +1,5 @@
 import { OUT_OF_TURN, OUTGROWN, type StepId } from '../../rpc/index.js';
+import type { PartQueue } from '../../transactions/index.js';
 import { bytesToSend } from '../proposal.js';
 import { IN_OWN_KEY, type ReplyLog } from '../reply-log.js';
 import { isRead, pinAdded, type Task } from '../task.js';
@@ -69,7 +70,7 @@ export class ShardBatch extends Batch {
     if (id !== undefined && this.isDecided(task, id, replyLog!)) return;
     const refusal = this.refusal(task);
     if (refusal !== null) return this.refuse(task, refusal);
-    if (this.waitsForRoom(task)) return this.hold(task, id);
+    if (this.waitsForParts(task) || this.waitsForRoom(task)) return this.hold(task, id);
     // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
     // operation found expired.
     operation.request.now = this.world.now();
@@ -78,9 +79,11 @@ export class ShardBatch extends Batch {
     // The run lacked something and has written nothing. It keeps its place in its connection's order.
     if (operation.obtain !== null) {
       pinAdded(task, this.world.store);
+      if (operation.suspension !== null) this.stand(task)?.stand(operation.request);
       this.state.lacks(task);
       return this.hold(task, id);
     }
+    task.standsIn?.leave(operation.request);
     // The reply log does not note such a step, so the later steps of its connection go back to the sender
     // too.
     if (operation.request.outgrowsStep) return this.world.move(task, GIVEN_UP, OUTGROWN);
@@ -89,6 +92,19 @@ export class ShardBatch extends Batch {
     task.publishes = operation.request.notices != null && !isRead(operation);
     // The reply travels in the same proposal as the writes. So any later leader finds both or neither.
     this.noteAnswer(operation, replyLog, wrote || task.publishes);
+  }
+
+  /** A suspended run has kept its place since it began. */
+  private waitsForParts(task: Task): boolean {
+    const { request, suspension } = task.operation;
+    if (suspension !== null || this.state.parts?.delays(request) !== true) return false;
+    this.stand(task);
+    return true;
+  }
+
+  private stand(task: Task): PartQueue | undefined {
+    task.standsIn = this.state.parts;
+    return task.standsIn;
   }
 
   /**

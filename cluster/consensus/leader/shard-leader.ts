@@ -15,6 +15,7 @@ import { pinReplyLogs, type ReplyLogEntries } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
+import { endsPart, QueuedParts } from './queued-parts.js';
 import { RoundDelay } from './round-delay.js';
 import { isMajority } from './round-time.js';
 import type { Ask, LeaderRound } from './rounds.js';
@@ -54,6 +55,7 @@ export class ShardLeader extends Leader {
   isRunning = false;
   readonly horizon: ExpiryHorizon;
   private waitsForHorizon = false;
+  readonly parts: QueuedParts;
   private readonly lagging: LaggingKeys;
   private readonly blockedFirst: BlockedFirst;
   private readonly roundDelay: RoundDelay;
@@ -108,6 +110,7 @@ export class ShardLeader extends Leader {
       hasWritten: (entry) => this.knownKeys.isWritten(entry),
       wake: () => this.heldTasks.wake(),
     });
+    this.parts = new QueuedParts(register, world, () => this.heldTasks.wake());
     this.lagging = new LaggingKeys(register, world, () => this.heldTasks.wake());
   }
 
@@ -169,6 +172,7 @@ export class ShardLeader extends Leader {
   private get isSteady(): boolean {
     return (
       this.isLinked &&
+      (this.parts.queue.isLoaded || this.world.topology().shards <= 1) &&
       !this.inherited.any &&
       this.world.tenureVersion(this.register) === this.membershipVersion
     );
@@ -189,6 +193,7 @@ export class ShardLeader extends Leader {
     super.take(task);
     task.operation.horizon = this.horizon;
     this.blockedFirst.arrived(task);
+    if (endsPart(task)) this.heldTasks.wake();
     this.hasNewReads ||= isRead(task.operation);
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
@@ -241,6 +246,7 @@ export class ShardLeader extends Leader {
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
     const mustWait = this.horizonTest();
     if (mustWait !== undefined) this.queue.park((task) => !task.isHeld && mustWait(task, task.entries));
+    if (!this.busy) this.parts.arrange(this.queue);
     if (this.hasNewReads && !this.lacksRoom) this.readEarly();
   }
 
@@ -282,7 +288,8 @@ export class ShardLeader extends Leader {
   private batchState(replyLogEntries: ReplyLogEntries, knows: BatchState['knows']): BatchState {
     const { isBlocked, lacks } = this.heldTasks;
     const { register, replyLogs } = this;
-    const state = { register, replyLogs, replyLogEntries, knows, isBlocked, lacks };
+    const parts = this.parts.queue.isLoaded ? this.parts.queue : undefined;
+    const state = { register, replyLogs, replyLogEntries, parts, knows, isBlocked, lacks };
     const mustWait = this.horizonTest();
     if (mustWait !== undefined)
       state.isBlocked = (task, entries) => mustWait(task, entries) || isBlocked(task, entries);
@@ -413,8 +420,13 @@ export class ShardLeader extends Leader {
     // These tasks may have read stale records. They wrote nothing, so they can run again.
     this.queue.putFirst(this.takeConfirming(this.confirming.length));
     // The logs in memory may have replies of a round that is never chosen, and lack those of a rival.
-    this.replyLogs.clear();
+    this.forgetUnchosen();
     this.linkRound = Number.POSITIVE_INFINITY;
+  }
+
+  private forgetUnchosen(): void {
+    this.replyLogs.clear();
+    this.parts.queue.forget();
   }
 
   protected runNext(): void {
@@ -428,20 +440,21 @@ export class ShardLeader extends Leader {
     this.wanted = mustLink && this.isLinkWanted;
     // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
-    const { chain, replyLogEntries, all: own } = this.keepInternal(first);
+    const { chain, replyLogEntries, all: own } = this.keepInternal(first, this.parts.pin());
     if (this.cannotFollow(chain)) return;
     // Decide this first: a fetch of missing records may lose the tenure before it returns.
     const isLinkAlone = first.length === 0 && own.every(this.knows);
     const tasks = this.readyTasks(first, own);
     if ((tasks.length === 0 && !isLinkAlone) || this.mustWait(tasks)) return;
     this.hasFetched = false;
-    const { replyLogs, lagging } = this;
+    const { lagging } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
     // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
     // cached reply logs stale.
-    if (!this.isLinked) replyLogs.clear();
+    if (!this.isLinked) this.forgetUnchosen();
+    this.parts.load();
     const state = this.batchState(replyLogEntries, knows);
     const blocked = this.blockedFirst.blocked();
     const batch =
@@ -457,9 +470,11 @@ export class ShardLeader extends Leader {
 
   private conclude(batch: ShardBatch, chain: Chain): void {
     batch.writeReplyLogs();
+    this.parts.save(batch);
     if (batch.isTooLarge) {
       // The writes vanish with the batch. The logs in memory and a suspended run may already rest on them.
-      this.replyLogs.clear();
+      this.forgetUnchosen();
+      this.parts.load();
       this.heldTasks.suspended?.spoil();
       // The last operation made the batch too large. Fail it, and run the others again.
       this.world.end(batch.waiting.pop()!, TOO_LARGE);

@@ -13,6 +13,7 @@ import { ALL, DEFAULT, type Level, ONLY_SHARD } from '../../ring/index.js';
 import { stateOf } from '../../versions/index.js';
 import { isChosen } from '../acceptor/pending.js';
 import { expiresBetween } from '../leader/expiry-horizon.js';
+import type { Registers } from '../registers.js';
 import type { ReadLease } from './read-lease.js';
 import type { ReadLeases } from './read-leases.js';
 
@@ -40,6 +41,7 @@ export class LeasedReads implements NodePart {
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'clock' | 'topology'>,
     private readonly leases: ReadLeases,
+    private readonly registers: Pick<Registers, 'delaysRead'>,
     private readonly coordinator: Coordinator,
     private readonly settings: LeaseSettings,
     private readonly traffic: { count(slot: number): void; countRead(): void },
@@ -82,7 +84,7 @@ export class LeasedReads implements NodePart {
     const topology = this.context.topology();
     const { keys, readLevel } = request;
     if (request.isPlainRead !== true) return undefined;
-    if (!topology.allowsCrossSlot && (keys.count === 0 || !keys.inOneSlot)) return undefined;
+    if (!topology.allowsCrossSlot && (keys.count === 0 || !keys.shareRegister(topology))) return undefined;
     return this.leaseAt(topology.shardOf(keys.slot), readLevel);
   }
 
@@ -141,9 +143,9 @@ export class LeasedReads implements NodePart {
     return !topology().sloppy && !record.siblings.every(({ writer }) => isSerial(store.writers, writer));
   }
 
-  /** Whether no proposal or long script is changing the key, and its record would survive a crash. */
+  /** Whether no proposal, part or long script is changing the key, and its record would survive a crash. */
   isFinal(entry: RecordEntry): boolean {
-    if (entry.unsettled || stateOf(entry).held) return false;
+    if (entry.unsettled || stateOf(entry).held || this.registers.delaysRead(entry)) return false;
     return entry.dirtySeq <= this.context.store.committedSeq || isChosen(entry);
   }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { type Coordinator, hasLargeValue, ifReadable } from '../../replication/index.js';
-import { DEFAULT, type Level, NOBODY, QUORUM } from '../../ring/index.js';
+import { DEFAULT, hasTransactions, type Level, NOBODY, QUORUM } from '../../ring/index.js';
 import { type PeerId, SELF } from '../../rpc/index.js';
 import type { LeasedReads } from '../read-lease/leased-reads.js';
 
@@ -104,7 +104,8 @@ export class CachedReads {
     const lease = topology.isReplica[shard] === 1 ? this.leased.leaseAt(shard, QUORUM) : undefined;
     if (lease === undefined) return false;
     // Two of three replicas are a majority, so one of them knows of every chosen write. That needs no clock.
-    return topology.majorityOf(shard) === 2 ? this.areAllWhole : lease.isHeld();
+    // But only a leader knows of queued parts.
+    return topology.majorityOf(shard) === 2 && !hasTransactions(topology) ? this.areAllWhole : lease.isHeld();
   }
 
   private get areAllWhole(): boolean {

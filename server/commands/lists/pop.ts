@@ -130,6 +130,7 @@ export const popCommands: readonly CommandSpec[] = [
     keys: NO_KEYS,
     returnsValues: true,
     counted: 1,
+    splits: 'first',
     since: '7.0.0',
     group: 'list',
     summary: 'Takes elements from the first of several lists that has any',

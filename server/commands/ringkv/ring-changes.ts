@@ -159,7 +159,10 @@ function warningOf(all: readonly CrossSlotUse[]): string | null {
       ? []
       : [`${commands} with keys of several slots, which the sharded cluster will ${fate}`];
   };
-  const both = [...sent(refused, 'refuse'), ...sent(split, 'split by slot')].join(', and ');
+  const both = [
+    ...sent(refused, 'refuse'),
+    ...sent(split, 'split, so that a Redis replica may show a part'),
+  ].join(', and ');
   return both === '' ? null : `clients have sent ${both}: give such keys a common {hash tag}`;
 }
 

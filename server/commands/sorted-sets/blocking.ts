@@ -12,6 +12,7 @@ function popRow(name: string, summary: string, isHighest: boolean): ServerComman
     arity: -3,
     flags: ['write', 'noscript', 'blocking', 'fast'],
     keys: { first: 1, last: -2, step: 1 },
+    splits: 'first',
     since: '5.0.0',
     group: 'sorted-set',
     summary,
@@ -41,6 +42,7 @@ const bzmpop: Omit<CommandSpec, 'run'> = {
   flags: ['write', 'blocking', 'movablekeys'],
   keys: NO_KEYS,
   counted: 2,
+  splits: 'first',
   since: '7.0.0',
   group: 'sorted-set',
   summary:

@@ -87,6 +87,7 @@ const zmpop: CommandSpec = {
   keys: NO_KEYS,
   returnsValues: true,
   counted: 1,
+  splits: 'first',
   since: '7.0.0',
   group: 'sorted-set',
   summary: 'Takes the lowest or highest members out of the first sorted set that has any',

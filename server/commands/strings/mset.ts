@@ -35,6 +35,7 @@ function anyExists(call: Call): boolean {
   return false;
 }
 
+const WRITTEN = ':1\r\n';
 const MOST_KEYS = 2 ** 31 - 1;
 
 /** Returns the options of MSETEX, or an error line. */
@@ -101,6 +102,8 @@ export const msetCommands: readonly CommandSpec[] = [
     keys: PAIRS,
     keysOf: keysOfPairs,
     serial: true,
+    splits: 'same',
+    succeedsWith: () => WRITTEN,
     since: '1.0.1',
     group: 'string',
     summary: 'Writes several strings, or none if one of the keys exists',
@@ -125,6 +128,11 @@ export const msetCommands: readonly CommandSpec[] = [
     counted: 1,
     countedStride: 2,
     serial: (argv) => argv.some((word, i) => i > 3 && /^(nx|xx)$/i.test(word)),
+    splits: 'same',
+    succeedsWith(argv) {
+      const options = parseOptions(argv);
+      return typeof options === 'string' || options.presence === undefined ? undefined : WRITTEN;
+    },
     since: '8.4.0',
     group: 'string',
     summary: 'Writes several strings with one expiry, optionally under a condition',

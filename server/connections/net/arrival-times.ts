@@ -5,6 +5,19 @@ const TIMES_MAX = 4096;
 export class ArrivalTimes {
   /** Each part ends at a position in the connection's input. */
   private readonly parts: { end: number; readonly ms: number }[] = [];
+  /** How long the first `unreadUpTo` bytes may have lain unread while the process was suspended, in ms. */
+  unreadMs = 0;
+  private unreadUpTo = 0;
+
+  addUnread(end: number, ms: number): void {
+    this.unreadMs = Math.max(this.unreadMs, ms);
+    this.unreadUpTo = end;
+  }
+
+  /** Call before the command that begins at `start` is decoded. */
+  passUnread(start: number): void {
+    if (start >= this.unreadUpTo) this.unreadMs = 0;
+  }
 
   /** Notes that the input up to `end` has arrived by the Unix time `ms`. */
   add(end: number, ms: number): void {

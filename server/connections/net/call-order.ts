@@ -1,6 +1,6 @@
 // Decides which commands of one connection may be in progress together.
 
-import { slotOf } from '../../../cluster/ring/index.js';
+import { hasTransactions, slotOf } from '../../../cluster/ring/index.js';
 import { hasSlotSteps } from '../../../cluster/rpc/index.js';
 import { type CommandCall, type Executor, promoteInSlot } from '../../execution/exec/index.js';
 import { countedKeys } from '../../services/table/index.js';
@@ -15,6 +15,7 @@ export function mayOverlap(entry: PipelineEntry, slots: PendingSlots, executor: 
   const { row, argv, db } = call.command;
   if (isStep(call, executor)) return slots.size === 0;
   if (slots.steps > 0) return !row.hasKeys;
+  if (slots.size > 0 && row.hasKeys && keepsOrderAcrossShards(call, executor)) return false;
   promoteInSlot(executor, call);
   const slot = slotForSteps(call);
   entry.isSlotStep = slot !== undefined && ((call.isPromoted && call.isPipelined) || slots.isBusy(slot));
@@ -25,6 +26,11 @@ export function mayOverlap(entry: PipelineEntry, slots: PendingSlots, executor: 
   if (row.oneKey) return !slots.conflicts(slotOf(argv[1]), hold, isInOrder);
   for (const { key } of row.keysOf(argv, db)) if (slots.conflicts(slotOf(key), hold, isInOrder)) return false;
   return true;
+}
+
+/** Reads that are no steps take different ways, so a later one could show an older state. */
+function keepsOrderAcrossShards(call: CommandCall, { node }: Executor): boolean {
+  return node.ready && hasTransactions(node.topology) && node.coordinator.aboveMajority(call) >= 0;
 }
 
 /**
@@ -91,4 +97,14 @@ export function isStep(call: CommandCall, executor: Executor): boolean {
   const { row, argv, db } = call.command;
   if (!executor.isStep(call)) return false;
   return !row.reaches || (row.isScript ? countedKeys(2, argv) : row.keysOf(argv, db)).length > 0;
+}
+
+/**
+ * Whether the call is a write or is linearizable, and the forwarder is holding back requests for one of its
+ * slots. The call could then take a different route than earlier commands, and overtake them.
+ */
+export function mayBeDiverted({ command, isWrite, serial }: CommandCall, { node }: Executor): boolean {
+  const { row, argv, db } = command;
+  if (!node.forwarder.holdsAny || !(isWrite || serial)) return false;
+  return row.keysOf(argv, db).some(({ key }) => node.forwarder.holds(slotOf(key)));
 }

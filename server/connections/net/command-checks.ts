@@ -140,3 +140,11 @@ export function hasWrites(command: CommandRun): boolean {
   if (!command.row.alone || command.row.spec.carries === undefined) return command.row.isWrite;
   return carriedBy(command).some(({ row }) => row.isWrite);
 }
+
+/**
+ * Resets CLIENT CACHING, which applies only to the next command or transaction (as in Redis's `resetClient`).
+ */
+export function endCaching({ row, client }: CommandRun): void {
+  const { tracking, queued } = client;
+  if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
+}

@@ -1,5 +1,4 @@
-import { slotOf } from '../../../cluster/ring/index.js';
-import { type CommandCall, type CommandRun, type Executor, runsAlone } from '../../execution/exec/index.js';
+import { type CommandRun, type Executor, runsAlone, ShardPipeline } from '../../execution/exec/index.js';
 import {
   type Decoded,
   ProtocolError,
@@ -14,8 +13,16 @@ import type { AwaitedSlots, ClientState } from '../../services/client/index.js';
 import type { CommandRow, SharedWait } from '../../services/table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import { ArrivalTimes } from './arrival-times.js';
-import { holdOf, isStep, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
-import { hasWrites, isWebBrowser, lateObjection, mayReplicate, objectionTo, pops } from './command-checks.js';
+import { holdOf, isStep, mayBeDiverted, mayOverlap, mayReadSlots, mayTouchAnything } from './call-order.js';
+import {
+  endCaching,
+  hasWrites,
+  isWebBrowser,
+  lateObjection,
+  mayReplicate,
+  objectionTo,
+  pops,
+} from './command-checks.js';
 import { LongReplies } from './long-replies.js';
 import { explainOutage, RefusalPace } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
@@ -80,15 +87,11 @@ export class Session implements Pipeline, Applicant, Reader {
   /** The ACL user that the waiting command was last checked against. */
   private checkedAs: User | null = null;
   readonly weight: Weight;
-  /**
-   * How long the client's first `unreadUpTo` bytes may have lain unread while the process was suspended, in
-   * ms.
-   */
-  private unreadMs = 0;
-  private unreadUpTo = 0;
-  /** Null until input has had to wait. */
+  /** Null until input has had to wait, or has lain unread. */
   private arrivals: ArrivalTimes | null = null;
   private readonly slots = new PendingSlots();
+  /** Null until the connection has had a step in a cluster with several shards. */
+  private shardPipeline: ShardPipeline | null = null;
   /** The ring's `membershipVersion` when a command last began with no earlier command in progress. */
   private membershipVersion = 0;
   /** The command that is running exclusively, or null. Only commands of its `sharedWait` may start. */
@@ -197,14 +200,11 @@ export class Session implements Pipeline, Applicant, Reader {
    */
   noteUnreadTime(): void {
     const { node, server } = this.host.executor;
-    if (this.blocked && this.decoder.buffered > 0) {
-      this.arrivals ??= new ArrivalTimes();
-      this.arrivals.add(this.client.bytesIn, server.nowMs());
-    }
+    const waits = this.blocked && this.decoder.buffered > 0;
     const unreadMs = node.calls.unread.ofClient(server.preciseNow());
-    if (unreadMs === 0) return;
-    this.unreadMs = Math.max(this.unreadMs, unreadMs);
-    this.unreadUpTo = this.client.bytesIn;
+    if (waits || unreadMs > 0) this.arrivals ??= new ArrivalTimes();
+    if (waits) this.arrivals!.add(this.client.bytesIn, server.nowMs());
+    if (unreadMs > 0) this.arrivals!.addUnread(this.client.bytesIn, unreadMs);
   }
 
   /** The bytes held for commands that have not started yet, including those queued in an open transaction. */
@@ -277,7 +277,9 @@ export class Session implements Pipeline, Applicant, Reader {
   pump(): void {
     if (this.pumping || this.closed || (this.waiting !== null && this.client.closeIfGone())) return;
     this.pumping = true;
-    while (this.startNext()) {}
+    do {
+      while (this.startNext()) {}
+    } while (this.shardPipeline?.flush());
     this.pumping = false;
   }
 
@@ -295,6 +297,7 @@ export class Session implements Pipeline, Applicant, Reader {
   finished(entry: PipelineEntry): void {
     const { call } = entry;
     const { command } = call;
+    this.shardPipeline?.finished(call);
     if (entry.admittedBytes > 0) this.host.admission.release(this, entry);
     this.weight.replyBytes = command.reply.length;
     // Compare the entry itself, not its row: a second exclusive command can be rejected while the first is
@@ -380,7 +383,7 @@ export class Session implements Pipeline, Applicant, Reader {
       return true;
     }
     if (this.closed || this.isBusy || client.closeAfterReply) return false;
-    if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
+    this.arrivals?.passUnread(client.bytesIn - this.decoder.buffered);
     const argv = this.nextCommand();
     if (argv === null) return false;
     if (argv instanceof ProtocolError) endStream(this.addCall(['?'], server.table.none).call, argv.message);
@@ -481,21 +484,10 @@ export class Session implements Pipeline, Applicant, Reader {
     if (this.alone !== null || this.isHeldUp(command)) return false;
     // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || lateObjection(command) !== null) return this.underWay === 1;
-    if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
+    if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
     const { executor } = this.host;
     call.isPipelined = (this.underWay > 1 || this.decoder.buffered > 0) && !isLongGet(call, executor);
     return mayOverlap(entry, this.slots, executor);
-  }
-
-  /**
-   * Whether the call is a write or is linearizable, and the forwarder is holding back requests for one of its
-   * slots. The call could then take a different route than earlier commands, and overtake them.
-   */
-  private mayBeDiverted({ command, isWrite, serial }: CommandCall): boolean {
-    const { row, argv, db } = command;
-    const { forwarder } = this.host.executor.node;
-    if (!forwarder.holdsAny || !(isWrite || serial)) return false;
-    return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
   }
 
   /** The wait for other nodes that the next call may share. */
@@ -523,9 +515,12 @@ export class Session implements Pipeline, Applicant, Reader {
     const { executor, admission } = this.host;
     const asStep = entry !== this.alone && isStep(call, executor);
     call.mayReplyInSlices = !this.client.subscribed;
+    const unreadMs = this.arrivals?.unreadMs ?? 0;
     if (asStep) this.slots.add(entry, 'step');
-    if (this.unreadMs === 0) executor.start(call);
-    else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
+    if (asStep && executor.node.topology.shards > 1) this.shardPipeline ??= new ShardPipeline(executor);
+    if (asStep && this.shardPipeline?.takes(call)) this.shardPipeline.add(call, unreadMs);
+    else if (unreadMs === 0) executor.start(call);
+    else executor.node.calls.unread.begin(unreadMs, () => executor.start(call));
     if ((!call.done || this.weight.isLarge) && countsForAdmission(command))
       admission.reserve(this, entry, this.weight);
     if (call.hasRun || asStep) return;
@@ -555,12 +550,4 @@ export class Session implements Pipeline, Applicant, Reader {
     this.refusals?.release();
     this.out.raw(reply.take());
   }
-}
-
-/**
- * Resets CLIENT CACHING, which applies only to the next command or transaction (as in Redis's `resetClient`).
- */
-function endCaching({ row, client }: CommandRun): void {
-  const { tracking, queued } = client;
-  if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
 }

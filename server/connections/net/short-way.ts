@@ -222,7 +222,7 @@ export class ShortWay implements CallOwner {
     for (let i = 0; i < keys.count; i++) server.hotKeys.counts.read(client.db, keys.at(i).key);
     const isLone = isLast && keys.count === 1 && this.ahead.length === 0 && decoder.buffered === 0;
     if (keys.count > 0) this.host.reads.cached.count(kind, keys.slot, keys.count, isLone);
-    if (keys.count > 1) server.crossSlot.command(command, call);
+    if (keys.count > 1) server.crossSlot.command(command);
     call.readAtOnce(records);
     const error = command.reply.errorLine;
     out.raw(command.reply.take());

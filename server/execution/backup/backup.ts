@@ -11,6 +11,7 @@ import type { Settings } from '../../settings/config/index.js';
 import { commandBytes } from '../../settings/config/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 import { KeyWriter, workingBytesOf } from './key-writer.js';
+import { openBetweenTransactions } from './whole-transactions.js';
 
 /**
  * Minimum size of a piece of the backup, which goes to a disk or socket in one write. The last may be
@@ -19,7 +20,7 @@ import { KeyWriter, workingBytesOf } from './key-writer.js';
 const PIECE_BYTES = 256 * 1024;
 
 export interface BackupHost {
-  readonly cluster: Pick<Assembly, 'node' | 'snapshots' | 'store'>;
+  readonly cluster: Pick<Assembly, 'node' | 'snapshots' | 'store' | 'transactions' | 'shardingChange'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly settings: Settings;
@@ -235,12 +236,12 @@ export class Backup {
   private open(): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
       this.stopWaiting = reject;
-      this.host.cluster.snapshots.open((result) => {
+      openBetweenTransactions(this.host.cluster, this.acceptsMinority, (result) => {
         if (typeof result === 'string') return reject(failure(result));
         this.snapshot = result;
         if (this.cancelled === undefined) resolve(result);
         else this.cancel(this.cancelled);
-      }, this.acceptsMinority);
+      });
     });
   }
 }

@@ -79,13 +79,15 @@ export abstract class AtomicRun extends Routable implements Whole {
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
   operation: Operation | null = null;
+  /** The queued command that has begun last. */
+  command: QueuedCommand | undefined;
   /** Set while a script runs or is paused. */
   readAhead: ReadAhead | undefined;
   /** Set once the attempt holds all keys (`enclosed-reads.ts`). Its time then stands still. */
   heldAnswers: Answers | undefined;
   readonly carriesValues = true;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
-  private keyTimes: number[] | undefined;
+  protected keyTimes: number[] | undefined;
   /** True until an attempt uses a key, if an earlier attempt has found the first key of a keyless request. */
   private awaitsFirstKey = false;
 
@@ -217,6 +219,10 @@ export abstract class AtomicRun extends Routable implements Whole {
     return time;
   }
 
+  /** Returns a reply that stands in for a queued command, which then does not run. */
+  fixedReply?(command: QueuedCommand): ReplyBytes | undefined;
+  /** Is told the reply of each queued command, also in a trial. */
+  replied?(command: QueuedCommand, reply: ReplyBytes): void;
   /** Throws `NeedsRoom` if the scripts' memory, with `moreBytes`, is that of a large request. */
   abstract expectRoom(moreBytes: number): void;
   /** Whether the run may hold its keys on this node, and wait here for those that it lacks. */
@@ -387,7 +393,7 @@ export abstract class AtomicRun extends Routable implements Whole {
     this.wanted = NO_KEYS;
   }
 
-  private indexOf(ref: KeyRef): number {
+  protected indexOf(ref: KeyRef): number {
     return this.keys.indexOf(this.storedDb(ref), ref.key);
   }
 
@@ -402,6 +408,13 @@ export abstract class AtomicRun extends Routable implements Whole {
    */
   private isInOtherSlot({ key }: KeyRef): boolean {
     if (this.keys.count === 0 || !(this.isWrite || (this.serial && !this.isJoint))) return false;
-    return !this.executor.node.topology.allowsCrossSlot && slotOf(key) !== this.keys.slot;
+    return !this.executor.node.topology.allowsCrossSlot && !this.commandSlots.includes(slotOf(key));
+  }
+
+  /** The slots of the keys that the running command declares, or else that of the run's first key. */
+  private get commandSlots(): number[] {
+    const { command, keys } = this;
+    const declared = command?.row.hasKeys ? command.row.keysOf(command.argv, command.db) : [];
+    return declared.length === 0 ? [keys.slot] : declared.map(({ key }) => slotOf(key));
   }
 }

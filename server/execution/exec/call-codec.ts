@@ -131,6 +131,8 @@ const LIBRARY = 'l';
 const OTHER_RESP = 'r';
 const WATCH = 'w';
 const VISIT = 'b';
+/** Message type of a step of a request across shards (`across-shards/shard-steps.ts`). */
+export const SHARD_STEP = 't';
 /** The flags and `traceMode`, then database, protocol, levels, stage, wait and rights. */
 const SETTINGS =
   /^(s)?(f)?(n)?(reads|writes)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint|large))?(?: \+(\d+))?(?: =(.*))?$/s;
@@ -171,8 +173,12 @@ export function encodeExec({ settings, watches, queued, caller, firstKey, drawn 
  * Decodes a forwarded request. Returns undefined if it is malformed, or is a transaction with a command that
  * this node does not know.
  */
-export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
+export function decodeRequest(
+  payload: string,
+  table: CommandTable,
+): RemoteRequest | { kind: 'step'; parts: string[] } | undefined {
   const parts = unpackStrings(payload);
+  if (parts?.[0] === SHARD_STEP) return { kind: 'step', parts: parts.slice(1) };
   const drawn = parts?.[0] === DRAWN ? pairsOf(unpackStrings(parts.splice(0, 2)[1] ?? '') ?? []) : undefined;
   const firstKey = parts?.[0] === FIRST_KEY ? takeFirstKey(parts) : undefined;
   const settings = parts === undefined ? undefined : decodeSettings(parts[1]);
@@ -316,7 +322,7 @@ export function encodeReply(reply: ReplyBytes): string {
   return lengthOfParts(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : joinLazily(reply);
 }
 
-interface ExecAnswer {
+export interface ExecAnswer {
   readonly outcome: ExecOutcome;
   readonly reports?: readonly ScriptReport[];
   readonly dropsIndexes?: boolean;

@@ -148,7 +148,7 @@ export class CommandCall extends Routable implements OwnCall {
     this.hasRun = false;
     this.done = false;
     this.inStats = true;
-    this.isFannedOut = false;
+    this.isFannedOut = this.maySpanSlots = false;
     this.doubtful = false;
     this.isPipelined = false;
     this.keepHot = null;

@@ -2,7 +2,9 @@ import type { Clock } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
 import type { Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
+import type { StepDone, TransactionSender } from '../../../cluster/transactions/index.js';
 import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
+import type { ShardStep } from './across-shards/shard-steps.js';
 import { type CommandCall, type ReplyDone, replyingTo } from './command-call.js';
 import { CommandRun } from './command-run.js';
 
@@ -13,6 +15,9 @@ import { CommandRun } from './command-run.js';
 export abstract class ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
+  /** Both are set while the server is assembled. */
+  transactions!: TransactionSender;
+  sendStep!: (shard: number, step: ShardStep, done: StepDone) => void;
   /** A pool of *frames*: the runs in which transactions and scripts execute their commands with keys. */
   readonly frames: CommandRun[] = [];
 
@@ -73,7 +78,7 @@ export abstract class ExecHost {
 
   /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
   start(call: CommandCall): void {
-    this.server.crossSlot.command(call.command, call);
+    this.server.crossSlot.command(call.command);
     if (call.command.row.fetchesKeys) this.admit(call);
     else call.runWithoutKeys();
   }

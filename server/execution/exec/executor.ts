@@ -11,7 +11,7 @@ import { LongStore } from './pieces/long-store.js';
 import { prepareCommand } from './prepare.js';
 import { ForwardedRead, route } from './router.js';
 import { track } from './tracked-calls.js';
-import { startAsStep, startFlush, startScript } from './transactions/start-run.js';
+import { startAcross, startAsStep, startFlush, startScript } from './transactions/start-run.js';
 import { mayUseHotCache, mustAskLeaderAboutExpiry, mustBeStep, stepRefusal, wayOfCommand } from './ways.js';
 
 /**
@@ -102,6 +102,8 @@ export class Executor extends ExecHost {
         return this.split(call);
       case 'as a run':
         return startScript(this, call);
+      case 'across shards':
+        return startAcross(this, call);
       case 'without keys':
         return call.runWithoutKeys();
     }

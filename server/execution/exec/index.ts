@@ -1,6 +1,8 @@
 // Routes a command to where it runs: this node, its keys' coordinator, or several nodes. Also runs
 // transactions, scripts and blocking commands.
 
+export { joinShards } from './across-shards/joining.js';
+export { ShardPipeline } from './across-shards/shard-pipeline.js';
 export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';
 export type { CommandRun } from './command-run.js';

@@ -10,7 +10,7 @@ export function reach(command: KeyAccess, names: Iterable<string>): boolean {
   const lacking = [...new Set(names)].filter((key) => keys.indexOf(command.physical[db], key) === -1);
   if (lacking.length === 0) return true;
   // Unlike a SORT that only reads, a link must mean the same to reads and writes.
-  if (!row.reaches && lacking.some((key) => slotOf(key) !== keys.slot)) {
+  if (!row.reaches && lacking.some((key) => !hasSlot(command, slotOf(key)))) {
     if (server.topology()?.allowsCrossSlot === false) return false;
     server.crossSlot.links(row.name, keys.at(0).key, lacking);
   }
@@ -24,6 +24,13 @@ export function reach(command: KeyAccess, names: Iterable<string>): boolean {
   } else addToOperation(command, lacking);
   for (let i = first; i < keys.count; i++) command.recordsBefore?.push(command.record(i));
   return true;
+}
+
+/** With shards, one command may have keys of several slots, each with its own links. */
+function hasSlot({ keys, server }: KeyAccess, slot: number): boolean {
+  if (slot === keys.slot || server.topology()?.allowsCrossSlot !== false) return slot === keys.slot;
+  for (let i = 1; i < keys.count; i++) if (keys.at(i).slot === slot) return true;
+  return false;
 }
 
 /**

@@ -1,13 +1,14 @@
 // Completes a request before `ways.ts` chooses its way: adds its keys, settles its consistency level, and
 // marks it as `serial` if it goes through a register.
 
-import { DEFAULT, ONE } from '../../../cluster/ring/index.js';
+import { DEFAULT, hasTransactions, ONE } from '../../../cluster/ring/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases } from './key-access.js';
 import { isLongSet } from './pieces/long-set.js';
 import { becomesStep, goesToFallbacks, promoteIfJoint, promoteInSlot } from './promotion.js';
+import type { Routable } from './routable.js';
 import { mustSaveResult } from './saved-result.js';
 import type { ExecRun } from './transactions/exec-run.js';
 import { hasTooManyKeys, isUnplacedExec } from './ways.js';
@@ -21,6 +22,7 @@ export function prepareCommand(host: ExecHost, call: CommandCall): void {
   if (host.isStep(call)) call.promote();
   else promoteInSlot(host, call);
   if (row.reaches) return;
+  call.maySpanSlots = call.serial && row.isSplittable && hasTransactions(host.node.topology);
   if (row.oneKey) command.takeOwnKeys();
   else {
     if (hasTooManyKeys(host, call)) return;
@@ -28,8 +30,14 @@ export function prepareCommand(host: ExecHost, call: CommandCall): void {
     if (!haveDatabases(refs, command.physical)) return;
     command.takeKeys(refs);
   }
+  if (!call.maySpanSlots && !call.keys.inOneSlot && isCheckedRead(host, call)) call.demote();
   if (command.client.acceptsStaleReads) readHere(host, call);
   promoteIfJoint(host.node, call);
+}
+
+/** Whether the leaders confirm the records of this read (`read-check.ts`), so that it needs no register. */
+function isCheckedRead({ node }: ExecHost, { isWrite }: Routable): boolean {
+  return !isWrite && hasTransactions(node.topology);
 }
 
 /**
@@ -51,8 +59,16 @@ export function prepareRun(run: ExecRun, before: ExecRun | undefined, isPart: bo
   const { node } = run.executor;
   if (isUnplacedExec(run, before)) {
     if (node.topology.alone) return;
-    run.serial ||= execBecomesStep(run);
+    run.serial ||= run.maySpanSlots || execBecomesStep(run);
   }
+  // A script that only reads may go on to any slot.
+  if (
+    before === undefined &&
+    !run.maySpanSlots &&
+    run.input.watches.length === 0 &&
+    isCheckedRead(run.executor, run)
+  )
+    run.demote();
   // A transaction over several slots is not atomic anyway, and would need a consensus round in each slot.
   if (!isPart && !run.isTrial) promoteIfJoint(node, run);
 }

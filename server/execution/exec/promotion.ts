@@ -1,7 +1,12 @@
 // The rules that send a request through a register although its consistency level does not require that.
 
 import type { Node } from '../../../cluster/node/index.js';
-import { slotOf, type Topology, writesThroughRegisters } from '../../../cluster/ring/index.js';
+import {
+  hasTransactions,
+  slotOf,
+  type Topology,
+  writesThroughRegisters,
+} from '../../../cluster/ring/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { type Routable, readsSlotsWhole } from './routable.js';
@@ -58,17 +63,19 @@ export function promoteInSlot({ node }: ExecHost, call: CommandCall): void {
     call.promote();
 }
 
-/** Whether a sharded cluster can run the call as one step. This works before the call's keys are added. */
+/** Whether shards can run the call as one step or transaction. This works before its keys are added. */
 export function suitsOneSlot(topology: Topology, call: CommandCall): boolean {
   const { serial } = call;
   const { row, argv, db } = call.command;
   // A script or SORT that only reads may go on to keys of other slots.
-  if (row.reaches && !serial && (!row.isWrite || row.spec.readsAs?.(argv))) return false;
+  const onlyReads = row.reaches && (!row.isWrite || row.spec.readsAs?.(argv) !== undefined);
+  if (onlyReads && (!serial || hasTransactions(topology))) return false;
   const mayFallBack =
     topology.hasSloppyMajorities && !serial && (!call.isWrite || call.overwrites || call.command.isStaged);
   if (row.oneKey && !mayFallBack) return true;
   const refs = row.keysOf(argv, db);
   if (refs.length === 0) return false;
+  if (!mayFallBack && row.isSplittable && hasTransactions(topology)) return true;
   const slot = slotOf(refs[0].key);
   return !(mayFallBack && goesToFallbacks(topology, slot)) && refs.every(({ key }) => slotOf(key) === slot);
 }

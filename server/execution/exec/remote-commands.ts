@@ -4,6 +4,8 @@ import { CommandError } from '../../protocol/resp/index.js';
 import { awaitedBy } from '../../services/call/index.js';
 import { ClientState } from '../../services/client/index.js';
 import { withUses } from '../../services/tracking/index.js';
+import { decodeStep } from './across-shards/shard-steps.js';
+import { requestFor } from './across-shards/step-sending.js';
 import { BlockingAttempt } from './blocking/blocking-attempt.js';
 import {
   decodeRequest,
@@ -45,6 +47,12 @@ export class RemoteCommands implements CallOwner {
     const request = decodeRequest(incoming.payload, server.table);
     incoming.payload = '';
     if (request === undefined) return reply('-ERR received a malformed command from another node\r\n');
+    if (request.kind === 'step') {
+      const step = requestFor(this.executor, decodeStep(request.parts), this.clientOf(incoming.from), reply);
+      return typeof step === 'string'
+        ? reply(step)
+        : node.takeForwarded(step, incoming, () => coordinator.begin(step));
+    }
     const { settings } = request;
     if (request.kind === 'command') {
       const call = this.callFor(request, incoming.from);
@@ -123,7 +131,7 @@ export class RemoteCommands implements CallOwner {
     this.free.push(call);
   }
 
-  private clientOf(peer: PeerId): ClientState {
+  clientOf(peer: PeerId): ClientState {
     const { clients, executor } = this;
     if (clients[peer] !== undefined) return clients[peer];
     clients[peer] = new ClientState(0, 'another node', '', executor.server.nowMs(), false);

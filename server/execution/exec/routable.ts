@@ -11,33 +11,41 @@ import type { ServerContext } from '../../services/call/index.js';
 import type { KeyTrace, KeyUse } from '../../services/tracking/index.js';
 import type { Payload } from './call-codec.js';
 
-/**
- * A command, transaction or WATCH that may have to be forwarded to another node. `Request` explains most of
- * its fields.
- */
-export abstract class Routable implements Request {
+/** The fields that every request of the server has. `Request` explains most of them. */
+export abstract class BaseRequest implements Request {
   readonly keys = new RequestKeys();
   isWrite = false;
   now = 0;
+  serial = false;
+  /** True if the request goes through a register although its consistency level does not require that. */
+  isPromoted = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  deadline = 0;
+  incoming: Route['incoming'];
+  moved: Route['moved'];
+  step: Route['step'];
+
+  get isPlainRead(): boolean {
+    return !this.isWrite && (!this.serial || this.isPromoted);
+  }
+
+  abstract run(operation: Operation): void;
+  abstract finish(failure: Failure | null): void;
+  wholeAnswer?(): string | null;
+}
+
+/** A command, transaction or WATCH that may have to be forwarded to another node. */
+export abstract class Routable extends BaseRequest {
   /** See `WholeRequest.receivedAt`. */
   receivedAt = 0;
-  serial = false;
-  /**
-   * True if `promote` has sent the request through a register although its consistency level does not require
-   * that.
-   */
-  isPromoted = false;
+  /** True if the request would mean the same if its keys were in several shards. */
+  maySpanSlots = false;
   isJoint = false;
   staysJoint = false;
   /** True if other commands of the same connection may be in progress at the same time. */
   isPipelined = false;
-  readLevel: Level = DEFAULT;
-  writeLevel: Level = DEFAULT;
-  deadline = 0;
   hold: Route['hold'];
-  incoming: Route['incoming'];
-  moved: Route['moved'];
-  step: Route['step'];
   /** True if the command comes from `ringkv import --follow`, which replays the writes of a live Redis. */
   isReplayed = false;
   /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
@@ -63,15 +71,8 @@ export abstract class Routable implements Request {
   trace: KeyTrace | undefined;
   uses: readonly KeyUse[] | undefined;
 
-  get isPlainRead(): boolean {
-    return !this.isWrite && (!this.serial || this.isPromoted);
-  }
-
-  abstract run(operation: Operation): void;
-  abstract finish(failure: Failure | null): void;
   /** Reserves memory on the client's node for a script that has turned out to be large. */
   makeRoom?(done: (isWanted: boolean) => void): void;
-  wholeAnswer?(): string | null;
   /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
   abstract encode(withFirstKey: boolean): Payload;
   /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */

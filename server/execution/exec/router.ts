@@ -1,6 +1,7 @@
 // Takes a request to the node on which it runs.
 
-import { slotOf, type Topology } from '../../../cluster/ring/index.js';
+import type { RequestKeys } from '../../../cluster/replication/index.js';
+import { hasTransactions, slotOf, type Topology } from '../../../cluster/ring/index.js';
 import {
   type Bounce,
   Failure,
@@ -10,6 +11,7 @@ import {
   type Step,
 } from '../../../cluster/rpc/index.js';
 import { Errors } from '../../protocol/resp/index.js';
+import { crossSlotLine } from './across-shards/split.js';
 import type { Payload, Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 import { ASK_LEADER } from './expired-read.js';
@@ -25,13 +27,19 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   const { topology, forwarder, coordinator } = host.node;
   const { keys, serial } = request;
   if (topology.alone || !(request.isWrite || serial)) return coordinator.begin(request);
-  if (!topology.allowsCrossSlot && !keys.inOneSlot) return request.finish(Failure.of(Errors.crossSlot));
+  if (!topology.allowsCrossSlot && !keys.inOneSlot && !request.maySpanSlots)
+    return request.finish(Failure.of(crossSlotRefusal(topology, keys)));
   // Linearizable requests always use the forwarder, which can retry on another leader.
   if (!serial && forwarder.runsHere(keys.slot)) return coordinator.begin(request);
   // A leased read needs no step, but it must not overtake the steps of its connection.
   const mayUseLease = !request.isWrite && !lanes?.hasSteps(topology.shardOf(keys.slot));
   if (mayUseLease && coordinator.readLeased(request)) return;
   forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+}
+
+function crossSlotRefusal(topology: Topology, keys: RequestKeys): string {
+  const names = Array.from({ length: keys.count }, (_, i) => keys.at(i).key);
+  return (hasTransactions(topology) && crossSlotLine(names)) || Errors.crossSlot;
 }
 
 /**

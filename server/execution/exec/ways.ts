@@ -2,10 +2,13 @@
 // level, and `Executor.startAdmitted` and `transactions/start-run.ts` carry the choice out.
 // ARCHITECTURE.md has the table of a read's ways.
 
-import { DEFAULT, ONE, parseLevel, SERIAL, slotOf } from '../../../cluster/ring/index.js';
-import { Failure } from '../../../cluster/rpc/index.js';
+import type { Node } from '../../../cluster/node/index.js';
+import { DEFAULT, hasTransactions, ONE, parseLevel, SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { Effect, Failure } from '../../../cluster/rpc/index.js';
 import { Errors, type Refusal } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
+import { isSerial } from '../../services/table/index.js';
+import { splitRefusal } from './across-shards/split.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -31,6 +34,7 @@ const LONG_EXEC = 1024;
  * - `at a replica`: as a `ForwardedRead`.
  * - `in pieces`: as several commands, each with some of its keys or a piece of its value.
  * - `as a run`: as a transaction of one command, because it may touch undeclared keys.
+ * - `across shards`: as a transaction of one command, too.
  * - `without keys`: its handler only reports a bad argument.
  */
 type CommandWay =
@@ -40,6 +44,7 @@ type CommandWay =
   | 'at a replica'
   | 'in pieces'
   | 'as a run'
+  | 'across shards'
   | 'without keys';
 
 /** Chooses the way of a command that has passed `prepareCommand`. */
@@ -50,6 +55,7 @@ export function wayOfCommand(host: ExecHost, call: CommandCall): CommandWay {
   if (row.reaches) return 'as a run';
   if (keys.count === 0 && hasTooManyKeys(host, call)) return call.serial ? 'too large' : 'in pieces';
   if (keys.count === 0) return 'without keys';
+  if (call.maySpanSlots && !keys.shareRegister(topology)) return 'across shards';
   if (keys.count > 1 && !topology.alone && !call.serial && row.spec.fanout !== undefined) return 'in pieces';
   if (isForOtherLeader(host, call) || mayLackLargeValue(host, call)) return 'at a replica';
   if (!needsMeasuring(host, call)) return 'whole';
@@ -69,7 +75,7 @@ export function wayOfExec({ node }: ExecHost, input: OwnInput): 'whole' | 'in pi
   const { alone, unsharded } = node.topology;
   if (queued.length <= LONG_EXEC) return 'whole';
   if (alone) return queued.every(suitsPiece) ? 'in pieces' : 'whole';
-  return !unsharded && mayBeCut(call, input) ? 'by slot' : 'whole';
+  return !unsharded && !joinsShards(node, input) && mayBeCut(call, input) ? 'by slot' : 'whole';
 }
 
 /**
@@ -104,16 +110,36 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
   // A cut runs on all nodes and the other commands on one, so their order could not be kept.
   if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
   if (unsharded || keys.inOneSlot) return null;
+  if (joinsShards(executor.node, input)) return obstacleAcrossSlots(run);
   return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
 }
 
-/** A run starts on this node, or on the node that `route` picks. */
-export type RunWay = 'here' | 'routed';
+/** Reads that may combine the keys of several shards run on this node (`read-check.ts`). */
+function obstacleAcrossSlots(run: ExecRun): Failure | null {
+  const { withKeys, input, repeatable } = run;
+  const refusal = withKeys.reduce<string | null>((line, _, i) => line ?? splitRefusal(withKeys, i), null);
+  const onlyReads = repeatable === 'reads' && input.watches.length === 0 && !withKeys.some(isWalk);
+  if (onlyReads && (refusal !== null || withKeys.some(({ row }) => row.reaches))) run.isWrite = false;
+  else if (refusal !== null) return Failure.of(refusal, Effect.NothingApplied);
+  else run.maySpanSlots = true;
+  return null;
+}
+
+/** Whether an EXEC across slots runs as one transaction. An import batches only for speed. */
+function joinsShards(node: Node, { call, client, queued, watches, settings }: RunInput): boolean {
+  if (!hasTransactions(node.topology) || call!.isReplayed || client.isImporting) return false;
+  if (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) return true;
+  return becomesStep(node, { ...settings, isWrite: queued.some(({ row }) => row.isWrite) }, true);
+}
+
+/** A run starts on this node, on the node that `route` picks, or in parts on the leaders of its shards. */
+export type RunWay = 'here' | 'routed' | 'across shards';
 
 /** Chooses the way of a client's transaction or script that has passed `prepareRun`. */
 export function wayOfRun(run: ExecRun, before?: ExecRun): RunWay {
   // A run without keys starts here. With its first key it is routed as if it had declared that key.
   if (run.keys.count === 0) return !isExec(run) && run.executor.node.topology.alone ? 'routed' : 'here';
+  if (run.maySpanSlots && !run.keys.shareRegister(run.executor.node.topology)) return 'across shards';
   if (!isExec(run) || isUnplacedExec(run, before)) return 'routed';
   // A transaction stays on the node that it has reached, unless it needs a register from here on.
   return run.isJoint || (run.serial && !before!.serial) ? 'routed' : 'here';
@@ -180,12 +206,15 @@ export function mayUseHotCache({ node, server }: ExecHost, call: CommandCall): b
   return level === ONE && server.hotKeys.isHot(command.db, keys.at(0).key);
 }
 
-/** Whether this is a quorum read in a shard that this node does not hold. Its leader can answer alone. */
+/** Whether this is a quorum read in a shard that another node leads. That node can answer alone. */
 function isForOtherLeader({ node }: ExecHost, call: CommandCall): boolean {
   const { keys } = call;
   const { topology, coordinator } = node;
   if (topology.shards <= 1 || keys.count !== 1 || call.serial || call.isWrite) return false;
-  return topology.isReplica[keys.slot] === 0 && coordinator.aboveMajority(call, keys.slot) === 0;
+  const isElsewhere = hasTransactions(topology)
+    ? topology.firstLive[keys.slot] !== topology.self
+    : topology.isReplica[keys.slot] === 0;
+  return isElsewhere && coordinator.aboveMajority(call, keys.slot) === 0;
 }
 
 /**

@@ -12,6 +12,7 @@ import type {
 import type { Node } from '../../../cluster/node/index.js';
 import { Kind } from '../../../cluster/pubsub/index.js';
 import { modeName, shardsLed } from '../../../cluster/ring/index.js';
+import type { Transactions } from '../../../cluster/transactions/index.js';
 import type { Counters } from '../../../cluster/transport/index.js';
 import type { SiblingWatch } from '../../../cluster/versions/index.js';
 import type { StorageEngine } from '../../../storage/engine/index.js';
@@ -40,6 +41,7 @@ export interface InfoSources {
   readonly hints: HintStore;
   readonly handoff: Handoff;
   readonly handover: Handover;
+  readonly transactions: Transactions;
   readonly tombstoneCollector: TombstoneCollector;
   readonly expiryCollector: ExpiryCollector;
   readonly damaged: DamagedRecords;
@@ -301,6 +303,7 @@ function ringkv({
   voteRecovery,
   quarantine,
   transport,
+  transactions,
 }: InfoSources): InfoFields {
   const { coordinator, replica } = node;
   const { reaped, pruned, ...tombstones } = tombstoneCollector.counters;
@@ -319,6 +322,8 @@ function ringkv({
     overloaded: server.stats.held,
     overloaded_by_lag: server.stats.heldByLag,
     ...prefixed('forwards', node.forwarder.counters),
+    ...prefixed('transactions', transactions.sender.counters),
+    ...prefixed('transaction_parts_recovered', transactions.recovery.counters),
     preferred_coordinator: Number(handover.isPreferred),
     ...prefixed('handovers', handover.counters),
     ...prefixed('coordinator', coordinator.counters),

@@ -1,15 +1,15 @@
 import { type CrossSlotUses, NOT_ATOMIC } from '../../../cluster/rebalance/index.js';
 import { FLUSH_KEY, isFlushKey, RequestKeys } from '../../../cluster/replication/index.js';
-import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import type { ClientState, QueuedCommand } from '../client/index.js';
-import { isSerial, type Levels } from '../table/index.js';
+import { LOOKS_AT_ALL } from '../scripts/index.js';
 import { patternsOf } from './key-patterns.js';
 
 /**
  * Commands marked `alone` that always need their keys in one slot. Most other such commands can handle keys
  * of several slots.
  */
-const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['watch', 'blmove', 'brpoplpush']);
+const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['blmove', 'brpoplpush']);
 /** The most keys of one request from which its key patterns are derived. */
 const MOST_JUDGED = 1000;
 
@@ -18,7 +18,6 @@ type Sender = Pick<ClientState, 'isImporting' | 'isLoader'>;
 interface Transaction {
   readonly queued: readonly QueuedCommand[];
   readonly watches: readonly unknown[];
-  readonly settings: Levels;
 }
 
 /** A transaction or a script that has run. */
@@ -31,27 +30,24 @@ interface RanStep {
 
 /**
  * Records requests with keys of several slots that a sharded cluster would refuse, and writes that it would
- * split by slot. Declared keys are judged on the client's node, and a script's other keys where it runs.
+ * run in parts. Declared keys are judged on the client's node, and a script's other keys where it runs.
  * `compat-tests/sim/scenarios/ring/growing.test.ts` compares its verdicts with a real sharded cluster.
  */
 export class CrossSlotWatch {
-  constructor(
-    readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'hasRoom' | 'note'>,
-    private readonly settings: { readonly multiAcrossSlots: boolean },
-  ) {}
+  constructor(readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'hasRoom' | 'note'>) {}
 
   /** Checks a command that is about to run outside a transaction or script. */
-  command(call: QueuedCommand & { readonly client: Sender }, levels: Levels): void {
+  command(call: QueuedCommand & { readonly client: Sender }): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
-    if (row.alone ? keepsToOneSlotAlone(call, levels) : keepsToOneSlot(call, levels)) this.judge(call);
+    if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call)) this.judge(call);
     else if (isWriteOfSeveral(call) && this.recordsSplitsOf(call.client))
       this.judgeSplit(row.spec.name, [call]);
   }
 
   /** Checks whether a transaction that is about to run would be split. `step` finds what would be refused. */
   transaction(request: Transaction, client: Sender): void {
-    if (this.recordsSplitsOf(client) && this.wouldSplit(request)) this.judgeSplit('multi', request.queued);
+    if (this.recordsSplitsOf(client) && writesKeys(request)) this.judgeSplit('multi', request.queued);
   }
 
   step({ input, keys: touched, hasErased }: RanStep): void {
@@ -59,24 +55,20 @@ export class CrossSlotWatch {
     if (hasErased) return this.judgeFlush(input, touched);
     const keys = withoutFlushKey(touched);
     if (keys.count === 0 || keys.inOneSlot) return;
-    const { queued, watches, settings } = input;
+    const { queued, watches } = input;
     const [first] = queued;
     // The documents of a dropped index say nothing about what a sharded cluster could run.
     if (queued.length === 1 && first.row.spec.group === 'search') return;
     if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
-      if (keepsToOneSlot(first, settings)) this.note(first.row.spec.name, namesOf(keys));
+      if (keepsToOneSlot(first)) this.note(first.row.spec.name, namesOf(keys));
       return;
     }
-    if (!this.mayBeSplit(input)) return this.note('exec', namesOf(keys));
-    // Only the run shows the keys of a script that declares none.
-    const isKeyless = (command: QueuedCommand): boolean =>
-      command.row.reaches && keysOf(command).length === 0;
-    if (queued.some(isKeyless) && this.wouldSplit(input)) this.note('multi', namesOf(keys), NOT_ATOMIC);
-    // A sharded cluster would split this transaction by slot, so check each command separately.
+    // A transaction that only reads may combine any keys.
+    if (watches.length === 0 && !writesKeys(input)) return;
+    if (queued.some(needsAllParts)) return this.note('exec', namesOf(keys));
     for (const command of queued)
-      if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
-        this.judge(command);
-    this.judgeUndeclared(queued, settings, keys);
+      if (!command.row.oneKey && command.row.hasKeys && !command.row.isSplittable) this.judge(command);
+    this.judgeUndeclared(queued, keys);
   }
 
   /** Checks a command that has found or stored links from one key to others. */
@@ -103,18 +95,14 @@ export class CrossSlotWatch {
    * Checks the undeclared keys that a transaction's scripts touched. It is not known which script touched
    * which key, so a key passes if it is in the slot of any of the scripts.
    */
-  private judgeUndeclared(queued: readonly QueuedCommand[], levels: Levels, touched: RequestKeys): void {
+  private judgeUndeclared(queued: readonly QueuedCommand[], touched: RequestKeys): void {
     const scripts = queued.filter(({ row }) => row.reaches);
-    const bound = scripts.find((script) => keepsToOneSlot(script, levels));
+    const [bound] = scripts;
     if (bound === undefined) return;
-    const declared = scripts.map(keysOf);
-    const slots = new Set(declared.flat().map(slotOf));
+    const slots = new Set(scripts.flatMap(keysOf).map(slotOf));
     const named = new Set(queued.filter(({ row }) => row.hasKeys).flatMap(keysOf));
     const others = namesOf(touched).filter((key) => !named.has(key) && !slots.has(slotOf(key)));
-    // A script without declared keys is bound to the slot of the first key that it touches.
-    const free = declared.filter(({ length }) => length === 0).length;
-    if (new Set(others.map(slotOf)).size > free)
-      this.note(bound.row.spec.name, [...keysOf(bound), ...others]);
+    if (others.length > 0) this.note(bound.row.spec.name, [...keysOf(bound), ...others]);
   }
 
   private judge(command: QueuedCommand): void {
@@ -125,16 +113,6 @@ export class CrossSlotWatch {
   /** An import batches its writes only for speed, and splits them itself for a sharded cluster. */
   private recordsSplitsOf({ isImporting, isLoader }: Sender): boolean {
     return this.uses.areKept && !isImporting && !isLoader && this.uses.hasRoom(true);
-  }
-
-  private mayBeSplit({ watches, settings }: Transaction): boolean {
-    const isSerialLevel = settings.readLevel === SERIAL || settings.writeLevel === SERIAL;
-    return watches.length === 0 && !isSerialLevel && this.settings.multiAcrossSlots;
-  }
-
-  /** Whether the transaction would lose the atomicity of a write, if its keys are in several slots. */
-  private wouldSplit(request: Transaction): boolean {
-    return this.mayBeSplit(request) && request.queued.some(({ row }) => row.isWrite && row.hasKeys);
   }
 
   private judgeSplit(name: string, commands: readonly QueuedCommand[]): void {
@@ -158,18 +136,34 @@ function withoutFlushKey(keys: RequestKeys): RequestKeys {
   return others;
 }
 
-/**
- * Whether a sharded cluster needs all keys of this command in one slot. It does not for plain reads, or for
- * writes that can be split by key.
- */
-function keepsToOneSlot({ row, argv }: QueuedCommand, levels: Levels): boolean {
-  if (row.spec.readsAs?.(argv) !== undefined) return levels.readLevel === SERIAL;
-  return (row.isWrite && row.spec.fanout === undefined) || isSerial(row, argv, levels);
+function writesKeys({ queued }: Transaction): boolean {
+  return queued.some(({ row }) => row.isWrite && row.hasKeys);
 }
 
-function keepsToOneSlotAlone(call: QueuedCommand, levels: Levels): boolean {
+/** Whether no single shard can run this command of a transaction, such as a script without keys. */
+function needsAllParts(command: QueuedCommand, place: number, queued: readonly QueuedCommand[]): boolean {
+  if (command.row.isScript) return keysOf(command).length === 0;
+  if (followsChance(queued, place)) return true;
+  return LOOKS_AT_ALL.has(command.row.name) && queued.findLastIndex(({ row }) => row.isWrite) > place;
+}
+
+/**
+ * Whether a command with a condition across slots follows one whose writes may depend on chance. A trial
+ * would not show whether the condition will hold.
+ */
+export function followsChance(queued: readonly QueuedCommand[], place: number): boolean {
+  const command = queued[place];
+  if (!command.row.isConditional(command.argv) || severalSlots(keysOf(command)) === null) return false;
+  return queued.some(({ row }, i) => i < place && row.isWrite && (row.isScript || row.name === 'spop'));
+}
+
+/** Whether shards need all keys of this command in one slot, because it writes one by what another holds. */
+function keepsToOneSlot({ row, argv }: QueuedCommand): boolean {
+  return row.isWrite && !row.isSplittable && row.spec.readsAs?.(argv) === undefined;
+}
+
+function keepsToOneSlotAlone(call: QueuedCommand): boolean {
   const { argv, row } = call;
-  if (row.spec.name === 'xread') return levels.readLevel === SERIAL;
   if (row.spec.name !== 'xreadgroup') return ALONE_IN_ONE_SLOT.has(row.spec.name);
   // An XREADGROUP that blocks for new entries reads one stream at a time, so its keys may be in several
   // slots.
@@ -182,7 +176,7 @@ function keepsToOneSlotAlone(call: QueuedCommand, levels: Levels): boolean {
  * one slot at a time in an unsharded cluster too.
  */
 function isWriteOfSeveral({ row, argv }: QueuedCommand): boolean {
-  return row.isWrite && row.spec.fanout !== undefined && argv.length > 1 + row.spec.keys.step;
+  return row.isWrite && row.isSplittable && !row.alone && argv.length > 1 + row.spec.keys.step;
 }
 
 function keysOf({ row, argv, db }: QueuedCommand): string[] {

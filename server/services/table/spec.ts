@@ -289,6 +289,13 @@ export interface CommandSpec<C extends Call = Call> {
    */
   readonly gathers?: 'sum' | 'list';
   /**
+   * Marks another command that shards may run key by key, in one transaction. The replies form one list, or
+   * are all the same. `first` marks a pop from the first key that exists.
+   */
+  readonly splits?: 'list' | 'same' | 'first';
+  /** For such a command, the reply that each shard's share must give, or else no share may write. */
+  readonly succeedsWith?: (argv: readonly string[]) => string | undefined;
+  /**
    * Whether the command's effect is independent of the keys' current values. Such a command may replace an
    * unreadable value, and is idempotent. If its reply is idempotent too (`CommandRow.answersAlike`), it is
    * retried on another node when its coordinator is lost before answering.

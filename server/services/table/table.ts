@@ -80,6 +80,8 @@ export class CommandRow {
   readonly answersAlike: boolean;
   /** How the replies of the command's pieces are combined, or undefined if it cannot be split. */
   readonly joinsBy: RowSpec['fanout' | 'gathers'];
+  /** True if each shard can run its share of the command's keys alone. */
+  readonly isSplittable: boolean;
   /** True if the command subscribes or unsubscribes. CLIENT REPLY does not turn its replies off. */
   readonly subscribes: boolean;
   /** Copies of the fields that each call reads. All rows have the same object shape, unlike the specs. */
@@ -129,6 +131,7 @@ export class CommandRow {
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';
     this.joinsBy = spec.fanout ?? spec.gathers;
+    this.isSplittable = (this.joinsBy ?? spec.splits) !== undefined;
     this.subscribes = spec.sharedWait === 'subscriptions';
     this.name = spec.name;
     this.overwrites = spec.overwrites;
@@ -159,6 +162,11 @@ export class CommandRow {
     const end = last < 0 ? argv.length + last : Math.min(last, argv.length - 1);
     for (let i = first; i <= end; i += step) refs.push({ db, key: argv[i] });
     return refs;
+  }
+
+  /** Whether the command writes some of its keys only if others hold the right thing. */
+  isConditional(argv: readonly string[]): boolean {
+    return this.spec.splits === 'first' || this.spec.succeedsWith?.(argv) !== undefined;
   }
 
   /** See `CommandSpec.followsLinks`. */

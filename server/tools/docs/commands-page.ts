@@ -37,13 +37,14 @@ export function commandsPage(): string {
     '',
     'On one node and on an [unsharded](cluster.md#sharding) cluster, every command takes any keys. On a sharded cluster:',
     '',
-    '- *any slots*: the keys may be anywhere. Inside `MULTI`, a blocking pop needs one slot.',
+    '- *any slots*: the keys may be anywhere. Inside `MULTI`, a read that combines keys needs one slot, and in Dynamo mode so does a blocking pop.',
     '- *one slot*: all keys must share a slot (use a `{hash tag}`), or the command gets `-CROSSSLOT`.',
-    '- *per key*: the command is split by slot, and is not atomic across slots.',
+    '- *per key*: the keys may be anywhere. In Dynamo mode the command is not atomic across slots.',
+    '- *with shards*: the keys may be anywhere, but in Dynamo mode they must share a slot.',
     '- *linearizable*: a majority of the replicas decides the command, at any consistency level.',
     '- *conditions linearizable*: the same, if its options ask for a condition or for the old value.',
     '',
-    'At level `SERIAL` every command with keys is linearizable, and needs one slot unless it is a blocking pop. `EXEC` is',
+    'At level `SERIAL` every command with keys is linearizable, and in Dynamo mode needs one slot unless it is a blocking pop. `EXEC` is',
     'linearizable if it watches a key or contains a linearizable command. Except in Dynamo mode, so is every write at a',
     'level of a majority or above ([guarantees](guarantees.md)).',
     '',
@@ -141,5 +142,6 @@ function places(row: CommandRow): string {
   // two keys at once, and XREADGROUP has its own note.
   if (flags.includes('blocking') && arity < 0 && name !== 'xreadgroup') return 'any slots';
   if (!row.isWrite && row.fetchesKeys) return 'any slots';
+  if (row.spec.splits !== undefined) return 'with shards';
   return row.spec.fanout === undefined ? 'one slot' : 'per key';
 }

@@ -276,6 +276,27 @@ const FROM_INFO: readonly Source[] = [
     'repair_failing',
     'Members with which the last comparison failed.',
   ],
+  [
+    'ringkv_transactions_total',
+    'counter',
+    'RingKV',
+    'transactions_committed',
+    'Transactions across shards that this node has sent and completed.',
+  ],
+  [
+    'ringkv_transactions_wait_microseconds_total',
+    'counter',
+    'RingKV',
+    'transactions_wait_usec',
+    'Time that those transactions took.',
+  ],
+  [
+    'ringkv_transactions_given_up_total',
+    'counter',
+    'RingKV',
+    'transactions_given_up',
+    'Attempts at such a transaction that a shard gave up as late. They were repeated.',
+  ],
   ['ringkv_ring_epoch', 'gauge', 'Ring', 'ring_epoch', 'Version of the ring.'],
   [
     'ringkv_ring_shards',

@@ -93,7 +93,7 @@ export function addOperatorCommands(
 function addShardingCommands(change: (usage: string, description: string) => Command): void {
   change(
     'shard',
-    'give an unsharded cluster shards, so that it can have more members than replicas; the keys of a script or transaction must then share a slot',
+    'give an unsharded cluster shards, so that it can have more members than replicas; the keys of a script must then share a slot',
   )
     .option('--consensus', 'also give shards to a cluster in Dynamo mode, in which most data then moves')
     .addOption(
@@ -104,7 +104,7 @@ function addShardingCommands(change: (usage: string, description: string) => Com
     )
     .option(
       '--check',
-      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split by slot (exit code 3 if there are any)',
+      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split (exit code 3 if there are any)',
     )
     .action((options) => {
       if (options.check) return checkSharding(optionsOf(options));

@@ -21,7 +21,7 @@ export interface ShardCheck {
   readonly mode: string;
   /** The commands that a sharded cluster would refuse. */
   readonly refused: readonly Use[];
-  /** The writes that a sharded cluster would split by slot. */
+  /** The writes that a sharded cluster would run in parts. */
   readonly split: readonly Use[];
   /** False if a list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
@@ -63,9 +63,12 @@ export function shardCheckText(check: ShardCheck): string {
       refused,
       'a sharded cluster would refuse these commands, since their keys are in several slots:',
     ),
-    ...tableOf(split, 'a sharded cluster would split these writes by slot, so that they are not atomic:'),
+    ...tableOf(
+      split,
+      'a sharded cluster would split these writes: they stay atomic, but not on a Redis replica or in restore --until:',
+    ),
     ...(complete ? [] : ['(the list is full: more commands may be affected)', '']),
-    'A program that spans slots may also have rare commands that would be refused, such as a WATCH in a retry.',
+    'A program that spans slots may also have rare commands that would be refused, such as a RENAME in a retry.',
     '',
     `For more safety, run \`ringkv replicas ${saferReplicas}\`. That many nodes then hold all keys, and commands take any keys.`,
     'For more room, run `ringkv shard`. First give keys that belong together a common {hash tag}, which puts them into one slot.',

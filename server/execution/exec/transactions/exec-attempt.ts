@@ -90,9 +90,11 @@ export class ExecAttempt implements LongScript {
       const command = queued[this.next];
       // An attempt may be dropped, so it leaves out the keyless commands, whose effects cannot be undone.
       if (!run.takes(command)) continue;
-      const reply = this.runCommand(command);
+      run.command = command;
+      const reply = run.fixedReply?.(command) ?? this.runCommand(command);
       if (reply === undefined) return PAUSED;
       this.script = undefined;
+      run.replied?.(command, reply);
       this.take(command, reply);
     }
     if (run.input.caller?.diskLack !== undefined) expectLittleGrowth(this.operation);

@@ -15,7 +15,16 @@ import { isSerial, type KeyRef } from '../../../services/table/index.js';
 import { DraftReads, KeyTrace, type KeyUse, splitUses, withUses } from '../../../services/tracking/index.js';
 import { COPIES } from '../../../settings/config/index.js';
 import { AtomicRun, NeedsRoom, type RunInput } from '../atomic-run.js';
-import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, type Payload, STRAYED } from '../call-codec.js';
+import {
+  decodeAnswer,
+  type ExecAnswer,
+  type ExecRequest,
+  encodeExec,
+  encodeOutcome,
+  GARBLED,
+  type Payload,
+  STRAYED,
+} from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { isSwap, swapped } from '../flush.js';
 import { isJoint } from '../promotion.js';
@@ -65,7 +74,7 @@ export class ExecRun extends AtomicRun {
    */
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
-  readonly repeatable: 'no' | 'reads';
+  repeatable: 'no' | 'reads';
   private readonly mayReach: boolean;
   private readonly walks: boolean;
   /** True if the client has asked for a linearizable run, which only a cluster has to arrange. */
@@ -75,7 +84,7 @@ export class ExecRun extends AtomicRun {
    * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
    * the attempt lacked data and had no effect.
    */
-  private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
+  protected outcome: ExecOutcome | NotAtHand = NO_REPLIES;
   private ownCalls: KeylessCalls | undefined;
   /** The reports of scripts that ran on another node. */
   private remoteReports: readonly ScriptReport[] | undefined;
@@ -141,8 +150,8 @@ export class ExecRun extends AtomicRun {
     return this.repeatable === 'reads' && !this.asksForSerial;
   }
 
-  /** Encodes only the commands of `withKeys` for forwarding. The others run on the client's node. */
-  encode(withFirstKey: boolean): Payload {
+  /** What other nodes get of the run. The commands outside `withKeys` run on the client's node. */
+  get request(): ExecRequest {
     const { settings, watches } = this.input;
     const queued = this.withKeys;
     for (const { row, argv } of queued)
@@ -153,14 +162,22 @@ export class ExecRun extends AtomicRun {
     const mayStamp = queued.some(({ row }) => row.isScript || row.spec.stampsTime);
     const waitedMs = mayStamp ? this.waitedMs(this.executor.server) : undefined;
     const sent = { ...settings, stage: stage ?? settings.stage, traceMode, waitedMs };
+    return { settings: sent, watches, queued, caller };
+  }
+
+  encode(withFirstKey: boolean): Payload {
     const firstKey = withFirstKey ? this.keys.at(0) : undefined;
     const drawn = withFirstKey ? this.needs.draws?.drawn(this.needs.strays > 0) : undefined;
-    return encodeExec({ settings: sent, watches, queued, caller, firstKey, drawn });
+    return encodeExec({ ...this.request, firstKey, drawn });
   }
 
   answered(text: string): void {
     const { answer, uses } = splitUses(text);
-    const { outcome, reports, dropsIndexes } = decodeAnswer(answer);
+    this.take(decodeAnswer(answer), uses);
+  }
+
+  /** Goes on after the commands of `withKeys` have run on other nodes. */
+  take({ outcome, reports, dropsIndexes }: ExecAnswer, uses?: readonly KeyUse[]): void {
     this.isJoint = false;
     if (outcome instanceof Failure) return isStrayed(outcome) ? this.strayed(outcome) : this.finish(outcome);
     if (outcome === null || this.isTrial) return this.done(outcome);
@@ -364,9 +381,7 @@ export class ExecRun extends AtomicRun {
     this.workingSet = new WorkingSet(this.executor.server, !this.isTried);
     if (this.serial && !this.needs.isLong) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.attempt(this.trial ?? new Trial());
-    const mayBeRefused =
-      queued.some(({ row }) => row.mayBeRefused) ||
-      (this.hold === undefined && (this.hasLargeValue || returnsManyValues(queued)));
+    const { mayBeRefused } = this;
     if (this.mayReach || this.walks || this.serial || (mayBeRefused && this.withKeys === queued))
       return this.attempt();
     // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
@@ -378,6 +393,12 @@ export class ExecRun extends AtomicRun {
     this.physical = this.firstPhysical;
     if (failure === null) this.keylessCalls.startAll();
     return failure ?? NO_REPLIES;
+  }
+
+  protected get mayBeRefused(): boolean {
+    const { queued } = this.input;
+    if (queued.some(({ row }) => row.mayBeRefused)) return true;
+    return this.hold === undefined && (this.hasLargeValue || returnsManyValues(queued));
   }
 
   /**
@@ -453,6 +474,8 @@ export class ExecRun extends AtomicRun {
     next.serial = this.serial ? this.isWrite || !this.isJoint : this.needs.isLong && this.mayBecomeStep;
     next.hasRun = this.hasRun;
     next.trial = this.trial;
+    next.maySpanSlots = this.maySpanSlots;
+    next.isWrite = this.isWrite;
     return next;
   }
 

@@ -4,11 +4,13 @@ import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
+import { AcrossRun } from '../across-shards/across-run.js';
 import type { OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
+import { measure, needsMeasuring } from '../measure.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
@@ -68,6 +70,16 @@ export function startAsStep(executor: ExecHost, call: CommandCall): void {
   startExec(executor, input, (outcome) =>
     outcome instanceof Failure ? call.finish(outcome) : call.answered(outcome![0]),
   );
+}
+
+/** Starts a command whose keys are in several shards as a transaction of one command. */
+export function startAcross(executor: ExecHost, call: CommandCall): void {
+  const { argv, row, db } = call.command;
+  call.isFannedOut = true;
+  startWhole(executor, inputOf(call, [{ argv, row, db }], []), (outcome) => {
+    if (outcome instanceof Failure) call.finish(outcome);
+    else call.answered(outcome![0]);
+  });
 }
 
 /** Starts the transaction of an EXEC. */
@@ -139,9 +151,21 @@ function startRun(run: ExecRun, before?: ExecRun, way = planRun(run, before)): v
   run.restart = startRun;
   if (way instanceof Failure) run.finish(way);
   else if (way === 'here') run.start();
+  else if (way === 'across shards') startInParts(run);
   // A run that starts again has counted its further keys itself.
   else if (before !== undefined) route(run.executor, run, run.input.call!.lanes);
   else routeAnySize(run.executor, run, run.withKeys, run.input.call!.lanes);
+}
+
+/** This node measures its own share of the values, which stands for that of any other. */
+function startInParts(run: ExecRun): void {
+  const { executor } = run;
+  const start = (failure: Failure | null): void => {
+    if (failure !== null) run.finish(failure);
+    else new AcrossRun(executor, run.request, true, (answer, uses) => run.take(answer, uses)).start();
+  };
+  if (needsMeasuring(executor, run)) measure(executor, run, run.withKeys, start);
+  else start(null);
 }
 
 function startBySlot(executor: ExecHost, { queued, call }: OwnInput, parts: Parts, done: ExecDone): void {

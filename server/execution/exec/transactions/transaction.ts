@@ -17,7 +17,7 @@ import { callOf } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
 import { ArgumentMeter, argumentBytes, NO_SIZE } from '../request-memory.js';
-import { routeAnySize, shareRegister } from '../router.js';
+import { shareRegister } from '../router.js';
 import { keysOf } from '../scripts/script-caller.js';
 import { resolveDefinitions } from './definitions.js';
 import { FailedWatches } from './failed-watches.js';
@@ -25,7 +25,7 @@ import { rightsRefusal, settingRefusal, walkRefusal } from './keyless.js';
 import { withProtocols } from './protocol-changes.js';
 import { hasLostReply, tryReports } from './reports.js';
 import { inputOf, startExec } from './start-run.js';
-import { type WatchDone, WatchRead } from './watch-read.js';
+import { readStates, type WatchDone } from './watch-read.js';
 
 /** Approximate memory overhead of one argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 32;
@@ -198,7 +198,7 @@ export class Transaction implements ClientTransaction {
     const call = callOf(command);
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    routeAnySize(this.executor, new WatchRead(this.executor, call.settings, keys, done), [command]);
+    readStates(this.executor, command, keys, done);
   }
 
   refuseWatch(): void {

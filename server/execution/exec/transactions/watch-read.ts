@@ -1,11 +1,15 @@
 import type { Operation } from '../../../../cluster/replication/index.js';
-import { ClusterLevel, slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, hasTransactions, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
+import { all } from '../../../../cluster/transactions/index.js';
 import { type KeyRecord, presence, type WriterTable, written } from '../../../../storage/values/index.js';
 import { hasPeers } from '../../../services/call/index.js';
 import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
+import { callOf } from '../command-call.js';
+import type { CommandRun } from '../command-run.js';
 import type { ExecHost } from '../exec-host.js';
 import { Routable } from '../routable.js';
+import { routeAnySize } from '../router.js';
 
 /**
  * Returns a string that identifies a key's versions and whether the key is visible. It stays the same until
@@ -22,13 +26,15 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
 const ALIVE = '+';
 const GONE = '-';
 
+export const isAlive = (print: string): boolean => print.startsWith(ALIVE);
+
 /** The database, flush mark and absence of a missing key. Its fingerprint, of any bytes, follows. */
 const ABSENCE = /^\?(\d+),(\d+),([^,]+),/;
 
 /** Returns what EXEC needs to tell whether the operation's `index`th key has changed. */
 function stateOf({ coordinator, node }: ExecHost, operation: Operation, index: number): string {
   const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
-  if (print.startsWith(ALIVE) || node.topology.clusterLevel < ClusterLevel.WatchedAbsences) return print;
+  if (isAlive(print) || node.topology.clusterLevel < ClusterLevel.WatchedAbsences) return print;
   const place = operation.places[index];
   return `?${place.db},${coordinator.store.flushedUpTo(place.db)},${coordinator.absences.note(place)},${print}`;
 }
@@ -61,6 +67,30 @@ export function hasChanged(
 
 /** Receives a failure, or one state per key for EXEC to compare with. */
 export type WatchDone = (outcome: Failure | readonly string[]) => void;
+
+/** Reads the states of a WATCH's keys. They need not be of one moment, so each shard is asked by itself. */
+export function readStates(host: ExecHost, command: CommandRun, keys: string[], done: WatchDone): void {
+  const { topology } = host.node;
+  const byShard = new Map<number, string[]>();
+  for (const key of keys) {
+    const shard = hasTransactions(topology) ? topology.shardOf(slotOf(key)) : 0;
+    if (!byShard.has(shard)) byShard.set(shard, []);
+    byShard.get(shard)!.push(key);
+  }
+  const groups = [...byShard.values()];
+  const read = (names: string[], _: number, answered: WatchDone): void => {
+    const request = new WatchRead(host, callOf(command).settings, names, answered);
+    request.maySpanSlots = hasTransactions(topology);
+    routeAnySize(host, request, [command]);
+  };
+  all(groups, read, (outcomes) => {
+    const failure = outcomes.find((outcome) => outcome instanceof Failure);
+    if (failure !== undefined) return done(failure);
+    const states = (outcomes as string[][]).flat();
+    const byKey = new Map(groups.flat().map((key, i) => [key, states[i]]));
+    done(keys.map((key) => byKey.get(key)!));
+  });
+}
 
 /**
  * Reads keys and their fingerprints, for a WATCH. In a cluster a WATCH reads through the

@@ -79,7 +79,7 @@ export const CLUSTER = {
   'multi-across-slots': row(
     yesNo(),
     'yes',
-    'In a sharded cluster, let a MULTI without WATCH span slots. It is then atomic only within each slot. no = refuse it with -CROSSSLOT.',
+    'In Dynamo mode, and below a majority in a cluster with shards, let a MULTI without WATCH span slots. It is then atomic only within each slot. no = refuse it with -CROSSSLOT.',
     mutable,
   ),
   'stream-throttle': row(

@@ -123,6 +123,7 @@ export const getCommands: readonly ServerCommandSpec[] = [
     syntax: 'JSON.MGET key [key ...] path',
     arity: -3,
     keys: { first: 1, last: -2, step: 1 },
+    splits: 'list',
     summary: 'Reads one path of several documents',
     run: mget,
   }),

@@ -100,6 +100,8 @@ export const setCommands: readonly ServerCommandSpec[] = [
     syntax: 'JSON.MSET key path value [key path value ...]',
     arity: -4,
     keys: { first: 1, last: -1, step: 3 },
+    splits: 'same',
+    succeedsWith: () => '+OK\r\n',
     since: '2.6.0',
     summary: 'Writes to several documents, or to none after an error',
     run: mset,

@@ -97,6 +97,7 @@ export const maddCommand: ServerCommandSpec = {
   name: 'ts.madd',
   arity: -4,
   keys: { first: 1, last: -1, step: 3 },
+  splits: 'list',
   ...RUNS_RULES,
   stampsTime: true,
   summary: 'Adds samples to time series that exist',

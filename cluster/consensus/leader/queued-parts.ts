@@ -1,0 +1,63 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import { visible } from '../../../storage/values/index.js';
+import { PartQueue, queueKey } from '../../transactions/index.js';
+import type { Task } from '../task.js';
+import type { Batch } from './batch.js';
+import type { LeaderWorld } from './leader-world.js';
+import type { RetryQueue } from './retry-queue.js';
+
+/** Returns the place of a task that ends a part among its kind, or undefined for any other task. */
+function turnOf({ operation: { request } }: Task): number | undefined {
+  const step = request.partStep;
+  if (step?.kind === 'drop') return 0;
+  return step !== undefined && 'number' in step ? step.number : undefined;
+}
+
+export const endsPart = (task: Task): boolean => turnOf(task) !== undefined;
+
+/** Keeps a shard's queue of parts (`cluster/transactions`) in step with its leader's rounds and tasks. */
+export class QueuedParts {
+  readonly queue: PartQueue;
+  private entry: RecordEntry | undefined;
+
+  constructor(
+    private readonly register: number,
+    private readonly world: LeaderWorld,
+    wake: () => void,
+  ) {
+    this.queue = new PartQueue(wake);
+  }
+
+  /** Pins and returns the queue's key for the next batch. An unsharded cluster has none. */
+  pin(): RecordEntry | undefined {
+    const { shards } = this.world.topology();
+    if (shards <= 1) return undefined;
+    const { db, slot, key } = queueKey(this.register, shards);
+    this.entry = this.world.store.pin(db, slot, key);
+    return this.entry;
+  }
+
+  /** Call it before a batch, once the leader knows the key. */
+  load(): void {
+    const { entry, queue, world } = this;
+    if (entry !== undefined && !queue.isLoaded)
+      queue.load(visible(entry.record ?? null, 0, world.store.writers)?.payload);
+  }
+
+  save(batch: Batch): void {
+    if (this.queue.isChanged) batch.put(this.entry!, this.queue.save());
+  }
+
+  /**
+   * Puts the tasks that end parts first, so that one batch runs them and all that waits for them. If none of
+   * them can run, sets the waiting tasks aside.
+   */
+  arrange(tasks: RetryQueue): void {
+    const { queue } = this;
+    if (queue.isEmpty) return;
+    const ending = tasks.takeOut(tasks.waiting.filter(endsPart)).sort((a, b) => turnOf(a)! - turnOf(b)!);
+    tasks.putFirst(ending);
+    const isBehind = ({ operation }: Task): boolean => queue.isBehind(operation.request);
+    if (ending.length === 0 || isBehind(ending[0])) tasks.park(isBehind);
+  }
+}

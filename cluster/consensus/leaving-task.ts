@@ -1,0 +1,23 @@
+import type { PendingProposals } from './acceptor/pending-proposals.js';
+import { sameProposal } from './proposal.js';
+import type { Task } from './task.js';
+
+/**
+ * Call when a task ends or moves on. Its messages stay with its undecided proposal, because a retry cannot
+ * send them: it finds its reply in the reply log, and does not run.
+ */
+export function leaveLeader(task: Task, proposals: Pick<PendingProposals, 'of'>): void {
+  const {
+    undecided,
+    replay,
+    standsIn,
+    operation: { request },
+  } = task;
+  standsIn?.leave(request);
+  if (undecided === null || replay !== undefined || request.notices == null) return;
+  const held = proposals.of(undecided.slot).find(({ proposal }) => sameProposal(proposal, undecided));
+  if (held === undefined) return;
+  held.notices ??= [];
+  held.notices.push(request.notices);
+  request.notices = null;
+}

@@ -1,0 +1,99 @@
+// A *claim* says which key a request uses, and how. Two requests must keep their order only if their claims
+// conflict.
+
+import murmurhash from 'murmurhash';
+
+/** A slot, the hash of a key or `WHOLE_SLOT`, and a `Use`, in one number. Parts store it on disk. */
+export type Claim = number;
+
+/** A key is *guarded* if a transaction has checked a condition on it, which must hold until its part runs. */
+export const Use = { Reads: 0, Writes: 1, Guards: 2 } as const;
+
+const USES = 4;
+const HASHES = 1 << 20;
+const WHOLE_SLOT = 0;
+/** More claims than this in one slot become one, so that comparing two requests takes bounded time. */
+const SLOT_CLAIMS_MAX = 16;
+
+/** Claims a key, or with null every key of the slot. Keys of one name share a claim in all databases. */
+export function claimOf(slot: number, key: string | null, use: number): Claim {
+  const hash = key === null ? WHOLE_SLOT : 1 + (murmurhash.v3(Buffer.from(key, 'latin1')) % (HASHES - 1));
+  return (slot * HASHES + hash) * USES + use;
+}
+
+const slotOfClaim = (claim: Claim): number => Math.floor(claim / (USES * HASHES));
+const hashOf = (claim: Claim): number => Math.floor(claim / USES) % HASHES;
+const useOf = (claim: Claim): number => claim % USES;
+
+export const isGuard = (claim: Claim): boolean => (useOf(claim) & Use.Guards) !== 0;
+
+/** Whether two claims of one slot may name the same key, and one of them writes it. */
+export function conflict(one: Claim, other: Claim): boolean {
+  if (((useOf(one) | useOf(other)) & Use.Writes) === 0) return false;
+  const [a, b] = [hashOf(one), hashOf(other)];
+  return a === b || a === WHOLE_SLOT || b === WHOLE_SLOT;
+}
+
+/** The claims of one request. */
+export class Claims {
+  readonly bySlot = new Map<number, Claim[]>();
+
+  constructor(claims: Iterable<Claim> = []) {
+    for (const claim of claims) this.add(claim);
+  }
+
+  add(claim: Claim): void {
+    const slot = slotOfClaim(claim);
+    const list = this.bySlot.get(slot);
+    if (list === undefined) return void this.bySlot.set(slot, [claim]);
+    if (list.includes(claim)) return;
+    if (list.push(claim) <= SLOT_CLAIMS_MAX) return;
+    const uses = list.reduce((all, one) => all | useOf(one), 0);
+    this.bySlot.set(slot, [claimOf(slot, null, uses)]);
+  }
+
+  get all(): Claim[] {
+    return [...this.bySlot.values()].flat();
+  }
+}
+
+/** A part or a waiting request. */
+export interface Holder {
+  readonly claims: Claims;
+}
+
+/** Finds the holders whose claims concern a request. */
+export class ClaimIndex<T extends Holder> {
+  private readonly bySlot = new Map<number, Set<T>>();
+
+  add(holder: T): void {
+    for (const slot of holder.claims.bySlot.keys())
+      this.bySlot.set(slot, (this.bySlot.get(slot) ?? new Set<T>()).add(holder));
+  }
+
+  remove(holder: T): void {
+    for (const slot of holder.claims.bySlot.keys()) {
+      const holders = this.bySlot.get(slot);
+      if (holders?.delete(holder) && holders.size === 0) this.bySlot.delete(slot);
+    }
+  }
+
+  clear(): void {
+    this.bySlot.clear();
+  }
+
+  hasSlot(slot: number): boolean {
+    return this.bySlot.has(slot);
+  }
+
+  /** Returns the holders that have a claim which `clashes` with one of these. */
+  find(claims: Claims, clashes: (own: Claim, held: Claim) => boolean = conflict): T[] {
+    const found = new Set<T>();
+    for (const [slot, own] of claims.bySlot)
+      for (const holder of this.bySlot.get(slot) ?? []) {
+        const held = holder.claims.bySlot.get(slot)!;
+        if (own.some((one) => held.some((other) => clashes(one, other)))) found.add(holder);
+      }
+    return [...found];
+  }
+}

@@ -1,0 +1,16 @@
+// Transactions across shards: their parts are stored, ordered by the first shard, and run in that order.
+
+export { type Claim, Claims, claimOf, Use } from './claims.js';
+export { PartQueue } from './part-queue.js';
+export { answerKey, bodyKey, hasOwnKey, type InternalKey, queueKey, sequenceKey } from './parts.js';
+export {
+  Answer,
+  type PartStep,
+  type RunStep,
+  type SendStep,
+  type StepDone,
+  type StoreStep,
+} from './protocol.js';
+export { all, Declined, type PartToSend, type TransactionSender } from './sender.js';
+export { Sequence } from './sequence.js';
+export { Transactions } from './transactions.js';

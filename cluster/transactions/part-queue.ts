@@ -1,0 +1,198 @@
+import { INTERNAL_DB } from '../../storage/records/index.js';
+import { type Claim, ClaimIndex, Claims, claimOf, conflict, isGuard, Use } from './claims.js';
+import { decodeQueue, encodePart, encodeQueue, type InternalKey, type Part } from './parts.js';
+import type { PartStep } from './protocol.js';
+
+/** What the queue needs to know of a request. `Request` explains the fields. */
+export interface Claimant {
+  readonly keys: { readonly count: number; at(index: number): InternalKey };
+  readonly isWrite: boolean;
+  readonly repeatable?: string;
+  readonly isCommand?: boolean;
+  readonly partStep?: PartStep | undefined;
+  readonly claims?: readonly Claim[] | undefined;
+}
+
+/** A stored part, or a request that waits. */
+interface Place {
+  readonly claims: Claims;
+  /** The places that must be gone before this request runs. A part has none: it runs by its number. */
+  readonly earlier: Place[];
+  isGone: boolean;
+}
+
+interface QueuedPart extends Place {
+  readonly part: Part;
+  readonly encoded: string;
+}
+
+const isHeldGuard = (own: Claim, held: Claim): boolean => isGuard(held) && conflict(own, held);
+const isEitherGuard = (own: Claim, held: Claim): boolean =>
+  (isGuard(own) || isGuard(held)) && conflict(own, held);
+
+/**
+ * The queue of one shard, in its leader's memory: the stored parts, and the requests that wait for them. The
+ * parts are saved with each round. The waiting requests are not, since they come again under a new leader.
+ *
+ * Promise: a request runs only after the conflicting parts that were queued when it came, and after the
+ * conflicting requests that waited then.
+ */
+export class PartQueue {
+  /** The number of the last part that has run. */
+  ran = 0;
+  /** Counts the changes that must be saved. */
+  changes = 0;
+  private savedChanges = 0;
+  isLoaded = false;
+  private readonly parts = new Map<string, QueuedPart>();
+  private readonly waiting = new Map<Claimant, Place>();
+  private readonly index = new ClaimIndex<Place>();
+
+  /** `onRoom` is called when a waiting request may have become ready. */
+  constructor(private readonly onRoom: () => void) {}
+
+  get isEmpty(): boolean {
+    return this.parts.size === 0;
+  }
+
+  get isChanged(): boolean {
+    return this.changes !== this.savedChanges;
+  }
+
+  load(text: string | undefined): void {
+    const { ran, parts } = decodeQueue(text);
+    this.forget();
+    this.ran = ran;
+    for (const part of parts) this.add(part);
+    this.isLoaded = true;
+  }
+
+  /** Drops all state, which may rest on a round that is never chosen. */
+  forget(): void {
+    const hadParts = !this.isEmpty;
+    this.isLoaded = false;
+    this.savedChanges = this.changes;
+    this.parts.clear();
+    this.waiting.clear();
+    this.index.clear();
+    if (hadParts) this.onRoom();
+  }
+
+  save(): string {
+    this.savedChanges = this.changes;
+    return encodeQueue(
+      this.ran,
+      Array.from(this.parts.values(), ({ encoded }) => encoded),
+    );
+  }
+
+  find(id: string): Part | undefined {
+    return this.parts.get(id)?.part;
+  }
+
+  /** Whether a part with these claims would break a guard, or would guard a key that may yet change. */
+  objectsTo(request: Claimant, claims: readonly Claim[]): boolean {
+    const own = this.waiting.get(request);
+    return this.index.find(new Claims(claims), isEitherGuard).some((place) => place !== own);
+  }
+
+  store(part: Part): void {
+    this.add(part);
+    this.changes++;
+  }
+
+  /** Takes the part out of the queue. `number` is its number if it has run. */
+  remove(id: string | undefined, number = 0): void {
+    const place = id === undefined ? undefined : this.parts.get(id);
+    if (place === undefined && number <= this.ran) return;
+    this.ran = Math.max(this.ran, number);
+    this.changes++;
+    if (place === undefined) return this.onRoom();
+    this.parts.delete(id!);
+    this.vacate(place);
+  }
+
+  /** Whether the request must wait. If so, it keeps its place until `leave`. */
+  delays(request: Claimant): boolean {
+    const step = request.partStep;
+    if (step !== undefined && step.kind !== 'store') return this.isBehind(request);
+    if (this.isEmpty || step?.yields) return false;
+    if (!this.waiting.has(request) || step !== undefined) this.enter(request);
+    return this.isBehind(request);
+  }
+
+  /** Whether a request that `delays` has seen must still wait. */
+  isBehind(request: Claimant): boolean {
+    const step = request.partStep;
+    if (step?.kind === 'skip' && step.id === undefined) return false;
+    if (step !== undefined && 'number' in step) return step.number > this.ran + 1;
+    const earlier = this.isEmpty ? undefined : this.waiting.get(request)?.earlier;
+    while (earlier?.at(-1)?.isGone) earlier.pop();
+    return earlier !== undefined && earlier.length > 0;
+  }
+
+  /** Gives a place to a request whose run goes on between the rounds, so that no later one overtakes it. */
+  stand(request: Claimant): void {
+    if (!this.waiting.has(request) && request.partStep?.kind !== 'run')
+      this.occupy(request, { claims: claimsOf(request), earlier: [], isGone: false });
+  }
+
+  leave(request: Claimant): void {
+    const place = this.waiting.size === 0 ? undefined : this.waiting.get(request);
+    if (place === undefined) return;
+    this.waiting.delete(request);
+    this.vacate(place);
+  }
+
+  /** Whether a read of this key would have to wait. */
+  delaysRead(slot: number, key: string): boolean {
+    if (this.isEmpty || !this.index.hasSlot(slot)) return false;
+    return this.index.find(new Claims([claimOf(slot, key, Use.Reads)])).length > 0;
+  }
+
+  /** A part that is to be stored waits only for guards, and looks for new ones each time. */
+  private enter(request: Claimant): void {
+    const isStore = request.partStep !== undefined;
+    if (!isStore && !this.concernsSlotOf(request)) return;
+    const own = this.waiting.get(request);
+    const claims = own?.claims ?? claimsOf(request);
+    const earlier = this.index.find(claims, isStore ? isHeldGuard : conflict);
+    if (own !== undefined) own.earlier.splice(0, own.earlier.length, ...earlier);
+    else if (earlier.length > 0) this.occupy(request, { claims, earlier, isGone: false });
+  }
+
+  private concernsSlotOf({ keys }: Claimant): boolean {
+    for (let i = 0; i < keys.count; i++) if (this.index.hasSlot(keys.at(i).slot)) return true;
+    return false;
+  }
+
+  private add(part: Part): void {
+    const claims = new Claims(part.claims);
+    const place = { part, encoded: encodePart(part), claims, earlier: [], isGone: false };
+    this.parts.set(part.id, place);
+    this.index.add(place);
+  }
+
+  private occupy(request: Claimant, place: Place): void {
+    this.waiting.set(request, place);
+    this.index.add(place);
+  }
+
+  private vacate(place: Place): void {
+    place.isGone = true;
+    this.index.remove(place);
+    this.onRoom();
+  }
+}
+
+/** A script, or a command that follows links, may come to use any key of its slot. */
+function claimsOf({ keys, isWrite, repeatable, isCommand, partStep, claims }: Claimant): Claims {
+  const named = partStep?.kind === 'store' ? partStep.claims : claims;
+  const all = new Claims(named);
+  const use = isWrite && repeatable !== 'reads' ? Use.Writes : Use.Reads;
+  for (let i = 0; named === undefined && i < keys.count; i++) {
+    const { db, slot, key } = keys.at(i);
+    if (db !== INTERNAL_DB) all.add(claimOf(slot, isCommand ? key : null, use));
+  }
+  return all;
+}

@@ -1,0 +1,77 @@
+// The stored form of a shard's queue, and the internal keys of the protocol.
+
+import { INTERNAL_DB } from '../../storage/records/index.js';
+import { packStrings, unpackStrings } from '../../storage/values/index.js';
+import { tagOf } from '../ring/index.js';
+import type { Claim } from './claims.js';
+
+/** A longer body gets a key of its own, because each round rewrites the whole queue. */
+const INLINE_BODY_BYTES_MAX = 4096;
+
+/** What a shard knows of the transaction that a part belongs to. */
+export interface PartHead {
+  readonly id: string;
+  /** The name of the member that drives the transaction. */
+  readonly sender: string;
+  /** See `Sequence`. */
+  readonly era: number;
+  /** How long the shard waits for a live sender before it decides the outcome itself, in ms. */
+  readonly patienceMs: number;
+  readonly claims: readonly Claim[];
+}
+
+/** One shard's share of a transaction, from its storing until it has run or is dropped. */
+export interface Part extends PartHead {
+  /** When its conditions were checked, in Unix ms. */
+  readonly storedAt: number;
+  /** Its encoded commands, or null if they are in the key `bodyKey`. */
+  readonly body: string | null;
+}
+
+export interface SavedQueue {
+  /** The number of the last part that has run. */
+  readonly ran: number;
+  readonly parts: readonly Part[];
+}
+
+export const hasOwnKey = (body: string): boolean => body.length > INLINE_BODY_BYTES_MAX;
+
+export function encodePart({ id, sender, era, patienceMs, claims, storedAt, body }: Part): string {
+  const numbers = [era, patienceMs, storedAt, ...claims].join(' ');
+  return packStrings(body === null ? [id, sender, numbers] : [id, sender, numbers, body])!;
+}
+
+function decodePart(text: string): Part {
+  const [id, sender, numbers, body = null] = unpackStrings(text)!;
+  const [era, patienceMs, storedAt, ...claims] = numbers.split(' ').map(Number);
+  return { id, sender, era, patienceMs, claims, storedAt, body };
+}
+
+export function encodeQueue(ran: number, encodedParts: readonly string[]): string {
+  return packStrings([String(ran), ...encodedParts])!;
+}
+
+/** `text` is undefined for a shard that has never had a part. */
+export function decodeQueue(text: string | undefined): SavedQueue {
+  const [ran = 0, ...parts] = text === undefined ? [] : unpackStrings(text)!;
+  return { ran: Number(ran), parts: parts.map(decodePart) };
+}
+
+export interface InternalKey {
+  readonly db: number;
+  readonly slot: number;
+  readonly key: string;
+}
+
+const internalKey = (shard: number, name: string): InternalKey => ({
+  db: INTERNAL_DB,
+  slot: shard,
+  key: tagOf(shard) + name,
+});
+
+/** Each number of shards has its own queues and sequence, so a split or a merge need not convert them. */
+export const queueKey = (shard: number, shards: number): InternalKey => internalKey(shard, `parts ${shards}`);
+export const sequenceKey = (shards: number): InternalKey => internalKey(0, `sequence ${shards}`);
+export const bodyKey = (shard: number, id: string): InternalKey => internalKey(shard, `part ${id}`);
+/** Holds the answer of a part that has run without its sender. */
+export const answerKey = (shard: number, id: string): InternalKey => internalKey(shard, `part ${id} answer`);

@@ -1,0 +1,51 @@
+// The steps of the protocol, and their answers. Each is an ordinary step of one shard's register, so it is
+// applied exactly once.
+
+import type { Failure } from '../rpc/index.js';
+import type { PartHead } from './parts.js';
+import type { OrderRequest, Question } from './sequence.js';
+
+/** Puts a part into the queue. One that `yields` never waits, because its transaction holds guards. */
+export interface StoreStep extends PartHead {
+  readonly kind: 'store';
+  readonly yields: boolean;
+  readonly body: string;
+}
+
+/** Runs a part once all lower numbers have run. `isRecovery` keeps the answer for the sender. */
+export interface RunStep {
+  readonly kind: 'run';
+  readonly id: string;
+  readonly number: number;
+  readonly body: string;
+  readonly isRecovery?: boolean;
+}
+
+export type PartStep =
+  | StoreStep
+  | RunStep
+  /** Ends once all lower numbers have run. */
+  | { readonly kind: 'turn'; readonly number: number }
+  /** Passes over a number whose part was lost with a majority's disks. Without an id, over all up to it. */
+  | { readonly kind: 'skip'; readonly number: number; readonly id?: string }
+  | { readonly kind: 'drop'; readonly id: string; readonly hasOwnKey: boolean }
+  | { readonly kind: 'fetch'; readonly id: string }
+  | { readonly kind: 'order'; readonly requests: readonly OrderRequest[] }
+  | ({ readonly kind: 'resolve' } & Question);
+
+/** The first character of each answer. */
+export const Answer = {
+  /** What was asked for follows. */
+  Done: 'd',
+  /** The part was not stored, because of a guard. It may be sent again. */
+  Busy: 'b',
+  /** The part was not stored, because its condition does not hold. The reason follows. */
+  Declined: 'n',
+  /** The part has run before, or its answer is not kept. */
+  Gone: 'g',
+} as const;
+
+export type StepDone = (answer: string | Failure) => void;
+
+/** Takes a step to the leader of a shard. The server provides it, because a part's body has commands. */
+export type SendStep = (shard: number, step: PartStep, done: StepDone) => void;

@@ -1,0 +1,143 @@
+import { loadAll } from '../../storage/records/index.js';
+import { visible } from '../../storage/values/index.js';
+import type { NodeContext, NodePart } from '../node-part.js';
+import { hasTransactions, ONLY_SHARD, shardsOf } from '../ring/index.js';
+import { Failure } from '../rpc/index.js';
+import { bodyKey, decodeQueue, type InternalKey, type Part, queueKey, type SavedQueue } from './parts.js';
+import type { PartStep, SendStep, StepDone } from './protocol.js';
+import { all } from './sender.js';
+import type { Turns } from './sequence.js';
+
+/** How often a node looks at the queues of the shards that it leads, in ms. */
+const LOOK_MS = 100;
+
+/**
+ * Ends the parts whose sender is dead or late, in the shards that this node leads. It asks the sequence for
+ * their outcome, and then runs or drops them.
+ *
+ * It goes by this node's record of a queue, which may be stale. That only costs steps that change nothing.
+ */
+export class PartRecovery implements NodePart {
+  readonly rests = true;
+  readonly counters = { run: 0, dropped: 0 };
+  /** For each shard, when this node first saw each of its queued parts. */
+  private readonly seenMs = new Map<number, Map<string, number>>();
+  private readonly recovering = new Set<number>();
+  private lookedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'topology' | 'progress'>,
+    private readonly send: SendStep,
+  ) {}
+
+  /** Whether a shard of this node has a part. Its keys must not move to another shard then. */
+  get hasParts(): boolean {
+    const topology = this.context.topology();
+    if (!hasTransactions(topology)) return false;
+    const isEmpty = (shard: number): boolean => this.queueOf(shard)?.parts.length === 0;
+    return !shardsOf(topology).every((shard) => topology.isReplica[shard] === 0 || isEmpty(shard));
+  }
+
+  needsTicks(): boolean {
+    return this.seenMs.size > 0;
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    if (elapsedMs - this.lookedMs < LOOK_MS) return;
+    this.lookedMs = elapsedMs;
+    const topology = this.context.topology();
+    const before = new Map(this.seenMs);
+    this.seenMs.clear();
+    if (!hasTransactions(topology)) return;
+    for (const shard of shardsOf(topology)) {
+      const parts = topology.firstLive[shard] === topology.self ? this.queueOf(shard)?.parts : undefined;
+      if (parts === undefined || parts.length === 0) continue;
+      const seen = new Map(parts.map(({ id }) => [id, before.get(shard)?.get(id) ?? elapsedMs]));
+      this.seenMs.set(shard, seen);
+      const overdue = parts.filter((part) => this.isOverdue(part, elapsedMs - seen.get(part.id)!));
+      if (overdue.length > 0) this.recover(shard, overdue);
+      // The commands that wait for these parts do not time out while the parts can be ended.
+      const isSlow = parts.some(({ id }) => seen.get(id) !== elapsedMs);
+      if (isSlow && overdue.length === 0) this.context.progress.made();
+    }
+  }
+
+  private isOverdue({ sender, patienceMs }: Part, waitedMs: number): boolean {
+    const topology = this.context.topology();
+    const member = topology.numberOf(sender);
+    return waitedMs >= patienceMs || member === undefined || topology.alive[member] === 0;
+  }
+
+  private recover(shard: number, overdue: readonly Part[]): void {
+    if (this.recovering.has(shard)) return;
+    this.recovering.add(shard);
+    const { shards } = this.context.topology();
+    const question = { shard, overdue: overdue.map(({ id, era }) => [id, era] as const) };
+    this.send(ONLY_SHARD, { kind: 'resolve', ...question }, (answer) => {
+      const end = (): void => void this.recovering.delete(shard);
+      if (answer instanceof Failure || this.context.topology().shards !== shards) return end();
+      const send = (step: PartStep, _: number, done: StepDone): void =>
+        this.send(shard, step, (ended) => {
+          if (!(ended instanceof Failure)) this.context.progress.made();
+          done(ended);
+        });
+      const turns = JSON.parse(answer.slice(1)) as Turns;
+      const queue = this.queueOf(shard);
+      if (queue === undefined) return end();
+      const long = queue.parts.filter(({ id, body }) => body === null && turns.ids.includes(id));
+      const keys = long.map(({ id }) => bodyKey(shard, id));
+      this.whileLoaded(keys, () => all(this.stepsFor(shard, queue, overdue, turns), send, end));
+    });
+  }
+
+  /** Drops the overdue parts that have no number, and runs the others with all that come before them. */
+  private stepsFor(
+    shard: number,
+    queue: SavedQueue,
+    overdue: readonly Part[],
+    { ran, ids }: Turns,
+  ): PartStep[] {
+    const steps: PartStep[] = [];
+    for (const { id, body } of overdue)
+      if (!ids.includes(id)) steps.push({ kind: 'drop', id, hasOwnKey: body === null });
+    this.counters.dropped += steps.length;
+    if (queue.ran < ran) steps.push({ kind: 'skip', number: ran });
+    const last = overdue.reduce((most, { id }) => Math.max(most, ids.indexOf(id)), -1);
+    const parts = new Map(queue.parts.map((part) => [part.id, part]));
+    for (const [i, id] of ids.slice(0, last + 1).entries()) {
+      const [part, number] = [parts.get(id), ran + 1 + i];
+      const body = part && (part.body ?? this.read(bodyKey(shard, id)));
+      if (typeof body === 'string') {
+        steps.push({ kind: 'run', id, number, body, isRecovery: true });
+        this.counters.run++;
+      } else if (number > queue.ran) steps.push({ kind: 'skip', id, number });
+    }
+    return steps;
+  }
+
+  private whileLoaded(keys: readonly InternalKey[], run: () => void): void {
+    const { store } = this.context;
+    const entries = keys.map(({ db, slot, key }) => store.pin(db, slot, key));
+    loadAll(store, entries, () => {
+      run();
+      for (const entry of entries) store.unpin(entry);
+    });
+  }
+
+  /** Returns undefined if the record cannot be read. */
+  private queueOf(shard: number): SavedQueue | undefined {
+    const key = queueKey(shard, this.context.topology().shards);
+    const text = this.read(key);
+    if (text === null) this.whileLoaded([key], () => {});
+    return text === null ? undefined : decodeQueue(text);
+  }
+
+  /** Returns undefined if the key is missing, and null if it cannot be read. */
+  private read({ db, slot, key }: InternalKey): string | undefined | null {
+    const { store } = this.context;
+    const entry = store.pin(db, slot, key);
+    const record = store.loadNow(entry) ? entry.record : undefined;
+    store.unpin(entry);
+    return record === undefined ? null : visible(record, 0, store.writers)?.payload;
+  }
+}

@@ -1,0 +1,268 @@
+import { randomId } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { ONLY_SHARD } from '../ring/index.js';
+import { Effect, Failure, MAX_WAIT_MS, tooFewReachable } from '../rpc/index.js';
+import type { Claim } from './claims.js';
+import { hasOwnKey } from './parts.js';
+import { Answer, type PartStep, type SendStep, type StepDone } from './protocol.js';
+import type { OrderAnswer, OrderRequest } from './sequence.js';
+
+/** How long shards wait for the first attempt of a live sender, in ms. It doubles after each give-up. */
+const PATIENCE_MS = 1000;
+/** A long transaction is waited for one more ms for so many bytes. */
+const PATIENCE_BYTES_PER_MS = 5000;
+/** The longest pause before a transaction that has met a guard tries again, in ms. */
+const BACKOFF_MS_MAX = 32;
+/** The pause before a part that has failed to run is sent again, in ms. */
+const RUN_AGAIN_MS = 50;
+const ID_PREFIX_LENGTH = 12;
+
+const STARVED = Failure.of(
+  'TRYAGAIN other transactions have kept the keys of this one busy for ten minutes',
+  Effect.NotApplied,
+);
+const ANSWER_LOST = Failure.of(
+  'ERR the transaction was run, but the reply of one shard was lost: do not repeat it unless that is harmless',
+);
+
+export interface PartToSend {
+  readonly shard: number;
+  readonly claims: readonly Claim[];
+  readonly body: string;
+}
+
+export interface Transaction {
+  readonly parts: readonly PartToSend[];
+  /** True if a part has guards. */
+  readonly isConditional?: boolean;
+  /**
+   * Called when the transaction is next in line on all its shards. Until `goOn`, no later one runs there.
+   * If that takes too long, the transaction is repeated. So its parts must change nothing.
+   */
+  readonly atTurn?: (goOn: () => void) => void;
+  /** How long that may take, in ms, if it needs longer than a round or two. */
+  readonly patienceMs?: number;
+}
+
+/** The condition of this part did not hold, so nothing was applied. */
+export class Declined {
+  constructor(
+    readonly part: number,
+    readonly reason: string,
+  ) {}
+}
+
+/** Gets the answer of each part, if the transaction has run. */
+export type TransactionDone = (outcome: Failure | Declined | readonly string[]) => void;
+
+interface Attempt {
+  readonly transaction: Transaction;
+  readonly done: TransactionDone;
+  readonly begunMs: number;
+  id: string;
+  era: number;
+  patienceMs: number;
+  backoffMs: number;
+}
+
+interface WaitingOrder {
+  readonly request: OrderRequest;
+  readonly done: (numbers: readonly number[] | null | Failure) => void;
+}
+
+type Answers = readonly (string | Failure)[];
+
+const isDone = (answer: string | Failure): answer is string =>
+  typeof answer === 'string' && answer[0] === Answer.Done;
+const isFailure = (answer: unknown): answer is Failure => answer instanceof Failure;
+
+/**
+ * Drives the transactions of this node's clients: stores their parts, has them ordered, and runs them.
+ *
+ * Promise: a transaction runs exactly once on all its shards, or on none. "Not applied" is said only of one
+ * that can never be ordered.
+ */
+export class TransactionSender {
+  readonly counters = { committed: 0, waitUsec: 0, givenUp: 0, yielded: 0 };
+  /** The number of transactions that have begun and not ended. The shards must not change meanwhile. */
+  underWay = 0;
+  private idPrefix: string | undefined;
+  private sent = 0;
+  private era = 0;
+  private orders: WaitingOrder[] = [];
+  private isOrdering = false;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'topology' | 'clock' | 'random'>,
+    private readonly send: SendStep,
+  ) {}
+
+  /** Returns an error if one of these shards, or the first one, is known to lack a majority. */
+  obstacle(shards: readonly number[]): Failure | null {
+    const topology = this.context.topology();
+    for (const shard of [ONLY_SHARD, ...shards]) {
+      const [live, needed] = [topology.liveReplicas(shard), topology.majorityOf(shard)];
+      if (live < needed) return Failure.of(tooFewReachable(live, needed), Effect.NotApplied);
+    }
+    return null;
+  }
+
+  start(transaction: Transaction, ended: TransactionDone): void {
+    const done: TransactionDone = (outcome) => {
+      this.underWay--;
+      ended(outcome);
+    };
+    this.underWay++;
+    const bytes = transaction.parts.reduce((sum, { body }) => sum + body.length, 0);
+    const patienceMs = (transaction.patienceMs ?? PATIENCE_MS) + Math.floor(bytes / PATIENCE_BYTES_PER_MS);
+    const begunMs = this.context.clock.elapsed();
+    this.store({ transaction, done, begunMs, id: '', era: 0, patienceMs, backoffMs: 1 });
+  }
+
+  private store(attempt: Attempt): void {
+    const { parts, isConditional: yields = false } = attempt.transaction;
+    const obstacle = this.isLate(attempt) ? STARVED : this.obstacle(parts.map(({ shard }) => shard));
+    if (obstacle !== null) return attempt.done(obstacle);
+    this.idPrefix ??= randomId(this.context.random).slice(0, ID_PREFIX_LENGTH);
+    attempt.id = this.idPrefix + (this.sent++).toString(36);
+    attempt.era = this.era;
+    const { id, era, patienceMs } = attempt;
+    const { members, self } = this.context.topology();
+    const sender = members[self].name;
+    const store = ({ shard, claims, body }: PartToSend, _: number, done: StepDone): void =>
+      this.send(shard, { kind: 'store', id, sender, era, patienceMs, claims, yields, body }, done);
+    all(parts, store, (answers) => {
+      if (answers.every(isDone)) this.order(attempt, answers);
+      else
+        this.drop(
+          attempt,
+          (i) => isDone(answers[i]),
+          () => this.unstored(attempt, answers),
+        );
+    });
+  }
+
+  private unstored(attempt: Attempt, answers: Answers): void {
+    const part = answers.findIndex((answer) => typeof answer === 'string' && answer[0] === Answer.Declined);
+    if (part !== -1) return attempt.done(new Declined(part, (answers[part] as string).slice(1)));
+    const failure = answers.find(isFailure);
+    // A part in doubt is never ordered, and its shard gives it up.
+    if (failure !== undefined)
+      return attempt.done(failure.isInDoubt ? Failure.of(failure.reason, Effect.NotApplied) : failure);
+    this.counters.yielded++;
+    attempt.backoffMs = Math.min(2 * attempt.backoffMs, BACKOFF_MS_MAX);
+    this.context.clock.setTimer(this.context.random.next() * attempt.backoffMs, () => this.store(attempt));
+  }
+
+  /** A part that cannot be dropped is left to its shard. */
+  private drop({ transaction, id }: Attempt, isStored: (part: number) => boolean, then: () => void): void {
+    const drop = ({ shard, body }: PartToSend, _: number, done: StepDone): void =>
+      this.send(shard, { kind: 'drop', id, hasOwnKey: hasOwnKey(body) }, done);
+    const stored = transaction.parts.filter((_, i) => isStored(i));
+    all(stored, drop, then);
+  }
+
+  private order(attempt: Attempt, stored: readonly string[]): void {
+    const { transaction, id, era } = attempt;
+    const shards = transaction.parts.map(({ shard }, i) => [shard, Number(stored[i].slice(1))] as const);
+    const dropAll = (then: () => void): void => this.drop(attempt, () => true, then);
+    const done: WaitingOrder['done'] = (numbers) => {
+      if (numbers === null) dropAll(() => this.again(attempt));
+      else if (!isFailure(numbers)) this.awaitTurn(attempt, numbers);
+      else if (numbers.isNotApplied) dropAll(() => attempt.done(numbers));
+      else attempt.done(inDoubt(numbers));
+    };
+    if (this.orders.push({ request: [id, era, shards], done }) === 1 && !this.isOrdering)
+      this.context.clock.defer(() => this.sendOrders());
+  }
+
+  private again(attempt: Attempt): void {
+    this.counters.givenUp++;
+    attempt.patienceMs *= 2;
+    this.store(attempt);
+  }
+
+  /** One step orders all waiting transactions. The next ones gather meanwhile. */
+  private sendOrders(): void {
+    const { orders } = this;
+    if (this.isOrdering || orders.length === 0) return;
+    this.orders = [];
+    this.isOrdering = true;
+    this.send(ONLY_SHARD, { kind: 'order', requests: orders.map(({ request }) => request) }, (answer) => {
+      const ordered = isFailure(answer) ? answer : (JSON.parse(answer.slice(1)) as OrderAnswer);
+      if (!isFailure(ordered)) this.era = ordered.era;
+      for (const [i, { done }] of orders.entries()) done(isFailure(ordered) ? ordered : ordered.numbers[i]);
+      this.isOrdering = false;
+      this.sendOrders();
+    });
+  }
+
+  private awaitTurn(attempt: Attempt, numbers: readonly number[]): void {
+    const { parts, atTurn } = attempt.transaction;
+    if (atTurn === undefined) return this.run(attempt, numbers);
+    const turn = ({ shard }: PartToSend, i: number, done: StepDone): void =>
+      this.insist(attempt, shard, { kind: 'turn', number: numbers[i] }, done);
+    all(parts, turn, (answers) => {
+      const failure = answers.find(isFailure);
+      if (failure === undefined) atTurn(() => this.run(attempt, numbers));
+      else this.run({ ...attempt, done: () => attempt.done(failure) }, numbers);
+    });
+  }
+
+  private run(attempt: Attempt, numbers: readonly number[]): void {
+    const { transaction, id } = attempt;
+    const run = ({ shard, body }: PartToSend, i: number, done: StepDone): void =>
+      this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body }, (answer) => {
+        if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
+        else this.insist(attempt, shard, { kind: 'fetch', id }, done);
+      });
+    all(transaction.parts, run, (answers) => {
+      const failure = answers.find(isFailure);
+      if (failure !== undefined) return attempt.done(inDoubt(failure));
+      if (!answers.every(isDone)) return transaction.atTurn ? this.again(attempt) : attempt.done(ANSWER_LOST);
+      this.counters.committed++;
+      this.counters.waitUsec += Math.round(1000 * (this.context.clock.elapsed() - attempt.begunMs));
+      attempt.done(answers.map((answer) => answer.slice(1)));
+    });
+  }
+
+  /**
+   * An ordered part will run whatever happens, so its step is repeated while its shard has a majority. If it
+   * is gone by then, the `earlier` step may have run it, and has taken the answer along.
+   */
+  private insist(attempt: Attempt, shard: number, step: PartStep, done: StepDone, earlier?: Failure): void {
+    this.send(shard, step, (answer) => {
+      if (answer === Answer.Gone && earlier?.isInDoubt) return done(earlier);
+      if (!isFailure(answer) || this.isLate(attempt) || this.obstacle([shard]) !== null) return done(answer);
+      const doubt = earlier?.isInDoubt ? earlier : answer;
+      this.context.clock.setTimer(RUN_AGAIN_MS, () => this.insist(attempt, shard, step, done, doubt));
+    });
+  }
+
+  private isLate({ begunMs }: Attempt): boolean {
+    return this.context.clock.elapsed() - begunMs >= MAX_WAIT_MS;
+  }
+}
+
+function inDoubt(failure: Failure): Failure {
+  return failure.isInDoubt ? failure : Failure.of(failure.reason, Effect.InDoubt);
+}
+
+/** Starts a step for each item, and calls `done` with all their answers. */
+export function all<Item, Result>(
+  items: readonly Item[],
+  start: (item: Item, index: number, done: (result: Result) => void) => void,
+  done: (results: readonly Result[]) => void,
+): void {
+  const results: Result[] = [];
+  let left = items.length + 1;
+  const count = (): void => {
+    if (--left === 0) done(results);
+  };
+  for (const [i, item] of items.entries())
+    start(item, i, (result) => {
+      results[i] = result;
+      count();
+    });
+  count();
+}

@@ -1,0 +1,40 @@
+import type { NodeContext, NodePart } from '../node-part.js';
+import { hasTransactions, shardsOf } from '../ring/index.js';
+import { Failure } from '../rpc/index.js';
+import type { SendStep } from './protocol.js';
+import { PartRecovery } from './recovery.js';
+import { TransactionSender } from './sender.js';
+
+/** How long shards wait for a live node that keeps all transactions back, in ms. */
+const BETWEEN_PATIENCE_MS = 10_000;
+
+/** A node's share in the transactions across shards. */
+export class Transactions {
+  readonly sender: TransactionSender;
+  readonly recovery: PartRecovery;
+  /** The server sets it. */
+  send: SendStep = () => {};
+
+  constructor(
+    private readonly context: NodeContext,
+    node: { addPart(part: NodePart): void },
+  ) {
+    const send: SendStep = (shard, step, done) => this.send(shard, step, done);
+    this.sender = new TransactionSender(context, send);
+    this.recovery = new PartRecovery(context, send);
+    node.addPart(this.recovery);
+  }
+
+  /**
+   * Calls `work` at a time when each transaction has run on all its shards or on none, and keeps it so until
+   * `ended`. If that takes too long, `work` is called again. `done` says whether the last call counts.
+   */
+  between(work: (ended: () => void) => void, done: (failure: Failure | null) => void): void {
+    const topology = this.context.topology();
+    if (!hasTransactions(topology)) return work(() => done(null));
+    const parts = shardsOf(topology).map((shard) => ({ shard, claims: [], body: '' }));
+    this.sender.start({ parts, atTurn: work, patienceMs: BETWEEN_PATIENCE_MS }, (outcome) =>
+      done(outcome instanceof Failure ? outcome : null),
+    );
+  }
+}

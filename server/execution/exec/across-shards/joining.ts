@@ -1,0 +1,13 @@
+import type { Assembly } from '../../../../cluster/node/index.js';
+import type { ClientState } from '../../../services/client/index.js';
+import type { ExecHost } from '../exec-host.js';
+import { readCheckFor } from './read-check.js';
+import { sendStep } from './step-sending.js';
+
+/** Connects the executor with the cluster's transactions. `standIn` is the client of local steps. */
+export function joinShards(host: ExecHost, cluster: Assembly, standIn: () => ClientState): void {
+  host.transactions = cluster.transactions.sender;
+  host.sendStep = (shard, step, done) => sendStep(host, standIn(), shard, step, done);
+  cluster.transactions.send = host.sendStep;
+  host.coordinator.readCheckFor = (operation) => readCheckFor(host, operation);
+}

@@ -1,0 +1,103 @@
+import type { Operation } from '../../../../cluster/replication/index.js';
+import { QUORUM, SERIAL, slotOf } from '../../../../cluster/ring/index.js';
+import type { Failure } from '../../../../cluster/rpc/index.js';
+import {
+  Answer,
+  bodyKey,
+  type InternalKey,
+  type PartStep,
+  Sequence,
+} from '../../../../cluster/transactions/index.js';
+import { visible } from '../../../../storage/values/index.js';
+import type { ExecHost } from '../exec-host.js';
+import { BaseRequest } from '../routable.js';
+import { printsOf } from './fingerprints.js';
+import { addInternalKeys, endPart, hasRun, put, storePart } from './queue-changes.js';
+import type { AddressedStep, ShardStep } from './shard-steps.js';
+
+/** Runs a step that has no commands on the leader of its shard. */
+export class ProtocolStep extends BaseRequest {
+  readonly repeatable: 'no' | 'reads';
+  readonly partStep: PartStep | undefined;
+  readonly claims: readonly number[] | undefined;
+  private outcome = '';
+
+  constructor(
+    private readonly host: ExecHost,
+    private readonly addressed: AddressedStep,
+    /** The keys of the step's body. */
+    shown: readonly Pick<InternalKey, 'db' | 'key'>[],
+    private readonly reply: (answer: string) => void,
+  ) {
+    super();
+    const { step } = addressed;
+    this.now = host.server.nowMs();
+    this.isWrite = step.kind !== 'look';
+    this.repeatable = this.isWrite ? 'no' : 'reads';
+    this.readLevel = this.writeLevel = step.kind === 'look' ? step.level : QUORUM;
+    this.serial = true;
+    this.isPromoted = this.readLevel !== SERIAL;
+    if (step.kind === 'look') this.claims = step.claims;
+    else this.partStep = step;
+    for (const { db, key } of shown) this.keys.add(db, slotOf(key), key);
+    addInternalKeys(this.keys, addressed);
+  }
+
+  run(operation: Operation): void {
+    this.outcome = this.answerTo(this.addressed.step, operation);
+  }
+
+  private answerTo(step: ShardStep, operation: Operation): string {
+    const { host } = this;
+    const { shard } = this.addressed;
+    const parts = operation.parts!;
+    switch (step.kind) {
+      case 'look':
+        return Answer.Done + printsOf(host, operation);
+      case 'store':
+        return storePart(host, operation, shard, step, step.claims);
+      case 'run': {
+        if (hasRun(operation, step)) return Answer.Gone;
+        const answer = Answer.Done + printsOf(host, operation);
+        endPart(host, operation, shard, step, answer);
+        return answer;
+      }
+      case 'turn':
+        return Answer.Done;
+      case 'skip':
+        if (step.id === undefined || parts.find(step.id) === undefined) parts.remove(undefined, step.number);
+        return Answer.Done;
+      case 'drop':
+        if (step.hasOwnKey && parts.find(step.id)) put(host, operation, bodyKey(shard, step.id), null);
+        parts.remove(step.id);
+        return Answer.Done;
+      case 'fetch':
+        return this.stored(operation) ?? Answer.Gone;
+      case 'order':
+        return this.inSequence(operation, (sequence) => sequence.order(step.requests));
+      case 'resolve':
+        return this.inSequence(operation, (sequence) => sequence.resolve(step));
+    }
+  }
+
+  private stored(operation: Operation): string | undefined {
+    return visible(operation.record(0), 0, this.host.coordinator.writers)?.payload;
+  }
+
+  private inSequence(operation: Operation, use: (sequence: Sequence) => object): string {
+    const before = this.stored(operation);
+    const sequence = new Sequence(before);
+    const answer = JSON.stringify(use(sequence));
+    const after = sequence.save();
+    if (after !== before) put(this.host, operation, this.keys.at(0), after);
+    return Answer.Done + answer;
+  }
+
+  override wholeAnswer(): string {
+    return this.outcome;
+  }
+
+  finish(failure: Failure | null): void {
+    this.reply(failure === null ? this.outcome : `-${failure.line}\r\n`);
+  }
+}

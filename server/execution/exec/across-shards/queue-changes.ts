@@ -1,0 +1,82 @@
+// What the steps of a part do to their shard's queue, whatever the part's body is.
+
+import { replyLogLifeMs } from '../../../../cluster/consensus/index.js';
+import type { Operation, RequestKeys } from '../../../../cluster/replication/index.js';
+import {
+  Answer,
+  answerKey,
+  bodyKey,
+  type Claim,
+  hasOwnKey,
+  type InternalKey,
+  queueKey,
+  type RunStep,
+  type StoreStep,
+  sequenceKey,
+} from '../../../../cluster/transactions/index.js';
+import { STRING, TOMBSTONE } from '../../../../storage/values/index.js';
+import type { ExecHost } from '../exec-host.js';
+import type { AddressedStep } from './shard-steps.js';
+
+function internalKeysOf({ shard, shards, step }: AddressedStep): InternalKey[] {
+  if (step.kind === 'order' || step.kind === 'resolve') return [sequenceKey(shards)];
+  if (step.kind === 'fetch') return [answerKey(shard, step.id)];
+  if (step.kind === 'drop') return step.hasOwnKey ? [bodyKey(shard, step.id)] : [];
+  if (step.kind !== 'store' && step.kind !== 'run') return [];
+  const keys = hasOwnKey(step.body) ? [bodyKey(shard, step.id)] : [];
+  return step.kind === 'run' && step.isRecovery ? [...keys, answerKey(shard, step.id)] : keys;
+}
+
+/** A step needs a key to find its shard by, so one that has no other gets the queue's. */
+export function addInternalKeys(keys: RequestKeys, addressed: AddressedStep): void {
+  const own = internalKeysOf(addressed);
+  if (keys.count + own.length === 0) own.push(queueKey(addressed.shard, addressed.shards));
+  for (const { db, slot, key } of own) keys.add(db, slot, key);
+}
+
+/** Writes an internal key of the running step. Null deletes it. */
+export function put(
+  { coordinator }: ExecHost,
+  operation: Operation,
+  { db, key }: InternalKey,
+  text: string | null,
+  expireAt = 0,
+): void {
+  const index = operation.request.keys.indexOf(db, key);
+  coordinator.write(operation, index, text === null ? TOMBSTONE : STRING, text ?? '', expireAt);
+}
+
+export function storePart(
+  host: ExecHost,
+  operation: Operation,
+  shard: number,
+  { id, sender, era, patienceMs, body }: StoreStep,
+  claims: readonly Claim[],
+): string {
+  const { parts, request } = operation;
+  if (parts!.objectsTo(request, claims)) return Answer.Busy;
+  if (hasOwnKey(body)) put(host, operation, bodyKey(shard, id), body);
+  const kept = hasOwnKey(body) ? null : body;
+  parts!.store({ id, sender, era, patienceMs, claims, storedAt: request.now, body: kept });
+  return Answer.Done + parts!.ran;
+}
+
+/** A part that is missing although its number is due was lost with a majority's disks, and runs anyway. */
+export function hasRun({ parts }: Operation, { id, number }: RunStep): boolean {
+  return number <= parts!.ran && parts!.find(id) === undefined;
+}
+
+/** Takes a part that has just run out of the queue. */
+export function endPart(
+  host: ExecHost,
+  operation: Operation,
+  shard: number,
+  step: RunStep,
+  answer: string,
+): void {
+  operation.parts!.remove(step.id, step.number);
+  if (hasOwnKey(step.body)) put(host, operation, bodyKey(shard, step.id), null);
+  if (!step.isRecovery) return;
+  const expireAt = host.server.nowMs() + replyLogLifeMs(host.server.settings.values.requestTimeout);
+  put(host, operation, answerKey(shard, step.id), answer, expireAt);
+}

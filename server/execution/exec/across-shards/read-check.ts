@@ -1,0 +1,108 @@
+import type { Operation, ReadCheck } from '../../../../cluster/replication/index.js';
+import { hasTransactions, QUORUM, SERIAL } from '../../../../cluster/ring/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import {
+  all,
+  Claims,
+  claimOf,
+  Declined,
+  type PartToSend,
+  type StepDone,
+  Use,
+} from '../../../../cluster/transactions/index.js';
+import type { ExecHost } from '../exec-host.js';
+import { goesToFallbacks } from '../promotion.js';
+import { Routable } from '../routable.js';
+import { isUnchanged, printOf, unpackPrints } from './fingerprints.js';
+import { encodeBody } from './shard-steps.js';
+
+/** After its keys have changed this often, a read holds them. */
+const LOOKS_MAX = 2;
+
+type Part = PartToSend & { readonly indexes: readonly number[] };
+
+/** Returns the check for a client's read that has fetched its records from replicas, if it needs one. */
+export function readCheckFor(host: ExecHost, operation: Operation): ReadCheck | undefined {
+  const { request, places } = operation;
+  const { topology } = host.node;
+  if (!hasTransactions(topology) || !(request instanceof Routable) || request.popsFor !== null) return;
+  if (places.length === 0 || host.coordinator.aboveMajority(request) < 0) return;
+  if (places.some(({ slot }) => goesToFallbacks(topology, slot))) return;
+  return new LeadersCheck(host, operation);
+}
+
+/**
+ * Replicas know nothing of queued parts, so a quorum read could miss a transaction that others have seen. The
+ * leaders therefore confirm its records, behind those parts. The read then has the keys of one moment.
+ */
+class LeadersCheck implements ReadCheck {
+  private looks = 0;
+  /** Set while the records are fetched under a hold. */
+  private release: (() => void) | undefined;
+
+  constructor(
+    private readonly host: ExecHost,
+    private readonly operation: Operation,
+  ) {}
+
+  fetched(pass: (failure: string | null) => void, fetchAgain: () => void): void {
+    const { release, operation, host } = this;
+    this.release = undefined;
+    if (release !== undefined) return release();
+    // One key may be of any moment behind the parts that were queued when the read began.
+    if (operation.count === 1 && this.looks > 0) return pass(null);
+    const parts = this.parts();
+    const judge = (answers: readonly (string | Failure)[], isHeld: boolean): void => {
+      const failure = answers.find((answer) => answer instanceof Failure);
+      if (failure !== undefined) return pass(failure.ofRead().line);
+      if (this.areSame(parts, answers as string[], isHeld)) return pass(null);
+      this.looks++;
+      fetchAgain();
+    };
+    if (this.looks >= LOOKS_MAX) return this.hold(parts, fetchAgain, (answers) => judge(answers, true));
+    const level = operation.request.readLevel === SERIAL ? SERIAL : QUORUM;
+    const look = ({ shard, claims, body }: Part, _: number, done: StepDone): void =>
+      host.sendStep(shard, { kind: 'look', level, claims, body }, (answer) =>
+        done(answer instanceof Failure ? answer : answer.slice(1)),
+      );
+    all(parts, look, (answers) => judge(answers, false));
+  }
+
+  /** Makes the read a transaction, and fetches its records while that is next in line on all its shards. */
+  private hold(
+    parts: Part[],
+    fetchAgain: () => void,
+    done: (answers: readonly (string | Failure)[]) => void,
+  ) {
+    const atTurn = (goOn: () => void): void => {
+      this.release = goOn;
+      fetchAgain();
+    };
+    this.host.transactions.start({ parts, atTurn }, (outcome) => {
+      if (!(outcome instanceof Declined)) done(outcome instanceof Failure ? [outcome] : outcome);
+    });
+  }
+
+  private areSame(parts: readonly Part[], answers: readonly string[], isHeld: boolean): boolean {
+    return parts.every(({ indexes }, i) =>
+      unpackPrints(answers[i]).every((print, k) =>
+        isUnchanged(printOf(this.host, this.operation, indexes[k]), print, isHeld),
+      ),
+    );
+  }
+
+  private parts(): Part[] {
+    const { places } = this.operation;
+    const byShard = new Map<number, number[]>();
+    for (const [i, { slot }] of places.entries()) {
+      const shard = this.host.node.topology.shardOf(slot);
+      if (!byShard.has(shard)) byShard.set(shard, []);
+      byShard.get(shard)!.push(i);
+    }
+    return Array.from(byShard, ([shard, indexes]) => {
+      const keys = indexes.map((i) => places[i]);
+      const claims = new Claims(keys.map(({ slot, key }) => claimOf(slot, key, Use.Reads))).all;
+      return { shard, indexes, claims, body: encodeBody({ keys })! };
+    });
+  }
+}

@@ -1,0 +1,69 @@
+// The steps that a request across shards sends to each shard, and their form between nodes.
+
+import type { Level } from '../../../../cluster/ring/index.js';
+import type { Claim, InternalKey, PartStep } from '../../../../cluster/transactions/index.js';
+import { joinLazily, packInParts, packStrings, unpackStrings } from '../../../../storage/values/index.js';
+import type { CommandTable } from '../../../services/table/index.js';
+import { decodeRequest, type ExecRequest, encodeExec, type Payload, SHARD_STEP } from '../call-codec.js';
+
+/** A step that only reads, and stores nothing. It answers with the fingerprints of its keys. */
+export interface LookStep {
+  readonly kind: 'look';
+  readonly level: Level;
+  readonly claims: readonly Claim[];
+  readonly body: string;
+}
+
+export type ShardStep = PartStep | LookStep;
+
+/** What a shard does for a request: it runs commands, or only shows the fingerprints of keys. */
+export type Body =
+  | { readonly keys: readonly Pick<InternalKey, 'db' | 'key'>[] }
+  | {
+      readonly request: ExecRequest;
+      /** False for a pipeline, whose commands may be refused one by one. */
+      readonly isAtomic: boolean;
+      /** The replies that commands must give, by their index. */
+      readonly expects: readonly (readonly [number, string])[];
+    };
+
+const KEYS = 'keys';
+
+/** Returns undefined if the body is too long. A queue stores it, so the format must stay readable. */
+export function encodeBody(body: Body): string | undefined {
+  if ('keys' in body) return packStrings([KEYS, ...body.keys.flatMap(({ db, key }) => [String(db), key])]);
+  const request = encodeExec(body.request);
+  const text = typeof request === 'object' ? joinLazily(request) : request;
+  return text && packStrings([JSON.stringify([body.isAtomic, body.expects]), text]);
+}
+
+export function decodeBody(text: string, table: CommandTable): Body | undefined {
+  if (text === '') return { keys: [] };
+  const [head, ...rest] = unpackStrings(text) ?? [];
+  if (head === KEYS)
+    return { keys: rest.flatMap((db, i) => (i % 2 === 0 ? [{ db: Number(db), key: rest[i + 1] }] : [])) };
+  const request = head === undefined ? undefined : decodeRequest(rest[0], table);
+  if (request?.kind !== 'exec') return undefined;
+  const [isAtomic, expects] = JSON.parse(head);
+  return { request, isAtomic, expects };
+}
+
+/** A step with the shard that it is for, and the number of shards that its sender knew. */
+export interface AddressedStep {
+  readonly shard: number;
+  readonly shards: number;
+  readonly step: ShardStep;
+}
+
+export function encodeStep({ shard, shards, step }: AddressedStep): Payload {
+  if (!('body' in step)) return packStrings([SHARD_STEP, JSON.stringify([shard, shards, step])]);
+  const { body, ...head } = step;
+  return packInParts([SHARD_STEP, JSON.stringify([shard, shards, head]), body]);
+}
+
+/** `parts` are those of a forwarded request, behind its type. */
+export function decodeStep([head, body]: readonly string[]): AddressedStep {
+  const [shard, shards, step] = JSON.parse(head);
+  if (body !== undefined) step.body = body;
+  return { shard, shards, step };
+}

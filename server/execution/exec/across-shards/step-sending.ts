@@ -1,0 +1,81 @@
+// Takes the steps of requests across shards to their leaders, and starts them there.
+
+import { type Bounce, Failure, ForwardedRequest, type Step } from '../../../../cluster/rpc/index.js';
+import type { StepDone } from '../../../../cluster/transactions/index.js';
+import type { ClientState } from '../../../services/client/index.js';
+import type { Payload } from '../call-codec.js';
+import type { ExecHost } from '../exec-host.js';
+import type { BaseRequest } from '../routable.js';
+import { ReadPart, RunPart, StorePart } from './part-run.js';
+import { ProtocolStep } from './protocol-step.js';
+import { type AddressedStep, decodeBody, encodeStep, type ShardStep } from './shard-steps.js';
+
+const OTHER_SHARDS = '-TRYAGAIN the number of shards has changed; the write was not applied\r\n';
+const MALFORMED = '-ERR received a malformed part of a transaction from another node\r\n';
+
+/** Returns the request that runs a step on this node, or the error to answer with. */
+export function requestFor(
+  host: ExecHost,
+  addressed: AddressedStep,
+  client: ClientState,
+  reply: (answer: string) => void,
+): BaseRequest | string {
+  const { shard, shards, step } = addressed;
+  if (shards !== host.node.topology.shards) return OTHER_SHARDS;
+  if (!('body' in step)) return new ProtocolStep(host, addressed, [], reply);
+  const body = decodeBody(step.body, host.server.table);
+  if (body === undefined) return MALFORMED;
+  if ('keys' in body) return new ProtocolStep(host, addressed, body.keys, reply);
+  if (step.kind === 'look') return new ReadPart(host, shard, step, body, client, reply);
+  if (step.kind === 'store') return new StorePart(host, shard, step, body, client, reply);
+  return new RunPart(host, shard, step, body, client, reply);
+}
+
+/** `client` stands in for the sender of a step that runs on this node. */
+export function sendStep(
+  host: ExecHost,
+  client: ClientState,
+  shard: number,
+  step: ShardStep,
+  done: StepDone,
+): void {
+  const addressed = { shard, shards: host.node.topology.shards, step };
+  host.node.forwarder.start(new ForwardedStep(host, client, addressed, done));
+}
+
+class ForwardedStep extends ForwardedRequest {
+  override isStep = true;
+
+  constructor(
+    private readonly host: ExecHost,
+    private readonly standIn: ClientState,
+    private readonly addressed: AddressedStep,
+    private readonly done: StepDone,
+  ) {
+    super(addressed.shard, addressed.step.kind === 'look' ? 'reads' : 'no', true);
+    this.shards = addressed.shards;
+  }
+
+  payload(): Payload {
+    return encodeStep(this.addressed);
+  }
+
+  runHere(moved: (bounce?: Bounce) => void, step?: Step): void {
+    const request = requestFor(this.host, this.addressed, this.standIn, (answer) => this.answered(answer));
+    if (typeof request === 'string')
+      return step === undefined ? this.answered(request) : step.replay(request);
+    request.moved = moved;
+    request.step = step;
+    request.deadline = this.deadline;
+    this.host.coordinator.begin(request);
+  }
+
+  answered(answer: string): void {
+    const failure = Failure.inReply(answer);
+    this.done((this.doubtful ? failure?.doubted() : failure) ?? answer);
+  }
+
+  failed(failure: Failure): void {
+    this.done(failure);
+  }
+}
