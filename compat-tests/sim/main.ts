@@ -63,6 +63,7 @@ interface Options {
   readonly perSlot?: true;
   readonly flushes?: true;
   readonly shards?: true;
+  readonly transactions?: true;
   readonly power?: true;
   readonly refills?: true;
   readonly series?: true;
@@ -122,6 +123,7 @@ const options = new Command('simulate')
     '--shards',
     'the same, while three nodes grow to twelve and shrink again: dear seeds; with --service, that check on shards',
   )
+  .option('--transactions', 'as --growth, or with --shards as that, but steps and pipelines span shards')
   .option('--power', 'only steps without pauses, while three nodes lose power: cheap seeds')
   .option('--refills', 'only a queue and a counter, while three nodes grow and one of them loses its disk')
   .option('--series', 'the same for time series with rules, which are also backed up and restored')

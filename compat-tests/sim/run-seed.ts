@@ -10,6 +10,7 @@ import { swingingPlan } from './shards/swinging-plan.js';
 import { type Plan, type Report, simulate } from './simulation.js';
 import { swarmPlan } from './swarm.js';
 import type { SwarmOptions } from './swarm-options.js';
+import { transactionPlan } from './transactions/transaction-plan.js';
 import { listingPlan } from './walks/listing-plan.js';
 
 /** The result of running one seed. It can be serialized as JSON. */
@@ -44,6 +45,8 @@ export interface RunOptions extends SwarmOptions {
   readonly shards?: true;
   /** The same for `listingPlan`, which reads `growth` and `shards`. */
   readonly listings?: true;
+  /** The same for `transactionPlan`, which reads `shards`. */
+  readonly transactions?: true;
   /** The same for `powerPlan`. */
   readonly power?: true;
   /** The same for `Growth`. */
@@ -146,6 +149,7 @@ function runWaves(seed: number): SeedResult {
 export function planOf(options: RunOptions): Plan {
   if (options.listings) return listingPlan(options);
   if (options.flushes) return withFlushes(planOf({ ...options, flushes: undefined }));
+  if (options.transactions) return transactionPlan(options);
   if (options.power) return powerPlan(options.seed);
   if (options.shards) return options.service ? shardServicePlan(options) : swingingPlan(options.seed);
   return options.growth ? grownPlan(options.seed, options.perSlot) : swarmPlan(options);

@@ -13,6 +13,7 @@ import { searchMutants } from '../search/mutants.js';
 import { shardMutants } from '../shards/mutants.js';
 import { shortReadMutants } from '../short-reads/mutants.js';
 import { tableCopyMutants } from '../table-copy/mutants.js';
+import { transactionMutants } from '../transactions/mutants.js';
 import { walkMutants } from '../walks/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
@@ -79,6 +80,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     tableCopyMutants,
     growthMutants,
     shardMutants,
+    transactionMutants,
     moveMutants,
     roundMutants,
     flushMutants,

@@ -17,8 +17,8 @@ const MOST_SECONDS = 180;
 export const SWUNG = 'grown and shrunk';
 
 /** The clients, faults and judge of `grownPlan`, until the cluster has grown to 12 nodes and shrunk to 3. */
-export function swingingPlan(seed: number): Plan {
-  const plan = grownPlan(seed);
+export function swingingPlan(seed: number, isBySlot?: boolean): Plan {
+  const plan = grownPlan(seed, isBySlot);
   const random = new SimRandom(`sizes ${seed}`);
   const halt = (): number[] => (random.chance(HALT_CHANCE) ? [4 + random.below(WIDEST - 4)] : []);
   const sizes = [...halt(), WIDEST, ...halt(), 3];

@@ -25,6 +25,10 @@ const roundNumber = (random: SimRandom): string => String(100 * random.below(4))
 
 const KEYS = 3;
 const READ_CHANCE = 0.35;
+/** With `any slots`, the share of the steps that are several in one transaction. */
+const SEVERAL_CHANCE = 0.2;
+/** These steps write one key by what another holds. */
+const NEED_ONE_SLOT: readonly Step['do'][] = ['move', 'copy', 'rename'];
 /**
  * A set of keys is no longer used once it has more writes in doubt than this. Each such write multiplies the
  * orders that the linearizability check may have to try.
@@ -106,8 +110,9 @@ export const KINDS: readonly Kind[] = ['accounts', 'counters', 'queues', 'backlo
  * - `tagged`: keys of one slot at `SERIAL`. Their steps are atomic in both modes.
  * - `one slot`: keys of one slot at `QUORUM` or above. Their steps stay atomic in a cluster that shards
  *   itself.
+ * - `any slots`: untagged keys at `QUORUM` or above, by commands that shards run as one transaction.
  */
-export type Usage = 'default' | 'serial' | 'tagged' | 'one slot';
+export type Usage = 'default' | 'serial' | 'tagged' | 'one slot' | 'any slots';
 
 /**
  * A set of keys in two databases that several clients change and read, with the history of their operations.
@@ -140,8 +145,9 @@ export class SharedKeys {
     );
   }
 
-  get hasTag(): boolean {
-    return this.usage === 'tagged' || this.usage === 'one slot';
+  /** Whether shards keep the steps on these keys atomic and in order, and refuse none. */
+  get suitsShards(): boolean {
+    return this.usage !== 'default' && this.usage !== 'serial';
   }
 
   get hasLists(): boolean {
@@ -154,6 +160,17 @@ export class SharedKeys {
   }
 
   choose(value: string, random: SimRandom): Choice {
+    if (this.usage !== 'any slots') return this.chooseOne(value, random);
+    const count = random.chance(SEVERAL_CHANCE) ? 2 + random.below(2) : 1;
+    const choices: Choice[] = [];
+    while (choices.length < count) {
+      const choice = this.chooseOne(`${value}.${choices.length}`, random);
+      if (!NEED_ONE_SLOT.includes(choice.step.do)) choices.push(choice);
+    }
+    return count === 1 ? choices[0] : this.together(choices);
+  }
+
+  private chooseOne(value: string, random: SimRandom): Choice {
     const keys = random.shuffled(this.keys);
     if (!random.chance(READ_CHANCE)) return random.pick<Chooser>(WRITES[this.kind])(keys, value, random);
     return { step: { do: 'get' }, keys: random.pick([keys, keys.slice(0, 1), ofOneDb(keys)]) };

@@ -206,7 +206,8 @@ export class StepClient extends BusyClient {
     const isFresh = isPlainRead ? this.freshnessCheck() : () => true;
     const isScript = way.endsWith('script');
     const isLong = isScript && this.habits.hasLongScripts && random.chance(LONG_CHANCE);
-    const isQueued = isScript && this.habits.hasQueuedScripts && random.chance(QUEUED_CHANCE);
+    const mayQueue = object.usage !== 'any slots' || keys.length === 1;
+    const isQueued = isScript && mayQueue && this.habits.hasQueuedScripts && random.chance(QUEUED_CHANCE);
     const how = `${isQueued ? 'queued ' : ''}${isLong ? 'long ' : ''}${way}`;
     const sending = sendingOf(way, calls, keys, random, { isLong, isQueued });
     const answerTo = (results: readonly Reply[]): Answer | undefined => {
@@ -320,14 +321,15 @@ export class StepClient extends BusyClient {
     count(this.failures, `step: ${failure.replace(/\d+/g, '#').slice(0, 100)}`);
     if (object.isClosed) return false;
     if (OTHER_SLOT.test(failure)) {
-      if (object.hasTag || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
+      if (object.suitsShards || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
       return true;
     }
     if (FLUSH_ALONE.test(failure) && !Array.isArray(reply) && !isUnsharded()) return true;
     if (choice.step.do === 'flush' && failure.startsWith(STOPPING)) return SURELY_NOT.test(failure);
     if (failure.startsWith(STOPPED)) return choice.step.do === 'get';
     if (failure.startsWith('ERR')) this.complain(sent, `was refused: ${failure}`);
-    if (Array.isArray(reply) && isUnsharded()) this.complain(sent, `has failed in part: ${reply}`);
+    if (Array.isArray(reply) && (isUnsharded() || object.usage === 'any slots'))
+      this.complain(sent, `has failed in part: ${reply}`);
     return choice.step.do === 'get' || SURELY_NOT.test(failure) || failure.startsWith('EXECABORT');
   }
 
@@ -344,7 +346,7 @@ export class StepClient extends BusyClient {
    * guaranteed. Order requires messages in TCP order, and keys that share a register.
    */
   private orderOf(sent: Sent): string | undefined {
-    return sent.object.hasTag || sent.isUnsharded() ? this.connectionOf(sent) : undefined;
+    return sent.object.suitsShards || sent.isUnsharded() ? this.connectionOf(sent) : undefined;
   }
 
   private connectionOf({ at }: Sent): string | undefined {

@@ -96,7 +96,8 @@ function choiceOf({ step, at }: Part, keys: readonly Key[]): Choice {
  */
 export function waysOf({ usage }: SharedKeys, { step, keys }: Choice, calls: readonly Call[]): Way[] {
   // `RENAME` is never scripted, because its error for a missing key would abort the script.
-  const scripts: Way[] = calls.some(({ command }) => command[0] === 'RENAME') ? [] : ['script'];
+  const isRename = calls.some(({ command }) => command[0] === 'RENAME');
+  const scripts: Way[] = isRename || (usage === 'any slots' && keys.length > 1) ? [] : ['script'];
   if (step.do === 'flush') return ['command'];
   if (step.do === 'all') return ['transaction', ...scripts];
   if (step.do === 'get') scripts.push('read-only script');

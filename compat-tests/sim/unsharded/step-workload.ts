@@ -58,7 +58,9 @@ export class StepWorkload implements Workbench {
   pick(isSerial: boolean, wanted?: Kind): SharedKeys | undefined {
     const { random } = this.world;
     const usages = this.plan.usages.filter((usage) =>
-      usage === 'default' ? !isSerial && this.unshardedSince !== undefined : isSerial || usage === 'one slot',
+      usage === 'default'
+        ? !isSerial && this.unshardedSince !== undefined
+        : isSerial || usage === 'one slot' || usage === 'any slots',
     );
     if (usages.length === 0) return undefined;
     const [usage, kind] = [random.pick(usages), wanted ?? random.pick(this.plan.kinds ?? KINDS)];

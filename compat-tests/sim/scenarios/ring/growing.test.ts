@@ -27,6 +27,12 @@ const USES: readonly string[] = [
   ...['EVAL TOUCH 2 a b', 'EVAL TOUCH 1 a a', 'EVAL TOUCH 1 a b', 'EVAL TOUCH 0 a', 'EVAL TOUCH 0 a b'],
   ...['EVAL_RO PEEK 2 a b a b', 'EVAL_RO PEEK 1 a b', 'EVAL PEEK 1 a b'],
   ...['MULTI; EVAL TOUCH 1 a a; EVAL TOUCH 1 b {b}x; EXEC', 'MULTI; EVAL TOUCH 1 a c; SET b 1; EXEC'],
+  ...['MULTI; SET a 1; DBSIZE; SET b 1; EXEC', 'MULTI; SET a 1; SET b 1; DBSIZE; EXEC'],
+  ...[
+    'MULTI; GET a; SUNION s t; EXEC',
+    'MULTI; SET a 1; SUNION s t; EXEC',
+    'MULTI; EVAL TOUCH 0 a; SET b 1; EXEC',
+  ],
   ...['RPUSH n 1 2; SORT n BY w*', 'SORT n BY w* STORE {n}sorted', 'SORT n STORE sorted'],
 ];
 
@@ -53,7 +59,10 @@ function whyWaits(world: SimWorld, node: SimNode): string | undefined {
 }
 
 it.each([1, 3])('%i unsharded nodes record exactly what a sharded cluster refuses', (nodes) => {
-  const [sharded, unsharded] = [cluster(1, 3, {}), cluster(1, nodes, AUTO)];
+  const [sharded, unsharded] = [
+    cluster(1, 3, { sharding: 'consensus', sloppy: 'default' }),
+    cluster(1, nodes, AUTO),
+  ];
   const refused = USES.filter((use) =>
     /CROSSSLOT|non local key|different slots|denied/.test(
       errorIn(send(sharded, sharded.nodes[0], ...commandsOf(use))) ?? '',
@@ -77,7 +86,11 @@ it.each([1, 3])('%i unsharded nodes record the writes that shards would split, a
   const split = [
     ...['MSET a 1 b 2', 'DEL a b', 'UNLINK a a b', 'KV.AT ALL DEL a b', 'MULTI; MSET a 1 b 2; EXEC'],
     ...['MULTI; HSET job f v; LPUSH queue job; EXEC', 'MULTI; GET a; SET b 1; EXEC'],
-    ...['MULTI; EVAL TOUCH 1 a a; EVAL TOUCH 1 b b; EXEC', 'MULTI; EVAL TOUCH 0 a; SET b 1; EXEC'],
+    ...[
+      'MULTI; EVAL TOUCH 1 a a; EVAL TOUCH 1 b b; EXEC',
+      'MSETNX a 1 b 2',
+      'WATCH a; MULTI; SET a 1; SET b 1; EXEC',
+    ],
     `MULTI; ${'SET a 1; '.repeat(2048)}SET b 1; EXEC`,
     `DEL ${'a '.repeat(2000)}b`,
   ];
@@ -126,7 +139,7 @@ describe('a further node', () => {
     );
     const [first] = world.nodes;
     if (mode === 'unsharded') first.instance!.changeRing({ what: 'replicas', count: 5 });
-    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS'])[0]).toMatch(/sent MULTI .* will split by slot/);
+    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS'])[0]).toMatch(/sent MULTI .* will split, /);
     expect(settles(world)).toBe(mode);
     expect(send(world, fourth, ['LLEN', 'queue'])).toEqual([1]);
     expect(String(send(world, fourth, ['RENAME', 'job:1', 'done'])[0])).toContain(renamed);

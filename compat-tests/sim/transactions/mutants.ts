@@ -1,0 +1,96 @@
+import { Registers } from '../../../cluster/consensus/registers.js';
+import { Coordinator } from '../../../cluster/replication/index.js';
+import { Answer, PartQueue, type SendStep, Sequence } from '../../../cluster/transactions/index.js';
+import type { Claimant } from '../../../cluster/transactions/part-queue.js';
+import { PartRecovery } from '../../../cluster/transactions/recovery.js';
+import { TransactionSender } from '../../../cluster/transactions/sender.js';
+import { AcrossRun } from '../../../server/execution/exec/across-shards/across-run.js';
+import { RunPart } from '../../../server/execution/exec/across-shards/part-run.js';
+import { ShardPipeline } from '../../../server/execution/exec/index.js';
+import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import {
+  DEATHS,
+  expiringWatch,
+  halfRun,
+  lateSenderDies,
+  overtakingRun,
+  partAcrossSplit,
+  queuedBeforeStored,
+  readAroundTransfer,
+  senderFails,
+  unstoredPart,
+  waitingRead,
+  writeSkew,
+} from './scenes.js';
+
+const named = (name: string): string => `transactions: ${name}`;
+
+export const transactionMutants: readonly Mutant[] = [
+  inScene(named('ordered early'), 'a transaction is ordered before its parts are stored', unstoredPart, () =>
+    around<{ send: SendStep }, []>(TransactionSender.prototype, 'start', (self, start, ...args) => {
+      const { send } = self;
+      self.send = (shard, step, done) => {
+        if (step.kind !== 'store') return send(shard, step, done);
+        send(shard, step, () => {});
+        done(`${Answer.Done}0`);
+      };
+      start(...args);
+    }),
+  ),
+  inScene(named('any order'), 'parts run as their steps arrive', overtakingRun, () =>
+    around<PartQueue, [Claimant]>(PartQueue.prototype, 'isBehind', (_, isBehind, request) =>
+      request.partStep?.kind === 'run' ? false : isBehind(request),
+    ),
+  ),
+  inScene(named('no waiting'), 'a command does not wait for queued parts', halfRun, () =>
+    replace(PartQueue.prototype, 'enter', () => () => {}),
+  ),
+  inScene(named('no standing'), 'a later command overtakes one that waits', waitingRead, () =>
+    around<{ index: { remove(place: object): void } }, [Claimant, object]>(
+      PartQueue.prototype,
+      'occupy',
+      (self, occupy, request, place) => {
+        occupy(request, place);
+        self.index.remove(place);
+      },
+    ),
+  ),
+  inScene(named('leased read'), 'a read under the lease ignores queued parts', halfRun, () =>
+    replace(Registers.prototype, 'delaysRead', () => () => false),
+  ),
+  inScene(named('unchecked read'), 'no leader confirms a quorum read', halfRun, () =>
+    replace(Coordinator.prototype, 'isBeingChecked', () => () => false),
+  ),
+  inScene(named('one look'), 'a read of several shards trusts its first look', readAroundTransfer, () =>
+    replace(AcrossRun.prototype, 'areUnchanged', () => () => true),
+  ),
+  inScene(
+    named('no recovery'),
+    'a part waits for a dead sender',
+    (seed) => senderFails(seed, DEATHS[3], 'crash'),
+    () => replace(PartRecovery.prototype, 'recover', () => () => {}),
+  ),
+  inScene(named('revocable'), 'a transaction that was given up is ordered after all', lateSenderDies, () =>
+    around<Sequence, [object]>(Sequence.prototype, 'resolve', (_, resolve, question) =>
+      resolve({ ...question, overdue: [] }),
+    ),
+  ),
+  inScene(named('no guards'), 'a watcher is stored beside a writer of its keys', writeSkew, () =>
+    replace(PartQueue.prototype, 'objectsTo', () => () => false),
+  ),
+  inScene(named('expired guard'), 'a watched key expires after its check', expiringWatch, () =>
+    around<{ keyTimes: unknown }, []>(RunPart.prototype, 'dropEffects', (self, dropEffects) => {
+      dropEffects();
+      self.keyTimes = undefined;
+    }),
+  ),
+  inScene(
+    named('loose pipeline'),
+    "a connection's commands go to their shards at once",
+    queuedBeforeStored,
+    () => replace(ShardPipeline.prototype, 'takes', () => () => false),
+  ),
+  inScene(named('split'), 'shards split although they have parts', partAcrossSplit, () =>
+    replaceGetter(PartRecovery.prototype, 'hasParts', () => false),
+  ),
+];
