@@ -79,11 +79,8 @@ export interface SentinelFacts {
   readonly isUsed: boolean;
 }
 
-/**
- * A kind of command that a sharded cluster would refuse or split, because its keys are in different slots.
- */
+/** A kind of command that a sharded cluster would refuse, because its keys are in different slots. */
 export interface CrossSlotUse {
-  /** The command's name, and `NOT_ATOMIC` if it would be split. */
   readonly command: string;
   /** The beginnings of the command's keys, for display to the operator. */
   readonly keys: string;

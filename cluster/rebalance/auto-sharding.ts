@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../environment.js';
 import {
+  ClusterLevel,
   fittingShards,
   type Member,
   membersToBe,
@@ -9,7 +10,7 @@ import {
   type ToldSharding,
   type Topology,
 } from '../ring/index.js';
-import { type CrossSlotUses, isSplit } from './cross-slot-uses.js';
+import type { CrossSlotUses } from './cross-slot-uses.js';
 import { nextRingForShards } from './ring-changes.js';
 import type { RingControl } from './ring-control.js';
 
@@ -26,6 +27,8 @@ const NAMED_USES = 3;
 
 const SHARDS_FIRST =
   'the cluster is switching to shards to make room for this node, which then joins by itself';
+const UPGRADE_FIRST =
+  'the cluster switches to shards for this node once all members run release 0.38 or later, whose transactions are atomic across shards';
 const SPLITS_FIRST =
   'the cluster is splitting its shards to make room for this node, which then joins by itself';
 
@@ -55,7 +58,7 @@ export interface AutoShardingWorld {
  * Shards an unsharded cluster when a joining node would make the members outnumber the replicas, and keeps
  * the number of shards in step with the number of members.
  *
- * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses or splits.
+ * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses.
  * This covers all uses up to the moment when clients are paused for the change.
  */
 export class AutoSharding {
@@ -83,11 +86,10 @@ export class AutoSharding {
     if (control.shardingObjection !== null) return `${rule}, but ${control.shardingObjection}`;
     const waysOn = `for more safety with any keys, run ringkv replicas ${saferReplicas(this.replicas)}; for more room, run ringkv shard`;
     if (uses.all.length > 0) {
-      // Refused commands come first, because they break a program for certain.
-      const all = uses.all.toSorted((a, b) => Number(isSplit(a)) - Number(isSplit(b)));
+      const { all } = uses;
       const named = all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
       const more = all.length > NAMED_USES ? '; and more' : '';
-      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands or splits them: ${waysOn}, but first see ringkv shard --check`;
+      return `clients use keys of several slots together (${named.join('; ')}${more}), and ${rule}, which refuses such commands: ${waysOn}, but first see ringkv shard --check`;
     }
     const against = whoWants('no');
     if (against.length === 0) return null;
@@ -117,6 +119,7 @@ export class AutoSharding {
     if (!this.isFull) return null;
     const { objection } = this;
     if (objection !== null) return objection;
+    if (topology().clusterLevel < ClusterLevel.Transactions) return UPGRADE_FIRST;
     const isTime = clock.elapsed() >= this.notBeforeMs && !this.world.awaitsMirrors();
     if (ring.phase === 'stable' && !this.isAsking && isTime) this.begin(name);
     return this.failure === null

@@ -4,20 +4,16 @@ import type { CrossSlotUse } from '../membership/index.js';
 import type { Topology } from '../ring/index.js';
 
 export const CROSS_SLOT_ROW = metaKey('cross-slot uses');
-/**
- * The most refused uses that are recorded, and the most split ones, which are too common to share a bound.
- * Further ones are ignored, because every node gossips the whole list.
- */
+/** The most uses that are recorded. Further ones are ignored, because every node gossips the whole list. */
 const MOST_USES = 16;
 /**
- * Follows the name of a command that a sharded cluster would run in parts. It is part of the name, because
- * version 0.28 passes on the uses of others without the fields that it does not know.
+ * The uses that releases before 0.38 have recorded, and that shards now serve. Their `EXEC` is not among
+ * them, because it may hide a refused command.
  */
-export const NOT_ATOMIC = ' (not atomic)';
+const SERVED =
+  /\(not atomic\)$|^(WATCH|MSET(NX|EX)?|MGET|DEL|UNLINK|EXISTS|TOUCH|JSON\.M[GS]ET|XREAD|B?[LZ]MPOP|B[LR]POP|BZPOP(MIN|MAX))$/;
 
-export function isSplit({ command }: CrossSlotUse): boolean {
-  return command.endsWith(NOT_ATOMIC);
-}
+const isRefused = ({ command }: CrossSlotUse): boolean => !SERVED.test(command);
 
 export interface CrossSlotUsesWorld {
   readonly topology: () => Topology;
@@ -32,7 +28,7 @@ export interface CrossSlotUsesWorld {
 
 /**
  * Records distinct cases in which a command in an unsharded cluster used keys of several slots, which a
- * sharded cluster would refuse or split. Each node also stores the cases that other members report, so a
+ * sharded cluster would refuse. Each node also stores the cases that other members report, so a
  * record outlives the node that made it. Sharding the cluster clears the records.
  */
 export class CrossSlotUses {
@@ -42,26 +38,23 @@ export class CrossSlotUses {
   areKept = false;
 
   constructor(private readonly world: CrossSlotUsesWorld) {
-    this.all = world.saved;
+    this.all = world.saved.filter(isRefused);
   }
 
   /** Records a cross-slot use by a client of this node, and tells the other members if it is new. */
   note(use: CrossSlotUse): void {
     if (!this.add(use)) return;
     const { command, keys } = use;
-    const fate = isSplit(use) ? 'would not be atomic' : 'would be refused';
     this.world.log.info(
       { command, keys },
-      `a client uses keys of several slots together, which works in this unsharded cluster but ${fate} after sharding; no action is needed unless you plan to shard (see ringkv shard --check)`,
+      'a client uses keys of several slots together, which works in this unsharded cluster but would be refused after sharding; no action is needed unless you plan to shard (see ringkv shard --check)',
     );
     this.world.tell();
   }
 
-  /** Whether a further split use, or a further refused one, would be recorded. */
-  hasRoom(forSplit: boolean): boolean {
-    let count = 0;
-    for (const use of this.all) if (isSplit(use) === forSplit) count++;
-    return count < MOST_USES;
+  /** Whether a further use would be recorded. */
+  get hasRoom(): boolean {
+    return this.all.length < MOST_USES;
   }
 
   formed(): void {
@@ -77,7 +70,8 @@ export class CrossSlotUses {
   tick(): void {
     if (!this.areKept) return;
     const { topology, toldBy } = this.world;
-    for (const peer of topology().peers) for (const use of toldBy(peer) ?? []) this.add(use);
+    for (const peer of topology().peers)
+      for (const use of toldBy(peer) ?? []) if (isRefused(use)) this.add(use);
   }
 
   /**
@@ -88,7 +82,7 @@ export class CrossSlotUses {
     const { all } = this;
     if (!this.areKept) return false;
     if (all.some(({ command, keys }) => command === use.command && keys === use.keys)) return false;
-    if (!this.hasRoom(isSplit(use))) return false;
+    if (!this.hasRoom) return false;
     this.keep([...all, use]);
     return true;
   }

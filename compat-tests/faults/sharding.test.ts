@@ -77,9 +77,10 @@ describe.sequential('an unsharded cluster', { timeout: 120_000 }, () => {
     expect(status.text).toMatch(/ringkv replicas 5;.*run ringkv shard,/);
     const check = await settles(
       () => ringkv('shard', '--check'),
-      ({ text }) => text.includes('MSET') && text.includes('EVAL'),
+      ({ text }) => text.includes('EVAL'),
     );
-    expect(check.text).toMatch(/not atomic:.*^MSET +job:\* owner:\* +none$.*`ringkv replicas 5`/ms);
+    expect(check.text).toContain('`ringkv replicas 5`');
+    expect(check.text).not.toContain('MSET');
     expect(check.code).toBe(3);
     expect(check.text).toMatch(/^EVAL +queue:mail:\* +queue:mail:$.*slot-prefixes "queue:mail:"/ms);
     expect(await ringkv('shard')).toMatchObject({

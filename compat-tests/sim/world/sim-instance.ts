@@ -4,9 +4,8 @@ import type { Outlived } from '../../../cluster/membership/process-starts.js';
 import { Assembly } from '../../../cluster/node/assembly.js';
 import type { Node } from '../../../cluster/node/node.js';
 import { readFacts, type SavedFacts } from '../../../cluster/node/saved-facts.js';
-import { isSplit } from '../../../cluster/rebalance/index.js';
 import { isUnwritten } from '../../../cluster/replication/unwritten.js';
-import { type Sharding, shardsFor } from '../../../cluster/ring/index.js';
+import type { Sharding } from '../../../cluster/ring/index.js';
 import { type Level, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
 import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
@@ -288,17 +287,11 @@ export class SimInstance {
     else if (wish.what === 'roll back') control.rollback(done);
   }
 
-  /**
-   * Shards the cluster for a waiting node if automatic sharding objects. The operator runs
-   * `ringkv shard` if clients have only sent writes that it splits, and else `ringkv shard --dynamo`.
-   */
+  /** Runs `ringkv shard --dynamo` for a waiting node if automatic sharding objects. */
   shardForNewcomer(): void {
-    const { autoSharding, control, crossSlotUses, node } = this.assembly;
+    const { autoSharding, control, node } = this.assembly;
     if (!node.ready || !autoSharding['isFull']) return;
-    if (autoSharding.objection === null) return;
-    const isSplitOnly = crossSlotUses.all.length > 0 && crossSlotUses.all.every(isSplit);
-    if (isSplitOnly) control.cutIntoShards(shardsFor(node.topology.ring.current), () => {});
-    else control.changeMode(false, () => {});
+    if (autoSharding.objection !== null) control.changeMode(false, () => {});
   }
 
   private seesRing(): void {

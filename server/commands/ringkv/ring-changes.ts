@@ -1,8 +1,6 @@
 import type { CrossSlotUse } from '../../../cluster/membership/index.js';
 import {
   IN_DOUBT,
-  isSplit,
-  NOT_ATOMIC,
   NOT_DECIDED,
   NOT_KNOWN,
   QUORUMS_UNTOLD,
@@ -102,12 +100,13 @@ const shard: ServerCommandSpec = {
   name: 'kv.shard',
   arity: -1,
   summary:
-    'Give an unsharded cluster shards, so that it can have more members than replicas. CONSENSUS also converts a cluster in Dynamo mode, and DYNAMO puts an unsharded one into that mode. CHECK only tells what clients have done that would be refused then, and with ALL what would lose its atomicity too',
+    'Give an unsharded cluster shards, so that it can have more members than replicas. CONSENSUS also converts a cluster in Dynamo mode, and DYNAMO puts an unsharded one into that mode. CHECK only tells what clients have done that would be refused then, and with ALL the number of replicas that survives one more failure',
   syntax: 'KV.SHARD [CONSENSUS | DYNAMO | CHECK [ALL]]',
   run(call) {
     const { argv, reply, server } = call;
-    const withSplit = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
-    if ((argv.length === 2 || withSplit) && argv[1].toUpperCase() === 'CHECK') return check(call, withSplit);
+    const withAdvice = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
+    if ((argv.length === 2 || withAdvice) && argv[1].toUpperCase() === 'CHECK')
+      return check(call, withAdvice);
     const kind = argv.length === 2 ? argv[1].toUpperCase() : undefined;
     if (argv.length > 1 && kind !== 'CONSENSUS' && kind !== 'DYNAMO') return reply.error('ERR syntax error');
     const warning = warningOf(server.crossSlot.uses.all);
@@ -152,45 +151,24 @@ const replicas: ServerCommandSpec = {
 
 /** Says what sharding does to the recorded commands. Returns null if there are none. */
 function warningOf(all: readonly CrossSlotUse[]): string | null {
-  const { refused, split } = byFate(all);
-  const sent = (uses: readonly CrossSlotUse[], fate: string): string[] => {
-    const commands = [...new Set(uses.map(({ command }) => command))].join(', ');
-    return uses.length === 0
-      ? []
-      : [`${commands} with keys of several slots, which the sharded cluster will ${fate}`];
-  };
-  const both = [
-    ...sent(refused, 'refuse'),
-    ...sent(split, 'split, so that a Redis replica may show a part'),
-  ].join(', and ');
-  return both === '' ? null : `clients have sent ${both}: give such keys a common {hash tag}`;
+  if (all.length === 0) return null;
+  const commands = [...new Set(all.map(({ command }) => command))].join(', ');
+  return `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
 }
 
-function byFate(all: readonly CrossSlotUse[]): Record<'refused' | 'split', readonly CrossSlotUse[]> {
-  return {
-    refused: all.filter((use) => !isSplit(use)),
-    split: all.filter(isSplit).map((use) => ({ ...use, command: use.command.replace(NOT_ATOMIC, '') })),
-  };
-}
-
-/** Programs parse the plain reply, so only `withSplit` adds fields to it. */
-function check({ reply, server }: ServerCall, withSplit: boolean): void {
+/** Programs parse the plain reply, so only `withAdvice` adds fields to it. */
+function check({ reply, server }: ServerCall, withAdvice: boolean): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
-  const { uses } = server.crossSlot;
-  const all = uses.all.filter((use) => withSplit || !isSplit(use));
+  const { all, hasRoom } = server.crossSlot.uses;
   const objection = server.ring()?.shardingObjection;
-  const listed = (some: readonly CrossSlotUse[]) =>
-    some.map(({ command, keys, prefix }) => ({ command, keys, prefix }));
-  const { refused, split } = byFate(all);
   reply.value({
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
-    complete: uses.hasRoom(false) && (!withSplit || uses.hasRoom(true)) ? 1 : 0,
-    ...(withSplit && { 'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])) }),
+    complete: hasRoom ? 1 : 0,
+    ...(withAdvice && { 'safer-replicas': saferReplicas(replicasToBe(topology.ring, topology.factors[0])) }),
     ...(objection && { objection }),
-    refused: listed(refused),
-    ...(withSplit && { split: listed(split) }),
+    refused: all.map(({ command, keys, prefix }) => ({ command, keys, prefix })),
   });
 }
 

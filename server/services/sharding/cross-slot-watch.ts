@@ -1,7 +1,7 @@
-import { type CrossSlotUses, NOT_ATOMIC } from '../../../cluster/rebalance/index.js';
+import type { CrossSlotUses } from '../../../cluster/rebalance/index.js';
 import { FLUSH_KEY, isFlushKey, RequestKeys } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
-import type { ClientState, QueuedCommand } from '../client/index.js';
+import type { QueuedCommand } from '../client/index.js';
 import { LOOKS_AT_ALL } from '../scripts/index.js';
 import { patternsOf } from './key-patterns.js';
 
@@ -12,8 +12,6 @@ import { patternsOf } from './key-patterns.js';
 const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['blmove', 'brpoplpush']);
 /** The most keys of one request from which its key patterns are derived. */
 const MOST_JUDGED = 1000;
-
-type Sender = Pick<ClientState, 'isImporting' | 'isLoader'>;
 
 interface Transaction {
   readonly queued: readonly QueuedCommand[];
@@ -29,25 +27,18 @@ interface RanStep {
 }
 
 /**
- * Records requests with keys of several slots that a sharded cluster would refuse, and writes that it would
- * run in parts. Declared keys are judged on the client's node, and a script's other keys where it runs.
+ * Records requests with keys of several slots that a sharded cluster would refuse. Declared keys are judged
+ * on the client's node, and a script's other keys where it runs.
  * `compat-tests/sim/scenarios/ring/growing.test.ts` compares its verdicts with a real sharded cluster.
  */
 export class CrossSlotWatch {
   constructor(readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'hasRoom' | 'note'>) {}
 
   /** Checks a command that is about to run outside a transaction or script. */
-  command(call: QueuedCommand & { readonly client: Sender }): void {
+  command(call: QueuedCommand): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
     if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call)) this.judge(call);
-    else if (isWriteOfSeveral(call) && this.recordsSplitsOf(call.client))
-      this.judgeSplit(row.spec.name, [call]);
-  }
-
-  /** Checks whether a transaction that is about to run would be split. `step` finds what would be refused. */
-  transaction(request: Transaction, client: Sender): void {
-    if (this.recordsSplitsOf(client) && writesKeys(request)) this.judgeSplit('multi', request.queued);
   }
 
   step({ input, keys: touched, hasErased }: RanStep): void {
@@ -73,7 +64,7 @@ export class CrossSlotWatch {
 
   /** Checks a command that has found or stored links from one key to others. */
   links(name: string, key: string, linked: readonly string[]): void {
-    const keys = this.uses.areKept && this.uses.hasRoom(false) ? severalSlots([key, ...linked]) : null;
+    const keys = this.uses.areKept && this.uses.hasRoom ? severalSlots([key, ...linked]) : null;
     if (keys !== null) this.note(name, keys);
   }
 
@@ -106,22 +97,12 @@ export class CrossSlotWatch {
   }
 
   private judge(command: QueuedCommand): void {
-    const keys = severalSlots(declaredKeys([command]));
+    const keys = severalSlots(keysOf(command));
     if (keys !== null) this.note(command.row.spec.name, keys);
   }
 
-  /** An import batches its writes only for speed, and splits them itself for a sharded cluster. */
-  private recordsSplitsOf({ isImporting, isLoader }: Sender): boolean {
-    return this.uses.areKept && !isImporting && !isLoader && this.uses.hasRoom(true);
-  }
-
-  private judgeSplit(name: string, commands: readonly QueuedCommand[]): void {
-    const keys = severalSlots(declaredKeys(commands));
-    if (keys !== null) this.note(name, keys, NOT_ATOMIC);
-  }
-
-  private note(name: string, keys: readonly string[], fate = ''): void {
-    this.uses.note({ command: name.toUpperCase() + fate, ...patternsOf(keys) });
+  private note(name: string, keys: readonly string[]): void {
+    this.uses.note({ command: name.toUpperCase(), ...patternsOf(keys) });
   }
 }
 
@@ -171,30 +152,12 @@ function keepsToOneSlotAlone(call: QueuedCommand): boolean {
   return !argv.some((word) => /^block$/i.test(word)) || ids.some((id) => id !== '>');
 }
 
-/**
- * Whether the command writes several keys, and can be split by key. A blocking pop does not count: it visits
- * one slot at a time in an unsharded cluster too.
- */
-function isWriteOfSeveral({ row, argv }: QueuedCommand): boolean {
-  return row.isWrite && row.isSplittable && !row.alone && argv.length > 1 + row.spec.keys.step;
-}
-
 function keysOf({ row, argv, db }: QueuedCommand): string[] {
   return row.keysOf(argv, db).map(({ key }) => key);
 }
 
-/** Yields the keys one by one, because an MSET may have millions, and the first few usually settle it. */
-function* declaredKeys(commands: readonly QueuedCommand[]): Iterable<string> {
-  for (const command of commands) {
-    const { row, argv } = command;
-    if (row.spec.fanout !== undefined)
-      for (let i = 1; i < argv.length; i += row.spec.keys.step) yield argv[i];
-    else if (row.hasKeys) yield* keysOf(command);
-  }
-}
-
 /** Like `namesOf`, but returns null if all keys are in one slot. */
-function severalSlots(keys: Iterable<string>): string[] | null {
+function severalSlots(keys: readonly string[]): string[] | null {
   const names: string[] = [];
   let slot: number | undefined;
   let hasOtherSlot = false;

@@ -1,4 +1,4 @@
-// Detects requests in an unsharded cluster that a sharded one would refuse or split, and suggests
+// Detects requests in an unsharded cluster that a sharded one would refuse, and suggests
 // `slot-prefixes` that would keep them whole. Warns of Dynamo mode that no setting asks for, and of racks
 // that the cluster cannot lose.
 

@@ -104,7 +104,7 @@ function addShardingCommands(change: (usage: string, description: string) => Com
     )
     .option(
       '--check',
-      'change nothing; list the commands that clients have sent and a sharded cluster would refuse or split (exit code 3 if there are any)',
+      'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
     )
     .action((options) => {
       if (options.check) return checkSharding(optionsOf(options));

@@ -11,7 +11,7 @@ import { ringText, statusText, toleranceText } from './tables.js';
 
 /**
  * The exit code of `ringkv shard --check` when clients have sent commands that a sharded cluster would
- * refuse or split.
+ * refuse.
  */
 const EXIT_WOULD_REFUSE = 3;
 
@@ -182,7 +182,7 @@ function shardsChange({ shards, shardsToBe, members }: RingView): Wanted {
   };
 }
 
-/** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse or split. */
+/** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse. */
 export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
     const link = await NodeLink.open(options);
@@ -191,8 +191,7 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
     link.close();
     say(options.json ? JSON.stringify(check) : shardCheckText(check));
     if (isInDynamoMode) say(`it is in Dynamo mode and ${NO_SHARDS}`);
-    if (check.refused.length + check.split.length > 0 || check.objection !== undefined)
-      process.exit(EXIT_WOULD_REFUSE);
+    if (check.refused.length > 0 || check.objection !== undefined) process.exit(EXIT_WOULD_REFUSE);
   });
 }
 

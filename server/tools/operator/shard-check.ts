@@ -21,9 +21,7 @@ export interface ShardCheck {
   readonly mode: string;
   /** The commands that a sharded cluster would refuse. */
   readonly refused: readonly Use[];
-  /** The writes that a sharded cluster would run in parts. */
-  readonly split: readonly Use[];
-  /** False if a list reached its size limit, so that more commands may be affected. */
+  /** False if the list reached its size limit, so that more commands may be affected. */
   readonly complete: boolean;
   readonly slotPrefixes: string;
   /** The next number of replicas that survives one more failure. Version 0.28 does not tell it. */
@@ -34,16 +32,13 @@ export interface ShardCheck {
 
 export function shardCheck(reply: Reply): ShardCheck {
   const fields = fieldsOf(reply);
-  const usesIn = (field: string): Use[] =>
-    ((fields.get(field) ?? []) as readonly Reply[]).map(fieldsOf).map((one) => ({
+  return {
+    mode: String(fields.get('mode')),
+    refused: (fields.get('refused') as readonly Reply[]).map(fieldsOf).map((one) => ({
       command: String(one.get('command')),
       keys: String(one.get('keys')),
       prefix: String(one.get('prefix')),
-    }));
-  return {
-    mode: String(fields.get('mode')),
-    refused: usesIn('refused'),
-    split: usesIn('split'),
+    })),
     complete: Number(fields.get('complete')) === 1,
     slotPrefixes: String(fields.get('slot-prefixes')),
     ...(fields.has('safer-replicas') && { saferReplicas: Number(fields.get('safer-replicas')) }),
@@ -53,20 +48,16 @@ export function shardCheck(reply: Reply): ShardCheck {
 
 /** Formats the output of `ringkv shard --check`. */
 export function shardCheckText(check: ShardCheck): string {
-  const { mode, refused, split, complete, slotPrefixes, saferReplicas = 'COUNT', objection } = check;
+  const { mode, refused, complete, slotPrefixes, saferReplicas = 'COUNT', objection } = check;
   if (mode === 'sharded') return 'the cluster is sharded already';
   if (objection !== undefined) return objection;
-  if (refused.length + split.length === 0)
-    return 'no client has sent a command that a sharded cluster would refuse or split';
+  if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';
+  const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
   const lines = [
-    ...tableOf(
-      refused,
-      'a sharded cluster would refuse these commands, since their keys are in several slots:',
-    ),
-    ...tableOf(
-      split,
-      'a sharded cluster would split these writes: they stay atomic, but not on a Redis replica or in restore --until:',
-    ),
+    'a sharded cluster would refuse these commands, since their keys are in several slots:',
+    '',
+    ...columns(['command', 'key names', 'slot prefix that helps'], rows),
+    '',
     ...(complete ? [] : ['(the list is full: more commands may be affected)', '']),
     'A program that spans slots may also have rare commands that would be refused, such as a RENAME in a retry.',
     '',
@@ -80,10 +71,4 @@ export function shardCheckText(check: ShardCheck): string {
       'with `ringkv export`.',
     );
   return lines.join('\n');
-}
-
-function tableOf(uses: readonly Use[], title: string): string[] {
-  if (uses.length === 0) return [];
-  const rows = uses.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
-  return [title, '', ...columns(['command', 'key names', 'slot prefix that helps'], rows), ''];
 }

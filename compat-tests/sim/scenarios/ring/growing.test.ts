@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { isSplit } from '../../../../cluster/rebalance/index.js';
+import { CROSS_SLOT_ROW } from '../../../../cluster/rebalance/index.js';
 import { ClusterLevel } from '../../../../cluster/ring/index.js';
+import { jsonRow } from '../../../../storage/records/index.js';
 import { type Command, errorIn } from '../../commands/client-link.js';
-import { ThreeNodes } from '../../unsharded/three-nodes.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 import { cluster, modes, send } from '../modes.test-support.js';
@@ -72,8 +72,8 @@ it.each([1, 3])('%i unsharded nodes record exactly what a sharded cluster refuse
   const recorded = USES.filter((use) => {
     let isNoted = false;
     for (const record of records)
-      record.note = (one) => {
-        isNoted ||= !isSplit(one);
+      record.note = () => {
+        isNoted = true;
       };
     expect(errorIn(send(unsharded, unsharded.nodes[0], ...commandsOf(use))), use).toBeUndefined();
     return isNoted;
@@ -82,82 +82,66 @@ it.each([1, 3])('%i unsharded nodes record exactly what a sharded cluster refuse
   expect(refused.length).toBeGreaterThan(USES.length / 3);
 });
 
-it.each([1, 3])('%i unsharded nodes record the writes that shards would split, and no other', (nodes) => {
-  const split = [
-    ...['MSET a 1 b 2', 'DEL a b', 'UNLINK a a b', 'KV.AT ALL DEL a b', 'MULTI; MSET a 1 b 2; EXEC'],
-    ...['MULTI; HSET job f v; LPUSH queue job; EXEC', 'MULTI; GET a; SET b 1; EXEC'],
-    ...[
-      'MULTI; EVAL TOUCH 1 a a; EVAL TOUCH 1 b b; EXEC',
-      'MSETNX a 1 b 2',
-      'WATCH a; MULTI; SET a 1; SET b 1; EXEC',
-    ],
-    `MULTI; ${'SET a 1; '.repeat(2048)}SET b 1; EXEC`,
-    `DEL ${'a '.repeat(2000)}b`,
-  ];
-  const whole = [
-    ...['DEL a', 'MSET a b', 'MSET {t}a b {t}b c', 'MGET a b', 'EXISTS a b', 'BLPOP l m 0.01'],
-    ...['MULTI; GET a; GET b; EXEC', 'MULTI; SET {t}a 1; PUBLISH c m; DEL {t}b {t}c; EXEC'],
-    ...['MULTI; SET a 1; SET b 1; DISCARD', 'KV.IMPORT; MSET a 1 b 2; MULTI; SET a 1; SET b 1; EXEC'],
-  ];
-  const world = cluster(1, nodes, AUTO);
-  for (const node of world.nodes) {
-    const recorded = [...split, ...whole].filter((use) => {
-      let isNoted = false;
-      for (const { instance } of world.nodes)
-        instance!.assembly.crossSlotUses.note = (one) => {
-          isNoted ||= isSplit(one);
-        };
-      expect(errorIn(send(world, node, ...commandsOf(use))), use).toBeUndefined();
-      return isNoted;
-    });
-    expect(recorded).toEqual(split);
-  }
-});
-
-it('many split writes leave room in the record for a refused command', () => {
-  const scene = new ThreeNodes(1);
-  for (const letter of 'abcdefghijklmnopqrst') scene.ask(scene.first, `DEL ${letter}:1 ${letter}:2`);
-  scene.ask(scene.first, 'COPY x:1 x:2');
-  expect(scene.ask(scene.first, 'KV.SHARD CHECK ALL')).toMatch(
-    /complete 0 .*refused \[\[command COPY keys x:\* prefix x:\]\] split \[\[command DEL keys a:\* /,
-  );
-});
-
 describe('a further node', () => {
   it.each([
     ['raises the replicas', 'unsharded', 'OK'],
     ['asks for shards', 'sharded', 'CROSSSLOT'],
-  ])('waits after a transaction over two slots, until the operator %s', (_, mode, renamed) => {
+  ])('waits after a script over two slots, until the operator %s', (_, mode, renamed) => {
     const world = cluster(8, 3, AUTO);
-    send(world, world.nodes[1], ...commandsOf('MULTI; HSET job:1 f v; LPUSH queue job:1; EXEC'));
+    send(world, world.nodes[1], ...commandsOf('EVAL TOUCH 2 job:1 queue job:1 queue'));
     world.runFor(1000);
     for (const node of world.nodes) node.crash(true);
     world.form();
     const fourth = join(world);
     expect(whyWaits(world, fourth)).toMatch(
-      /\(MULTI \(not atomic\) on job:\* queue\*\).*ringkv replicas 5;.*run ringkv shard,/,
+      /\(EVAL on job:\* queue\*\).*ringkv replicas 5;.*run ringkv shard,/,
     );
     const [first] = world.nodes;
     if (mode === 'unsharded') first.instance!.changeRing({ what: 'replicas', count: 5 });
-    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS'])[0]).toMatch(/sent MULTI .* will split, /);
+    else expect(send(world, first, ['KV.SHARD', 'CONSENSUS'])[0]).toMatch(/sent EVAL .* will refuse: /);
     expect(settles(world)).toBe(mode);
-    expect(send(world, fourth, ['LLEN', 'queue'])).toEqual([1]);
+    expect(send(world, fourth, ['GET', 'queue'])).toEqual(['x']);
     expect(String(send(world, fourth, ['RENAME', 'job:1', 'done'])[0])).toContain(renamed);
   });
 
-  it('joins after the cluster has sharded itself, if no client has used keys across slots', () => {
+  it('joins after the cluster has sharded itself, if no client has sent what shards refuse', () => {
     const world = cluster(2, 3, AUTO);
     send(
       world,
       world.nodes[0],
-      ['SET', 'a', '1'],
-      ['SET', 'b', '2'],
+      ...commandsOf('MSET a 0 b 0; DEL a b; WATCH a; MULTI; SET a 1; SET b 2; EXEC'),
       ['MGET', 'a', 'b'],
       ['SET', 'lock', 'mine', 'NX'],
     );
     const fourth = join(world);
     expect(settles(world)).toBe('sharded');
     expect(send(world, fourth, ['MGET', 'a', 'b'], ['SET', 'lock', 'x', 'NX'])).toEqual([['1', '2'], null]);
+  });
+
+  it('joins despite the uses that an older release has recorded, once all members are upgraded', () => {
+    const world = new SimWorld(2, 3, { ...AUTO, servesCommands: true });
+    const [first, , old] = world.nodes;
+    old.setup = { ...old.setup, supportedLevel: ClusterLevel.Transactions - 1 };
+    world.form();
+    const uses = ['MULTI (not atomic)', 'WATCH', 'MSETNX'].map((command) => ({
+      command,
+      keys: 'a* b*',
+      prefix: '',
+    }));
+    const record = old.instance!.assembly.crossSlotUses;
+    record.all = uses;
+    record['world'].store.putSynced(CROSS_SLOT_ROW, jsonRow(uses));
+    const fourth = join(world);
+    world.runFor(3000);
+    expect(first.instance!.assembly.autoSharding.makeRoom('newcomer')).toMatch(/once all members run/);
+    expect(world.rings.latest!.unsharded).toBe(true);
+    old.crash();
+    old.setup = { ...old.setup, supportedLevel: undefined };
+    old.start();
+    expect(world.runUntil(() => old.instance !== undefined, 10_000)).toBe(true);
+    expect(old.instance!.assembly.crossSlotUses.all).toEqual([]);
+    expect(settles(world)).toBe('sharded');
+    expect(send(world, fourth, ['GET', 'a'])).toEqual([null]);
   });
 
   it('waits for the operator after a cross-slot command, even across restarts and the loss of its node', () => {

@@ -85,7 +85,6 @@ export function startAcross(executor: ExecHost, call: CommandCall): void {
 /** Starts the transaction of an EXEC. */
 export function startExec(executor: ExecHost, input: OwnInput, done: ExecDone): void {
   track(input.call, remembers(input.client, input.queued));
-  executor.server.crossSlot.transaction(input, input.client);
   const way = wayOfExec(executor, input);
   if (way === 'whole') return startWhole(executor, input, done);
   if (way === 'in pieces') {
