@@ -464,7 +464,9 @@ export class ShardLeader extends Leader {
     this.run(batch, tasks);
     this.hasMoreWork = batch.isFull || this.queue.waiting.length > batch.again.length;
     this.blockedFirst.batchEnded();
-    if (batch.waiting.length > 0 || mustLink) this.conclude(batch, chain);
+    // Until it is linked, each batch loads the parts anew, which wakes the tasks that wait for them.
+    const linksForParts = !this.isLinked && !this.parts.queue.isEmpty;
+    if (batch.waiting.length > 0 || mustLink || linksForParts) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
 

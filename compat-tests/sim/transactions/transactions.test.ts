@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ONLY_SHARD, slotOf, tagOf } from '../../../cluster/ring/index.js';
+import { PartQueue } from '../../../cluster/transactions/index.js';
 import { openBetweenTransactions } from '../../../server/execution/backup/whole-transactions.js';
 import { andIfLong } from '../../harness/long.js';
 import { ClientLink } from '../commands/client-link.js';
@@ -118,6 +119,31 @@ it('a number whose part was lost with its disks holds no later transaction up fo
   first.instance!.assembly.transactions.send(ONLY_SHARD, { kind: 'order', requests }, () => {});
   scene.world.runFor(ROUNDS_MS);
   expect(scene.ask(first, ...TRANSFER)).toBe('OK QUEUED QUEUED [1 1]');
+});
+
+it('a leader rests in a new tenure while all its commands wait for a part', () => {
+  const scene = new Across(1);
+  const { world } = scene;
+  const [leader] = world.replicasOf(B);
+  const sender = world.nodes.find((node) => !world.replicasOf(B).includes(node))!;
+  const release = scene.hold(sender, 'order');
+  const transfer = scene.begin(sender, ...TRANSFER);
+  const { load } = PartQueue.prototype;
+  let loads = 0;
+  const spy = vi.spyOn(PartQueue.prototype, 'load').mockImplementation(function (this: PartQueue, text) {
+    if (++loads > 1000) throw new Error('the leader spins');
+    load.call(this, text);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const later = scene.begin(sender, `INCR ${B}`);
+  leader
+    .instance!.assembly.registers['leaders'].get(topologyOf(leader).shardOf(slotOf(B)))!
+    .replicasChanged();
+  world.runFor(ROUNDS_MS);
+  const last = scene.begin(sender, `INCR ${B}`);
+  release();
+  expect(`${transfer()} ${later()} ${last()}`).toBe('OK QUEUED QUEUED [1 1] 2 3');
+  expect(loads).toBeLessThan(50);
 });
 
 it('a snapshot waits for a transaction that has run in part', () => {
