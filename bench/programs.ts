@@ -7,6 +7,10 @@ export const BENCHMARKS: Programs = {
   bulk: ['bench/bulk/run.ts', 'a refill, joins and the end of expired keys, on this build and on others'],
   cache: ['bench/cache/run.ts', 'eviction: hit rates beside Redis, speed, and the size of the folder'],
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
+  'dead-sender': [
+    'bench/across/dead-sender.ts',
+    'how soon keys are free after a transaction has lost its node',
+  ],
   elastic: ['bench/elastic/run.ts', 'clients while nodes join, leave, restart and are replaced'],
   failover: [
     'bench/failover/run.ts',

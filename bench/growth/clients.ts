@@ -23,7 +23,10 @@ export const REQUESTS: Readonly<Record<string, Request>> = {
   INCR: (client) => client.incr(anyKey('n')),
   HSET: (client) => client.hset(anyKey('h'), 'field', VALUE),
   EVAL: (client) => client.eval(SCRIPT, 1, anyKey('n')),
+  MSET: (client) => client.mset(anyKey('s'), VALUE, anyKey('s'), VALUE),
 };
+/** The keys of these requests lie in several slots, which a client that routes by slot cannot send. */
+export const ACROSS_SLOTS: readonly string[] = ['MSET'];
 
 /** Clients of ioredis, whose number grows with the cluster. */
 export class Clients {

@@ -3,7 +3,7 @@ import { Command, Option } from 'commander';
 import { coordinators } from '../../compat-tests/harness/cluster-sight.js';
 import { ROW_SECONDS, repeatFor } from '../measure.js';
 import { head, row, savePart, say, whole } from '../report.js';
-import { Clients, QUEUES, REQUESTS } from './clients.js';
+import { ACROSS_SLOTS, Clients, QUEUES, REQUESTS } from './clients.js';
 import { type GrowingCluster, GrowingRing, RedisMasters, WORK } from './clusters.js';
 import { costOf } from './cost.js';
 import { AT_LEADER, coversCosts, GrowthSummary, IDLE, type Measurement } from './summary.js';
@@ -122,7 +122,7 @@ async function measureLoads(cluster: GrowingCluster, kind: string, clients: Clie
   try {
     if (warmSize !== cluster.nodes.length) await clients.send(REQUESTS['SET'], (FIRST_WARM_UP - 1) * warmUp);
     warmSize = cluster.nodes.length;
-    for (const load of options.loads)
+    for (const load of options.loads.filter((one) => kind !== 'routing' || !ACROSS_SLOTS.includes(one)))
       await measure(load, options.requests, (count) => clients.send(REQUESTS[load], count));
     const jobs = QUEUES * Math.ceil(options.requests / REQUESTS_PER_JOB / QUEUES);
     if (options.queues) await measure('BullMQ job', jobs, (count) => clients.runQueues(count));

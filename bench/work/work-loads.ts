@@ -1,4 +1,5 @@
 import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { hotAccounts, manyAccounts } from '../across/transfers.js';
 import { filledKey } from '../fill.js';
 import { addToNewQueue, benchmark, LIMITER, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
 import { CLIENTS, KEYS, measure, VALUE_BYTES } from '../measure.js';
@@ -8,6 +9,7 @@ const VALUE = 'x'.repeat(VALUE_BYTES);
 const KEY = 'key:__rand_int__';
 const LONG = { bytes: 100_000, keys: 200 };
 const WRITERS = 10;
+const [MANY, HOT] = [manyAccounts(), hotAccounts()];
 
 function named(...titles: readonly string[]): Load[] {
   return titles.map((wanted) => [...LOADS, ...SCRIPT_LOADS].find(({ title }) => title === wanted)!);
@@ -17,6 +19,10 @@ function named(...titles: readonly string[]): Load[] {
 export const WORK_LOADS: readonly Load[] = [
   ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'SET, 4 clients', 'GET', 'GET `-P 16`', 'GET, 1 client'),
   benchmark('MGET of 10 keys', { test: ['MGET', ...Array<string>(10).fill(KEY)], requests: 60_000 }),
+  benchmark('MSET of 10 keys', { test: ['MSET', ...Array(10).fill([KEY, VALUE]).flat()], requests: 20_000 }),
+  timed('MULTI of two keys', 20_000, (system, count) => MANY.transfer(system, count, CLIENTS)),
+  timed('MULTI of two keys, 1 client', 4000, (system, count) => MANY.transfer(system, count, 1)),
+  timed('MULTI on eight hot keys', 20_000, (system, count) => HOT.transfer(system, count, CLIENTS)),
   timed('MGET beside writers', 5000, readBesideWriters),
   ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
   timed('BullMQ jobs added', 4000, addToNewQueue),
