@@ -4,7 +4,7 @@ export { applyRecord } from './apply.js';
 export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
-export { FLUSH_KEY, isFlushKey } from './holds/flush-key.js';
+export { FLUSH_KEY, flushKeyOf, isFlushKey } from './holds/flush-key.js';
 export type { Hold } from './holds/hold.js';
 export type { Holds } from './holds/holds.js';
 export type { KeySource, Suspension } from './holds/suspension.js';

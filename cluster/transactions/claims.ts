@@ -2,8 +2,9 @@
 // conflict.
 
 import murmurhash from 'murmurhash';
+import { SLOTS } from '../ring/index.js';
 
-/** A slot, the hash of a key or `WHOLE_SLOT`, and a `Use`, in one number. Parts store it on disk. */
+/** A slot or `WHOLE_SHARD`, a key's hash or `WHOLE_SLOT`, and a `Use`, in one number. Parts store it. */
 export type Claim = number;
 
 /** A key is *guarded* if a transaction has checked a condition on it, which must hold until its part runs. */
@@ -12,6 +13,7 @@ export const Use = { Reads: 0, Writes: 1, Guards: 2 } as const;
 const USES = 4;
 const HASHES = 1 << 20;
 const WHOLE_SLOT = 0;
+const WHOLE_SHARD = SLOTS;
 /** More claims than this in one slot become one, so that comparing two requests takes bounded time. */
 const SLOT_CLAIMS_MAX = 16;
 
@@ -21,13 +23,16 @@ export function claimOf(slot: number, key: string | null, use: number): Claim {
   return (slot * HASHES + hash) * USES + use;
 }
 
+/** Claims every key of the shard in whose queue the claim stands. */
+export const claimOfShard = (use: number): Claim => claimOf(WHOLE_SHARD, null, use);
+
 const slotOfClaim = (claim: Claim): number => Math.floor(claim / (USES * HASHES));
 const hashOf = (claim: Claim): number => Math.floor(claim / USES) % HASHES;
 const useOf = (claim: Claim): number => claim % USES;
 
 export const isGuard = (claim: Claim): boolean => (useOf(claim) & Use.Guards) !== 0;
 
-/** Whether two claims of one slot may name the same key, and one of them writes it. */
+/** Whether two claims that share a slot may name the same key, and one of them writes it. */
 export function conflict(one: Claim, other: Claim): boolean {
   if (((useOf(one) | useOf(other)) & Use.Writes) === 0) return false;
   const [a, b] = [hashOf(one), hashOf(other)];
@@ -83,17 +88,25 @@ export class ClaimIndex<T extends Holder> {
   }
 
   hasSlot(slot: number): boolean {
-    return this.bySlot.has(slot);
+    return this.bySlot.has(slot) || this.bySlot.has(WHOLE_SHARD);
   }
 
   /** Returns the holders that have a claim which `clashes` with one of these. */
   find(claims: Claims, clashes: (own: Claim, held: Claim) => boolean = conflict): T[] {
     const found = new Set<T>();
-    for (const [slot, own] of claims.bySlot)
+    const search = (own: readonly Claim[], slot: number): void => {
       for (const holder of this.bySlot.get(slot) ?? []) {
         const held = holder.claims.bySlot.get(slot)!;
         if (own.some((one) => held.some((other) => clashes(one, other)))) found.add(holder);
       }
+    };
+    for (const [slot, own] of claims.bySlot) {
+      if (slot === WHOLE_SHARD) for (const any of this.bySlot.keys()) search(own, any);
+      else {
+        search(own, slot);
+        search(own, WHOLE_SHARD);
+      }
+    }
     return [...found];
   }
 }

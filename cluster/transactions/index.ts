@@ -1,6 +1,6 @@
 // Transactions across shards: their parts are stored, ordered by the first shard, and run in that order.
 
-export { type Claim, Claims, claimOf, Use } from './claims.js';
+export { type Claim, Claims, claimOf, claimOfShard, Use } from './claims.js';
 export { PartQueue } from './part-queue.js';
 export { answerKey, bodyKey, hasOwnKey, type InternalKey, queueKey, sequenceKey } from './parts.js';
 export {
