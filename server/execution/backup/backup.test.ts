@@ -9,7 +9,8 @@ it('ends when it is cancelled, though a member never answers, and frees a snapsh
       opened = done;
     },
   };
-  const backup = new Backup({ cluster: { snapshots } } as unknown as BackupHost, 'redis-8');
+  const cluster = { snapshots, node: { ready: false }, shardingChange: { delays: () => false } };
+  const backup = new Backup({ cluster } as unknown as BackupHost, 'redis-8');
   const piece = backup.nextPiece();
   backup.cancel(new Error('the node is stopping'));
   await expect(piece).rejects.toThrow('the node is stopping');

@@ -36,7 +36,7 @@ describe('the reference pages', () => {
     ['BLPOP', 'any slots'],
     ['XREAD', 'any slots'],
     ['BLMOVE', 'one slot'],
-    ['LMPOP', 'one slot'],
+    ['LMPOP', 'with shards'],
     ['XGROUP CREATE', ''],
   ])('says that %s takes "%s" on a sharded cluster', (command, keys) => {
     const lines = commandsPage().split('\n');
