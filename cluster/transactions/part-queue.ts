@@ -46,6 +46,7 @@ export class PartQueue {
   isLoaded = false;
   private readonly parts = new Map<string, QueuedPart>();
   private readonly waiting = new Map<Claimant, Place>();
+  private drafted: (() => void)[] | undefined;
   private readonly index = new ClaimIndex<Place>();
 
   /** `onRoom` is called when a waiting request may have become ready. */
@@ -103,6 +104,7 @@ export class PartQueue {
 
   /** Takes the part out of the queue. `number` is its number if it has run. */
   remove(id: string | undefined, number = 0): void {
+    if (this.drafted !== undefined) return void this.drafted.push(() => this.remove(id, number));
     const place = id === undefined ? undefined : this.parts.get(id);
     if (place === undefined && number <= this.ran) return;
     this.ran = Math.max(this.ran, number);
@@ -110,6 +112,15 @@ export class PartQueue {
     if (place === undefined) return this.onRoom();
     this.parts.delete(id!);
     this.vacate(place);
+  }
+
+  /** Runs a step that may be dropped. The parts that it removes stay queued unless it returns true. */
+  draft(run: () => boolean): void {
+    const removals: (() => void)[] = [];
+    this.drafted = removals;
+    const isKept = run();
+    this.drafted = undefined;
+    if (isKept) for (const remove of removals) remove();
   }
 
   /** Whether the request must wait. If so, it keeps its place until `leave`. */

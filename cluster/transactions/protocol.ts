@@ -12,8 +12,13 @@ export interface StoreStep extends PartHead {
   readonly body: string;
 }
 
+/** The step of a blocking pop is repeated until its outcome is known, also while a majority is down. */
+interface Awaitable {
+  readonly awaitsOutcome?: boolean;
+}
+
 /** Runs a part once all lower numbers have run. `isRecovery` keeps the answer for the sender. */
-export interface RunStep {
+export interface RunStep extends Awaitable {
   readonly kind: 'run';
   readonly id: string;
   readonly number: number;
@@ -30,7 +35,7 @@ export type PartStep =
   | { readonly kind: 'skip'; readonly number: number; readonly id?: string }
   | { readonly kind: 'drop'; readonly id: string; readonly hasOwnKey: boolean }
   | { readonly kind: 'fetch'; readonly id: string }
-  | { readonly kind: 'order'; readonly requests: readonly OrderRequest[] }
+  | ({ readonly kind: 'order'; readonly requests: readonly OrderRequest[] } & Awaitable)
   | ({ readonly kind: 'resolve' } & Question);
 
 /** The first character of each answer. */

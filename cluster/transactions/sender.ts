@@ -21,6 +21,7 @@ const STARVED = Failure.of(
   'TRYAGAIN other transactions have kept the keys of this one busy for ten minutes',
   Effect.NotApplied,
 );
+const UNWANTED = Failure.of('TRYAGAIN the client no longer waits for this pop', Effect.NotApplied);
 const ANSWER_LOST = Failure.of(
   'ERR the transaction was run, but the reply of one shard was lost: do not repeat it unless that is harmless',
 );
@@ -42,6 +43,11 @@ export interface Transaction {
   readonly atTurn?: (goOn: () => void) => void;
   /** How long that may take, in ms, if it needs longer than a round or two. */
   readonly patienceMs?: number;
+  /**
+   * Set for a blocking pop. It is not ordered once its client no longer wants it. After that its outcome is
+   * awaited even while a majority is down, because an error would lose the element.
+   */
+  readonly pop?: { isWanted(): boolean } | undefined;
 }
 
 /** The condition of this part did not hold, so nothing was applied. */
@@ -70,6 +76,13 @@ interface WaitingOrder {
   readonly done: (numbers: readonly number[] | null | Failure) => void;
 }
 
+/** The orders that wait while one step is under way. Pops have their own, because their step may wait long. */
+interface OrderBatch {
+  readonly awaitsOutcome: boolean;
+  orders: WaitingOrder[];
+  isOrdering: boolean;
+}
+
 type Answers = readonly (string | Failure)[];
 
 const isDone = (answer: string | Failure): answer is string =>
@@ -89,8 +102,8 @@ export class TransactionSender {
   private idPrefix: string | undefined;
   private sent = 0;
   private era = 0;
-  private orders: WaitingOrder[] = [];
-  private isOrdering = false;
+  private readonly batch: OrderBatch = { awaitsOutcome: false, orders: [], isOrdering: false };
+  private readonly popBatch: OrderBatch = { awaitsOutcome: true, orders: [], isOrdering: false };
 
   constructor(
     private readonly context: Pick<NodeContext, 'topology' | 'clock' | 'random'>,
@@ -120,7 +133,8 @@ export class TransactionSender {
   }
 
   private store(attempt: Attempt): void {
-    const { parts, isConditional: yields = false } = attempt.transaction;
+    const { parts, isConditional: yields = false, pop } = attempt.transaction;
+    if (pop?.isWanted() === false) return attempt.done(UNWANTED);
     const obstacle = this.isLate(attempt) ? STARVED : this.obstacle(parts.map(({ shard }) => shard));
     if (obstacle !== null) return attempt.done(obstacle);
     this.idPrefix ??= randomId(this.context.random).slice(0, ID_PREFIX_LENGTH);
@@ -166,14 +180,16 @@ export class TransactionSender {
     const { transaction, id, era } = attempt;
     const shards = transaction.parts.map(({ shard }, i) => [shard, Number(stored[i].slice(1))] as const);
     const dropAll = (then: () => void): void => this.drop(attempt, () => true, then);
+    if (transaction.pop?.isWanted() === false) return dropAll(() => attempt.done(UNWANTED));
     const done: WaitingOrder['done'] = (numbers) => {
       if (numbers === null) dropAll(() => this.again(attempt));
       else if (!isFailure(numbers)) this.awaitTurn(attempt, numbers);
       else if (numbers.isNotApplied) dropAll(() => attempt.done(numbers));
       else attempt.done(inDoubt(numbers));
     };
-    if (this.orders.push({ request: [id, era, shards], done }) === 1 && !this.isOrdering)
-      this.context.clock.defer(() => this.sendOrders());
+    const batch = transaction.pop === undefined ? this.batch : this.popBatch;
+    if (batch.orders.push({ request: [id, era, shards], done }) === 1 && !batch.isOrdering)
+      this.context.clock.defer(() => this.sendOrders(batch));
   }
 
   private again(attempt: Attempt): void {
@@ -183,17 +199,18 @@ export class TransactionSender {
   }
 
   /** One step orders all waiting transactions. The next ones gather meanwhile. */
-  private sendOrders(): void {
-    const { orders } = this;
-    if (this.isOrdering || orders.length === 0) return;
-    this.orders = [];
-    this.isOrdering = true;
-    this.send(ONLY_SHARD, { kind: 'order', requests: orders.map(({ request }) => request) }, (answer) => {
+  private sendOrders(batch: OrderBatch): void {
+    const { orders, awaitsOutcome } = batch;
+    if (batch.isOrdering || orders.length === 0) return;
+    batch.orders = [];
+    batch.isOrdering = true;
+    const requests = orders.map(({ request }) => request);
+    this.send(ONLY_SHARD, { kind: 'order', requests, awaitsOutcome }, (answer) => {
       const ordered = isFailure(answer) ? answer : (JSON.parse(answer.slice(1)) as OrderAnswer);
       if (!isFailure(ordered)) this.era = ordered.era;
       for (const [i, { done }] of orders.entries()) done(isFailure(ordered) ? ordered : ordered.numbers[i]);
-      this.isOrdering = false;
-      this.sendOrders();
+      batch.isOrdering = false;
+      this.sendOrders(batch);
     });
   }
 
@@ -211,8 +228,9 @@ export class TransactionSender {
 
   private run(attempt: Attempt, numbers: readonly number[]): void {
     const { transaction, id } = attempt;
+    const awaited = transaction.pop && { awaitsOutcome: true };
     const run = ({ shard, body }: PartToSend, i: number, done: StepDone): void =>
-      this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body }, (answer) => {
+      this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body, ...awaited }, (answer) => {
         if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
         else this.insist(attempt, shard, { kind: 'fetch', id }, done);
       });
@@ -233,7 +251,8 @@ export class TransactionSender {
   private insist(attempt: Attempt, shard: number, step: PartStep, done: StepDone, earlier?: Failure): void {
     this.send(shard, step, (answer) => {
       if (answer === Answer.Gone && earlier?.isInDoubt) return done(earlier);
-      if (!isFailure(answer) || this.isLate(attempt) || this.obstacle([shard]) !== null) return done(answer);
+      if (!isFailure(answer) || this.isLate(attempt)) return done(answer);
+      if (attempt.transaction.pop === undefined && this.obstacle([shard]) !== null) return done(answer);
       const doubt = earlier?.isInDoubt ? earlier : answer;
       this.context.clock.setTimer(RUN_AGAIN_MS, () => this.insist(attempt, shard, step, done, doubt));
     });

@@ -25,7 +25,8 @@ type Part = PartToSend & { readonly indexes: readonly number[] };
 export function readCheckFor(host: ExecHost, operation: Operation): ReadCheck | undefined {
   const { request, places } = operation;
   const { topology } = host.node;
-  if (!hasTransactions(topology) || !(request instanceof Routable) || request.popsFor !== null) return;
+  if (!hasTransactions(topology) || !(request instanceof Routable) || operation.request.pop !== undefined)
+    return;
   if (places.length === 0 || host.coordinator.aboveMajority(request) < 0) return;
   if (places.some(({ slot }) => goesToFallbacks(topology, slot))) return;
   return new LeadersCheck(host, operation);

@@ -54,6 +54,7 @@ class ForwardedStep extends ForwardedRequest {
   ) {
     super(addressed.shard, addressed.step.kind === 'look' ? 'reads' : 'no', true);
     this.shards = addressed.shards;
+    this.awaitsOutcome = 'awaitsOutcome' in addressed.step && addressed.step.awaitsOutcome === true;
   }
 
   payload(): Payload {
