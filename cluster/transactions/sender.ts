@@ -36,6 +36,8 @@ export interface Transaction {
   readonly parts: readonly PartToSend[];
   /** True if a part has guards. */
   readonly isConditional?: boolean;
+  /** Gets what each part has told of its trial, once all are stored. Only its yes has them ordered. */
+  readonly approve?: (trials: readonly string[], verdict: (mayOrder: boolean) => void) => void;
   /**
    * Called when the transaction is next in line on all its shards. Until `goOn`, no later one runs there.
    * If that takes too long, the transaction is repeated. So its parts must change nothing.
@@ -52,6 +54,9 @@ export interface Transaction {
 
 /** The condition of this part did not hold, so nothing was applied. */
 export class Declined {
+  /** The outcome if `approve` says no. */
+  static readonly BY_SENDER: Declined = new Declined(-1, '');
+
   constructor(
     readonly part: number,
     readonly reason: string,
@@ -146,7 +151,7 @@ export class TransactionSender {
     const store = ({ shard, claims, body }: PartToSend, _: number, done: StepDone): void =>
       this.send(shard, { kind: 'store', id, sender, era, patienceMs, claims, yields, body }, done);
     all(parts, store, (answers) => {
-      if (answers.every(isDone)) this.order(attempt, answers);
+      if (answers.every(isDone)) this.approve(attempt, answers);
       else
         this.drop(
           attempt,
@@ -154,6 +159,17 @@ export class TransactionSender {
           () => this.unstored(attempt, answers),
         );
     });
+  }
+
+  /** A stored part answers with the last number that its shard has run. A space and its trial may follow. */
+  private approve(attempt: Attempt, stored: readonly string[]): void {
+    const { approve } = attempt.transaction;
+    if (approve === undefined) return this.order(attempt, stored);
+    const trials = stored.map((answer) => answer.replace(/^\S* ?/, ''));
+    const decline = (): void => attempt.done(Declined.BY_SENDER);
+    approve(trials, (mayOrder) =>
+      mayOrder ? this.order(attempt, stored) : this.drop(attempt, () => true, decline),
+    );
   }
 
   private unstored(attempt: Attempt, answers: Answers): void {
@@ -178,7 +194,9 @@ export class TransactionSender {
 
   private order(attempt: Attempt, stored: readonly string[]): void {
     const { transaction, id, era } = attempt;
-    const shards = transaction.parts.map(({ shard }, i) => [shard, Number(stored[i].slice(1))] as const);
+    const shards = transaction.parts.map(
+      ({ shard }, i) => [shard, Number.parseInt(stored[i].slice(1), 10)] as const,
+    );
     const dropAll = (then: () => void): void => this.drop(attempt, () => true, then);
     if (transaction.pop?.isWanted() === false) return dropAll(() => attempt.done(UNWANTED));
     const done: WaitingOrder['done'] = (numbers) => {

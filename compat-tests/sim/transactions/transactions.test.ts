@@ -208,7 +208,7 @@ it('read-only scripts keep their place in a pipeline at SERIAL, and may read any
   expect(scene.ask(scene.bystander, 'MULTI', foreign, `GET ${A}`, 'EXEC')).toBe('OK QUEUED QUEUED [3 3]');
 });
 
-it('a pop takes from the first key that exists, and a condition never follows chance', () => {
+it('a pop takes from the first key that exists', () => {
   const scene = new Across(1);
   const pop = `LMPOP 3 ${A}high ${B}middle ${A}low LEFT`;
   scene.ask(scene.first, `RPUSH ${A}low 3`, `RPUSH ${B}middle 2`, `RPUSH ${A}high 1`);
@@ -216,9 +216,6 @@ it('a pop takes from the first key that exists, and a condition never follows ch
     `[${A}high [1]] [${B}middle [2]] [${A}low [3]] nil`,
   );
   expect(scene.ask(scene.first, `LMPOP 3 ${A} ${B} LEFT`)).toBe('ERR syntax error');
-  expect(scene.ask(scene.first, 'MULTI', `SPOP ${A}`, `MSETNX ${A} 1 ${B} 1`, 'EXEC')).toContain(
-    'cannot follow',
-  );
 });
 
 it('the commands that a client has sent run although it leaves', () => {

@@ -1,6 +1,7 @@
 import { parseInt64 } from '../../protocol/formats/index.js';
 import { Errors, Refusal } from '../../protocol/resp/index.js';
 import {
+  type Call,
   copies,
   type Elements,
   MAX_REPEATED,
@@ -28,19 +29,21 @@ export function parseRandomCount(text: string): number | string {
  * order if there are no more than `count`. A negative one gives `-count` independent picks, which may repeat.
  */
 export function chosen(
+  { chance }: Call,
   elements: Elements,
   count: number,
 ): readonly (readonly [name: string, value: string])[] {
   const { size } = elements;
   if (size === 0 || count === 0) return [];
   if (count >= size) return elements.slice(0, size);
+  const random = chance === undefined ? Math.random : (): number => chance.next();
   // In a small collection, reading one element costs as much as reading all, so read them once.
   const all = elements.large === undefined ? elements.slice(0, size) : undefined;
   const at = (index: number) => (all === undefined ? [...walk(elements, index, index + 1)][0] : all[index]);
-  if (count < 0 && all !== undefined) return repeated(-count, () => at(Math.floor(Math.random() * size)));
+  if (count < 0 && all !== undefined) return repeated(-count, () => at(Math.floor(random() * size)));
   if (-count > MAX_REPEATED) throw new Refusal(TOO_MANY_REPEATED);
   function* picks(): Iterable<readonly [string, string]> {
-    for (const index of randomIndexes(size, count, Math.random)) yield at(index);
+    for (const index of randomIndexes(size, count, random)) yield at(index);
   }
   return copies(elements, Math.abs(count), picks());
 }

@@ -23,14 +23,14 @@ const hrandfield: CommandSpec = {
   syntax: 'HRANDFIELD key [count [WITHVALUES]]',
   run(call) {
     const { argv, reply } = call;
-    if (argv.length === 2) return reply.bulk(chosen(call.elements(argv[1], HASH), 1)[0]?.[0]);
+    if (argv.length === 2) return reply.bulk(chosen(call, call.elements(argv[1], HASH), 1)[0]?.[0]);
     const count = parseRandomCount(argv[2]);
     if (typeof count === 'string') return reply.error(count);
     const withValues = argv.length > 3;
     if (argv.length > 4 || (withValues && argv[3].toLowerCase() !== 'withvalues'))
       return reply.error(Errors.syntax);
     if (withValues && Math.abs(count) > 2 ** 62) return reply.error(Errors.outOfRange);
-    const found = chosen(call.elements(argv[1], HASH), count);
+    const found = chosen(call, call.elements(argv[1], HASH), count);
     const isNested = withValues && reply.resp === 3;
     reply.array(withValues && !isNested ? found.length * 2 : found.length);
     for (const [name, value] of found) {

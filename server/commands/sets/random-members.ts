@@ -11,7 +11,7 @@ import { picksMany } from '../collections/repeats.js';
  * others.
  */
 function popMost(call: Call, set: Elements, count: number): void {
-  const kept = new Set(namesOf(chosen(set, Math.max(0, set.size - count))));
+  const kept = new Set(namesOf(chosen(call, set, Math.max(0, set.size - count))));
   call.reply.set(set.size - kept.size);
   replyEach(call, set, set.size, walk(set), ([member]) => {
     if (!kept.has(member)) call.reply.bulk(member);
@@ -39,7 +39,7 @@ export const randomMemberCommands: readonly CommandSpec[] = [
       if (count === undefined || count < 0) return reply.error('ERR value is out of range, must be positive');
       const set = call.elements(argv[1], SET);
       if (keepsFew(set, Math.min(Number(count), set.size))) return popMost(call, set, Number(count));
-      const members = chosen(set, Number(count)).map(([member]) => member);
+      const members = chosen(call, set, Number(count)).map(([member]) => member);
       removeNamed(call, argv[1], SET, members);
       if (argv.length === 2) return reply.bulk(members[0]);
       reply.set(members.length);
@@ -60,10 +60,10 @@ export const randomMemberCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       if (argv.length > 3) return reply.error(Errors.syntax);
-      if (argv.length === 2) return reply.bulk(chosen(call.elements(argv[1], SET), 1)[0]?.[0]);
+      if (argv.length === 2) return reply.bulk(chosen(call, call.elements(argv[1], SET), 1)[0]?.[0]);
       const count = parseRandomCount(argv[2]);
       if (typeof count === 'string') return reply.error(count);
-      const members = chosen(call.elements(argv[1], SET), count);
+      const members = chosen(call, call.elements(argv[1], SET), count);
       reply.array(members.length);
       for (const [member] of members) reply.bulk(member);
     },

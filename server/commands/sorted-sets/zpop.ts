@@ -114,7 +114,7 @@ const zrandmember: CommandSpec = {
   syntax: 'ZRANDMEMBER key [count [WITHSCORES]]',
   run(call) {
     const { argv, reply } = call;
-    if (argv.length === 2) return reply.bulk(chosen(call.elements(argv[1], SORTED_SET), 1)[0]?.[0]);
+    if (argv.length === 2) return reply.bulk(chosen(call, call.elements(argv[1], SORTED_SET), 1)[0]?.[0]);
     const count = parseRandomCount(argv[2]);
     if (typeof count === 'string') return reply.error(count);
     const withScores = argv.length > 3;
@@ -123,7 +123,7 @@ const zrandmember: CommandSpec = {
     if (withScores && Math.abs(count) > 2 ** 62) return reply.error(Errors.outOfRange);
     const set = call.elements(argv[1], SORTED_SET);
     const isAll = count >= set.size;
-    const found = isAll ? membersIn(set).slice(0, set.size) : chosen(set, count).map(scored);
+    const found = isAll ? membersIn(set).slice(0, set.size) : chosen(call, set, count).map(scored);
     writeMembers(reply, found, withScores);
   },
 };

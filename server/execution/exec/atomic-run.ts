@@ -1,3 +1,5 @@
+import type { SlotRanges } from '../../../cluster/consensus/index.js';
+import type { Random } from '../../../cluster/environment.js';
 import { FLUSH_KEY, NotAtHand, type Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { expiriesOf, type KeyRecord, presence } from '../../../storage/values/index.js';
@@ -5,7 +7,7 @@ import { CommandError, Refusal, type ReplyBytes, type RespVersion } from '../../
 import { ALL_RIGHTS, type Rights } from '../../services/acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport } from '../../services/client/index.js';
 import type { Query } from '../../services/queries/index.js';
-import type { Answers, OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
+import type { Answers, Draws, OwnWrite, ScriptNeeds } from '../../services/scripts/index.js';
 import type { KeyRef } from '../../services/table/index.js';
 import type { TraceMode } from '../../services/tracking/index.js';
 import { type ExecRequest, type Queue, STRAYED } from './call-codec.js';
@@ -30,7 +32,7 @@ const NO_OWNER = { finished: (): void => {} };
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 /** Redis serves another slot of the same master, so its words alone would not explain the refusal. */
-const OTHER_SLOT = `${NOT_LOCAL}: in a sharded cluster all keys of a script must share one slot, even with allow-cross-slot-keys; give them the same {hash tag}`;
+export const OTHER_SLOT = `${NOT_LOCAL}: in a sharded cluster all keys of a script must share one slot, even with allow-cross-slot-keys; give them the same {hash tag}`;
 /** A command with up to this many undeclared keys reads those that are not cached from the disk in place. */
 const READ_IN_PLACE = 16;
 const NO_KEYS: readonly KeyRef[] = [];
@@ -48,6 +50,8 @@ export interface RunInput extends ExecRequest {
   readonly call?: CommandCall | undefined;
   /** True if the queued flushes run with the commands that have keys (`flush.ts`). */
   readonly flushesInside?: boolean;
+  /** True once a transaction of one slot has turned out to use others. */
+  readonly needsParts?: boolean;
   /** Tells which other keyless commands run with them (`transactions/keyless.ts`). */
   readonly alsoTakes?: ((command: QueuedCommand) => boolean) | undefined;
   /** For a forwarded run: see `WholeRequest.receivedAt`. */
@@ -88,6 +92,8 @@ export abstract class AtomicRun extends Routable implements Whole {
   readonly carriesValues = true;
   /** In a long script, the time by which each key's expiry is judged: that of its first use, in Unix ms. */
   protected keyTimes: number[] | undefined;
+  /** If set, the keys that are added to those get this time. */
+  protected undeclaredTime: number | undefined;
   /** True until an attempt uses a key, if an earlier attempt has found the first key of a keyless request. */
   private awaitsFirstKey = false;
 
@@ -112,6 +118,20 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   respOf({ resp }: QueuedCommand): RespVersion {
     return resp ?? this.input.settings.resp;
+  }
+
+  /** See `WholeRequest.share`. */
+  get share(): SlotRanges | undefined {
+    return undefined;
+  }
+
+  /** The time and chance of the running command, if it must be able to repeat them. */
+  get draws(): Draws | undefined {
+    return this.needs.draws;
+  }
+
+  get chance(): Random | undefined {
+    return this.draws?.ofCommands;
   }
 
   get hasFlushed(): boolean {
@@ -208,7 +228,7 @@ export abstract class AtomicRun extends Routable implements Whole {
    * key returns. It is set back if one of the other keys would have expired since its own first use.
    */
   private timeOf(places: readonly number[], keyTimes: number[]): number {
-    while (keyTimes.length < this.keys.count) keyTimes.push(this.now);
+    while (keyTimes.length < this.keys.count) keyTimes.push(this.undeclaredTime ?? this.now);
     if (places.length === 0) return this.now;
     let time = places.reduce((latest, place) => Math.max(latest, keyTimes[place]), 0);
     for (const place of places) {
@@ -323,7 +343,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   }
 
   candidatesOf(query: Query, db: number): string[] {
-    return this.executor.server.queries.candidatesInStep(this.needs, query, db, this.operation!);
+    return this.executor.server.queries.candidatesInStep(this.needs, query, db, this.operation!, this.share);
   }
 
   /** Whether this run has flushed the database, which the stored keyspace does not show yet. */
@@ -406,7 +426,7 @@ export abstract class AtomicRun extends Routable implements Whole {
    * Whether the key is in a slot that this run may not use. On the coordinator in a sharded cluster, all keys
    * must be in one slot.
    */
-  private isInOtherSlot({ key }: KeyRef): boolean {
+  protected isInOtherSlot({ key }: KeyRef): boolean {
     if (this.keys.count === 0 || !(this.isWrite || (this.serial && !this.isJoint))) return false;
     return !this.executor.node.topology.allowsCrossSlot && !this.commandSlots.includes(slotOf(key));
   }

@@ -1,3 +1,4 @@
+import type { Random } from '../../../cluster/environment.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { type Kind, NamedElements } from '../../../storage/values/index.js';
 import { type ReplyMeter, ReplyWriter } from '../../protocol/resp/index.js';
@@ -162,6 +163,10 @@ export class CommandRun extends KeyAccess implements ServerCall, ReplyMeter {
     if (operation === null || !operation.isWrite || operation.request.repeatable === 'reads') return false;
     const topology = server.topology();
     return topology !== null && (topology.alone || (topology.hasSteps && operation.mayWait));
+  }
+
+  get chance(): Random | undefined {
+    return this.enclosing?.chance;
   }
 
   get rights(): ServerCall['rights'] {

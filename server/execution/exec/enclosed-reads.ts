@@ -32,6 +32,7 @@ export interface Run {
   readonly operation: Operation | null;
   readonly serial: boolean;
   readonly now: number;
+  readonly share: object | undefined;
   readonly physical: readonly number[];
   readonly keys: { readonly count: number };
   heldAnswers: Answers | undefined;
@@ -57,7 +58,8 @@ export function prepareRead(run: Run): void {
   // A short step would wait at the head of the register's queue, and hold up all other writes.
   const mustBeLong = holdsAll || (operation.mayWait && topology?.hasSteps === true);
   if (mustBeLong && operation.suspension === null) throw run.restartAsLong();
-  if (!holdsAll || run.heldAnswers !== undefined) return;
+  // A part that walks its shard has claimed all its keys.
+  if (!(holdsAll || run.share) || run.heldAnswers !== undefined) return;
   // The run's time stands still from here on, so it must not be earlier than that of a former leader.
   const { horizon } = operation;
   if (horizon?.delays(run.now)) throw new LacksAnswer((done) => horizon.wait(done));

@@ -8,7 +8,8 @@ import { Effect, Failure } from '../../../cluster/rpc/index.js';
 import { Errors, type Refusal } from '../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
 import { isSerial } from '../../services/table/index.js';
-import { splitRefusal } from './across-shards/split.js';
+import { readsAllShards } from './across-shards/shares.js';
+import { combinesSlots, mayStray, splitRefusal } from './across-shards/split.js';
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
@@ -98,28 +99,43 @@ export function isUnplacedExec(run: ExecRun, before?: ExecRun): boolean {
 
 /** Returns null if the run can start whole. Otherwise it fails, or becomes one transaction for each slot. */
 export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slot' | null {
-  if (!isUnplacedExec(run, before)) return null;
+  const inParts = before === undefined && needsParts(run);
+  if (!inParts && !isUnplacedExec(run, before)) return null;
   const { executor, keys, input } = run;
   const call = input.call!;
   const objection = executor.objection(call);
   if (objection !== null) return Failure.parse(objection);
   const { alone, unsharded } = executor.node.topology;
-  if (alone || run.isKeyless) return null;
+  if (alone || (run.isKeyless && !inParts)) return null;
   if (input.queued.some(isSwap) && input.queued.some(({ row }) => row.hasKeys))
     return Failure.of(SWAP_IN_CLUSTER);
   // A cut runs on all nodes and the other commands on one, so their order could not be kept.
   if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
-  if (unsharded || keys.inOneSlot) return null;
+  if (unsharded || (keys.inOneSlot && !inParts)) return null;
   if (joinsShards(executor.node, input)) return obstacleAcrossSlots(run);
   return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
 }
 
-/** Reads that may combine the keys of several shards run on this node (`read-check.ts`). */
+/** Whether an EXEC runs in parts, whichever keys it names. A cluster client walks only one node's slots. */
+function needsParts(run: ExecRun): boolean {
+  const { executor, input, withKeys } = run;
+  if (!hasTransactions(executor.node.topology) || input.client.isOnClusterPort || !isExec(run)) return false;
+  return (input.needsParts === true || withKeys.some(readsAllShards)) && joinsShards(executor.node, input);
+}
+
+/** Whether an EXEC that was refused for a key of another slot may succeed in parts. */
+export function mayTryInParts({ executor, input, maySpanSlots, withKeys }: ExecRun): boolean {
+  if (!executor.node.ready || !hasTransactions(executor.node.topology)) return false;
+  return !input.needsParts && !maySpanSlots && withKeys.some(mayStray);
+}
+
+/** A transaction of reads that may combine the keys of several shards runs on this node (`read-check.ts`). */
 function obstacleAcrossSlots(run: ExecRun): Failure | null {
   const { withKeys, input, repeatable } = run;
-  const refusal = withKeys.reduce<string | null>((line, _, i) => line ?? splitRefusal(withKeys, i), null);
-  const onlyReads = repeatable === 'reads' && input.watches.length === 0 && !withKeys.some(isWalk);
-  if (onlyReads && (refusal !== null || withKeys.some(({ row }) => row.reaches))) run.isWrite = false;
+  const refusal = withKeys.reduce<string | null>((line, command) => line ?? splitRefusal(command), null);
+  const onlyReads = repeatable === 'reads' && input.watches.length === 0 && !withKeys.some(readsAllShards);
+  if (onlyReads && withKeys.some((command) => command.row.reaches || combinesSlots(command)))
+    run.isWrite = false;
   else if (refusal !== null) return Failure.of(refusal, Effect.NothingApplied);
   else run.maySpanSlots = true;
   return null;
@@ -137,6 +153,8 @@ export type RunWay = 'here' | 'routed' | 'across shards';
 
 /** Chooses the way of a client's transaction or script that has passed `prepareRun`. */
 export function wayOfRun(run: ExecRun, before?: ExecRun): RunWay {
+  if (run.maySpanSlots && run.withKeys.some((command) => readsAllShards(command) || mayStray(command)))
+    return 'across shards';
   // A run without keys starts here. With its first key it is routed as if it had declared that key.
   if (run.keys.count === 0) return !isExec(run) && run.executor.node.topology.alone ? 'routed' : 'here';
   if (run.maySpanSlots && !run.keys.shareRegister(run.executor.node.topology)) return 'across shards';

@@ -1,5 +1,6 @@
 // What a running command sees of the request that it belongs to.
 
+import type { Random } from '../../../cluster/environment.js';
 import type { Request } from '../../../cluster/replication/index.js';
 import type { Rights } from '../../services/acl/index.js';
 import type { WholeRequest } from '../../services/call/index.js';
@@ -21,6 +22,8 @@ export interface Whole extends WholeRequest {
    */
   readonly isTried?: boolean;
   readonly isReplayed: boolean;
+  /** See `Call.chance`. */
+  readonly chance?: Random | undefined;
   readonly workingSet: WorkingSet;
   notices: (() => void)[] | null;
   /**

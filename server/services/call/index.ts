@@ -29,7 +29,7 @@ export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
-export { parserOf, queryCommand, queryRefusalInStep } from './query-command.js';
+export { parserOf, queryCommand, queryRefusalInMulti } from './query-command.js';
 export { REPLICATION_ID_DIGITS, type ReplicaCalls, type StreamPlace } from './replicas.js';
 export { type ListedReplica, plainHost, type Role, Roles, STRANDED } from './roles.js';
 export {

@@ -1,6 +1,7 @@
 // The handler of the commands that find their keys in the index of a kind (`../queries`).
 
-import { kindOf, NamedElements } from '../../../storage/values/index.js';
+import { hasTransactions } from '../../../cluster/ring/index.js';
+import { kindOf, NamedElements, packStrings } from '../../../storage/values/index.js';
 import { CommandError, flat, Refusal } from '../../protocol/resp/index.js';
 import { COPIES, commandBytes } from '../../settings/config/index.js';
 import type { Gathering, ParseQuery, Part, Query } from '../queries/index.js';
@@ -28,10 +29,14 @@ export function parserOf(row: CommandRow | undefined): ParseQuery | undefined {
   return (row?.spec as QuerySpec | undefined)?.parse;
 }
 
-/** Returns the error if the command is a query, and cannot be part of a transaction or script here. */
-export function queryRefusalInStep(server: ServerContext, { spec }: CommandRow): string | null {
-  if (!spec.isQuery || server.topology()?.allowsCrossSlot !== false) return null;
-  return `ERR ${spec.name.toUpperCase()} reads all slots, so a sharded cluster cannot run it in a transaction or script`;
+/** Returns the error if the command is a query, and cannot be part of a transaction here. */
+export function queryRefusalInMulti(server: ServerContext, row: CommandRow): string | null {
+  const topology = row.spec.isQuery ? server.topology() : null;
+  return topology === null || topology.allowsCrossSlot || hasTransactions(topology) ? null : refusalOf(row);
+}
+
+function refusalOf({ name }: CommandRow): string {
+  return `ERR ${name.toUpperCase()} reads all slots, so a sharded cluster cannot run it in a script, nor in a transaction that is not atomic across slots`;
 }
 
 function denialOf(rights: ServerCall['rights'], { denial }: Query, key: string): string | undefined {
@@ -89,9 +94,9 @@ function reply(call: ServerCall, late: LateReply, gathering: Gathering, slices: 
 
 function runInStep(call: ServerCall, query: Query): void {
   const { server, row } = call;
-  const refusal = queryRefusalInStep(server, row);
-  if (refusal !== null) throw new Refusal(refusal);
-  server.crossSlot.query(row.name, call.isOfScript);
+  const { share } = call.whole;
+  if (share === undefined && server.topology()?.allowsCrossSlot === false) throw new Refusal(refusalOf(row));
+  if (call.isOfScript) server.crossSlot.query(row.name);
   const elementsOf = (key: string | undefined): NamedElements | undefined =>
     key !== undefined && call.typeOf(key) === query.kind ? NamedElements.of(call.readAny(key)!) : undefined;
   const candidates = call.whole.candidatesOf!(query, call.physical[call.db]);
@@ -105,7 +110,7 @@ function runInStep(call: ServerCall, query: Query): void {
     if (denial !== undefined) throw new CommandError(denial);
   }
   call.reach(matches.flatMap(({ link }) => link ?? []));
-  const parts = matches.map(({ key, elements, link }): Part => {
+  const parts = matches.map(({ key, elements, link }): Part & { text: string } => {
     const meter = call.meterOf(key);
     let text = '';
     for (const piece of query.partOf(key, elements, elementsOf(link))) {
@@ -114,6 +119,8 @@ function runInStep(call: ServerCall, query: Query): void {
     }
     return { key, text };
   });
+  // The client's node writes the reply from the parts of all shards.
+  if (share !== undefined) return call.reply.bulk(packStrings(parts.flatMap(({ key, text }) => [key, text])));
   const slices = query.write(call.reply, parts);
   while (!slices.next().done) {}
 }

@@ -1,4 +1,5 @@
 import type { Blocking } from '../../../cluster/blocking/index.js';
+import type { SlotRanges } from '../../../cluster/consensus/index.js';
 import type { Random } from '../../../cluster/environment.js';
 import type { Eviction } from '../../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../../cluster/healing/index.js';
@@ -71,6 +72,8 @@ export interface WholeRequest {
   readonly mayRestartLarge?: boolean;
   /** Waits for the memory of a large request, and keeps it until the reply. */
   makeRoom?(done: () => void): void;
+  /** In a part of a transaction across shards: the slots that the running walk or query answers for. */
+  readonly share?: SlotRanges | undefined;
   /** Returns the keys of a stored database that may match. Throws `NotAtHand` until they are looked up. */
   candidatesOf?(query: Query, db: number): string[];
 }

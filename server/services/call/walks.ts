@@ -6,8 +6,21 @@ import type { ServerCall } from './server-call.js';
 
 /** Returns the walks of the keyspace that suit the call's read level and port. */
 export function walksOf(call: ServerCall): Walks {
+  const { share } = call.whole;
+  if (share !== undefined) return within(share.marks, leaderWalks(call));
   const walks = asksLeaders(call) ? leaderWalks(call) : replicaWalks(call);
   return call.client.isOnClusterPort ? masterWalks(call, walks) : walks;
+}
+
+function within(slots: Uint8Array, walks: Walks): Walks {
+  const among = (wanted?: Uint8Array): Uint8Array => wanted?.map((is, slot) => is & slots[slot]) ?? slots;
+  return {
+    scan: (db, cursor, count, done, filter) =>
+      walks.scan(db, cursor, count, done, { ...filter, slots: among(filter?.slots) }),
+    list: (db, list, done, filter) => walks.list(db, list, done, { ...filter, slots: among(filter?.slots) }),
+    size: (db, done, wanted) => walks.size(db, done, among(wanted)),
+    randomKey: (db, done, wanted) => walks.randomKey(db, done, among(wanted)),
+  };
 }
 
 /** No level needs more than a majority, and READONLY lowers the default level to ONE. */
@@ -20,11 +33,11 @@ function asksLeaders({ server, client, whole }: ServerCall): boolean {
   return topology.needed(ONLY_SHARD, whole.readLevel, byDefault) >= topology.majorityOf(ONLY_SHARD);
 }
 
-function leaderWalks({ server, client, isInner, now }: ServerCall): Walks {
+function leaderWalks({ server, client, isInner, now, whole }: ServerCall): Walks {
   // A client that has only closed its sending side still reads its replies.
   const isWanted = (): boolean => !client.hasLeft || server.clients.has(client.id);
   // No key expires while a script or transaction holds all keys.
-  const holdsAll = isInner && server.topology()!.allowsCrossSlot;
+  const holdsAll = isInner && (server.topology()!.allowsCrossSlot || whole.share !== undefined);
   return server.keyspace.walks({ isEnclosed: isInner, now: holdsAll ? now : undefined, isWanted });
 }
 

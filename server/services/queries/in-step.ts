@@ -26,14 +26,16 @@ export class StepLookups {
   constructor(private readonly world: QueryWorld) {}
 
   /** Returns all keys that may match, with the operation's own writes. Throws `NotAtHand` before a lookup. */
-  candidates({ kind, clauses }: Query, db: number, operation: Operation): string[] {
+  candidates({ kind, clauses }: Query, db: number, operation: Operation, slots = SlotRanges.ALL): string[] {
     const { node, registers } = this.world;
-    const hasAllWrites = node.topology.alone || (operation.mayWait && registers.isCaughtUp);
+    const isCaughtUp = (): boolean =>
+      slots === SlotRanges.ALL ? registers.isCaughtUp : registers.shardLeader(slots.first).isCaughtUp;
+    const hasAllWrites = node.topology.alone || (operation.mayWait && isCaughtUp());
     const name = JSON.stringify([kind, db, clauses]);
     const found = this.found.get(name);
     if (found instanceof Refusal) throw found;
     if (found === undefined || !(hasAllWrites || found.ofMajority)) {
-      const lookup = { kind, db, clauses, slots: SlotRanges.ALL, mostBytes: this.world.commandBytes() };
+      const lookup = { kind, db, clauses, slots, mostBytes: this.world.commandBytes() };
       throw new NotAtHand((done) => runTask(this.obtain(name, lookup, !hasAllWrites, done)));
     }
     const keys = found.own.now();

@@ -1,4 +1,4 @@
-import type { ReadJob } from '../../../cluster/consensus/index.js';
+import type { ReadJob, SlotRanges } from '../../../cluster/consensus/index.js';
 import { Lines } from '../../../cluster/lines.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { SpoolMemory } from '../../../storage/records/index.js';
@@ -113,9 +113,15 @@ export class Queries {
   }
 
   /** See `StepLookups.candidates`. `request` is an object that stays the same when the request runs anew. */
-  candidatesInStep(request: object, query: Query, db: number, operation: Operation): string[] {
+  candidatesInStep(
+    request: object,
+    query: Query,
+    db: number,
+    operation: Operation,
+    share?: SlotRanges,
+  ): string[] {
     const lookups = this.ofSteps.get(request) ?? new StepLookups(this.world);
     this.ofSteps.set(request, lookups);
-    return lookups.candidates(query, db, operation);
+    return lookups.candidates(query, db, operation, share);
   }
 }

@@ -10,7 +10,7 @@ export interface QueryWorld {
   readonly node: Peers;
   readonly store: RecordStore;
   readonly coordinator: Pick<Coordinator, 'reads' | 'ledger'>;
-  readonly registers: Pick<Registers, 'held' | 'isCaughtUp'>;
+  readonly registers: Pick<Registers, 'held' | 'isCaughtUp' | 'shardLeader'>;
   readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
   readonly clock: Clock;
   readonly work: LongWork;

@@ -22,12 +22,28 @@ export class Draws {
   /** The sources that the current try has used. For a clock, the value is what this try adds to it. */
   private readonly used = new Map<string, number>();
   private sequence: Numbers | undefined;
+  /** Set if `fixed` has made this. Commands such as SPOP then draw from it. */
+  ofCommands: Random | undefined;
 
   constructor(
     private readonly random: Random,
     drawn: Drawn = [],
   ) {
     this.values = new Map(drawn);
+  }
+
+  static newSeed(random: Random): number[] {
+    return Array.from({ length: 4 }, () => Math.floor(random.next() * SEED_PART));
+  }
+
+  /** Returns draws that are the same in every try, on any node. Their clock begins at `time`, in Unix ms. */
+  static fixed(seed: readonly number[], time: number): Draws {
+    const ofCommands = new FreshNumbers(seed.toReversed());
+    const drawn: Drawn = [
+      [SEED, seed.join()],
+      [TIME, String(time)],
+    ];
+    return Object.assign(new Draws(ofCommands, drawn), { ofCommands });
   }
 
   beginTry(): void {
@@ -53,18 +69,14 @@ export class Draws {
 
   /** The generator behind `math.random`. */
   get numbers(): Numbers {
-    if (!this.values.has(SEED))
-      this.values.set(
-        SEED,
-        Array.from({ length: 4 }, () => Math.floor(this.random.next() * SEED_PART)).join(),
-      );
+    if (!this.values.has(SEED)) this.values.set(SEED, Draws.newSeed(this.random).join());
     this.sequence ??= new FreshNumbers(this.values.get(SEED)!.split(',').map(Number));
     return this.sequence;
   }
 
   /** Returns the time for TIME, in ms. */
   time(now: number, isFirst: boolean): number {
-    return isFirst || this.repeatsTime ? this.shifted(TIME, now, isFirst) : now;
+    return isFirst || this.repeatsTime || this.ofCommands ? this.shifted(TIME, now, isFirst) : now;
   }
 
   /** Returns the time for `os.clock`, in microseconds. */

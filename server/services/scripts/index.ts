@@ -9,7 +9,16 @@ export { busyLineOf, type LongScript, type LongScripts, NOT_BUSY } from './long-
 export type { PausedScript } from './lua/engine.js';
 export type { Numbers } from './lua/number-sequence.js';
 export { ALLOWED, type ScriptCalls } from './lua/redis-library.js';
-export { emptied, keyReply, LIST_IN_SLOT, LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
+export {
+  emptied,
+  keyReply,
+  LIST_IN_SLOT,
+  LOOKS_AT_ALL,
+  type OwnWrite,
+  optionOf,
+  scanReply,
+  withOwnWrites,
+} from './own-writes.js';
 export { bulksOf } from './reply-bulks.js';
 export { ScriptNeeds } from './script-needs.js';
 export { flushesScripts, needsMemory, sha1hex } from './script-text.js';

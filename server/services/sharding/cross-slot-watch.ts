@@ -2,7 +2,6 @@ import type { CrossSlotUses } from '../../../cluster/rebalance/index.js';
 import { FLUSH_KEY, isFlushKey, RequestKeys } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { QueuedCommand } from '../client/index.js';
-import { LOOKS_AT_ALL } from '../scripts/index.js';
 import { patternsOf } from './key-patterns.js';
 
 /**
@@ -56,9 +55,7 @@ export class CrossSlotWatch {
     }
     // A transaction that only reads may combine any keys.
     if (watches.length === 0 && !writesKeys(input)) return;
-    if (queued.some(needsAllParts)) return this.note('exec', namesOf(keys));
-    for (const command of queued)
-      if (!command.row.oneKey && command.row.hasKeys && !command.row.isSplittable) this.judge(command);
+    for (const command of queued) if (!command.row.oneKey && keepsToOneSlot(command)) this.judge(command);
     this.judgeUndeclared(queued, keys);
   }
 
@@ -68,9 +65,9 @@ export class CrossSlotWatch {
     if (keys !== null) this.note(name, keys);
   }
 
-  /** A sharded cluster refuses a query by an index in a transaction or script. It reads every slot. */
-  query(name: string, isOfScript: boolean): void {
-    const command = `${name.toUpperCase()} in a ${isOfScript ? 'script' : 'transaction'}`;
+  /** A sharded cluster refuses a query by an index in a script. It reads every slot. */
+  query(name: string): void {
+    const command = `${name.toUpperCase()} in a script`;
     if (this.uses.areKept) this.uses.note({ command, keys: '*', prefix: '' });
   }
 
@@ -83,17 +80,19 @@ export class CrossSlotWatch {
   }
 
   /**
-   * Checks the undeclared keys that a transaction's scripts touched. It is not known which script touched
-   * which key, so a key passes if it is in the slot of any of the scripts.
+   * Checks the undeclared keys that a transaction's writing scripts touched. It is not known which script
+   * touched which key, so a key passes if it is in the slot of any of them. A script that declares no key
+   * takes one more slot.
    */
   private judgeUndeclared(queued: readonly QueuedCommand[], touched: RequestKeys): void {
-    const scripts = queued.filter(({ row }) => row.reaches);
-    const [bound] = scripts;
-    if (bound === undefined) return;
+    const scripts = queued.filter((command) => command.row.reaches && keepsToOneSlot(command));
+    if (scripts.length === 0) return;
     const slots = new Set(scripts.flatMap(keysOf).map(slotOf));
     const named = new Set(queued.filter(({ row }) => row.hasKeys).flatMap(keysOf));
     const others = namesOf(touched).filter((key) => !named.has(key) && !slots.has(slotOf(key)));
-    if (others.length > 0) this.note(bound.row.spec.name, [...keysOf(bound), ...others]);
+    const keyless = scripts.filter((script) => keysOf(script).length === 0);
+    if (new Set(others.map(slotOf)).size > keyless.length)
+      this.note(scripts[0].row.spec.name, [...keysOf(scripts[0]), ...others]);
   }
 
   private judge(command: QueuedCommand): void {
@@ -121,25 +120,8 @@ function writesKeys({ queued }: Transaction): boolean {
   return queued.some(({ row }) => row.isWrite && row.hasKeys);
 }
 
-/** Whether no single shard can run this command of a transaction, such as a script without keys. */
-function needsAllParts(command: QueuedCommand, place: number, queued: readonly QueuedCommand[]): boolean {
-  if (command.row.isScript) return keysOf(command).length === 0;
-  if (followsChance(queued, place)) return true;
-  return LOOKS_AT_ALL.has(command.row.name) && queued.findLastIndex(({ row }) => row.isWrite) > place;
-}
-
-/**
- * Whether a command with a condition across slots follows one whose writes may depend on chance. A trial
- * would not show whether the condition will hold.
- */
-export function followsChance(queued: readonly QueuedCommand[], place: number): boolean {
-  const command = queued[place];
-  if (!command.row.isConditional(command.argv) || severalSlots(keysOf(command)) === null) return false;
-  return queued.some(({ row }, i) => i < place && row.isWrite && (row.isScript || row.name === 'spop'));
-}
-
 /** Whether shards need all keys of this command in one slot, because it writes one by what another holds. */
-function keepsToOneSlot({ row, argv }: QueuedCommand): boolean {
+export function keepsToOneSlot({ row, argv }: QueuedCommand): boolean {
   return row.isWrite && !row.isSplittable && row.spec.readsAs?.(argv) === undefined;
 }
 

@@ -2,6 +2,6 @@
 // `slot-prefixes` that would keep them whole. Warns of Dynamo mode that no setting asks for, and of racks
 // that the cluster cannot lose.
 
-export { CrossSlotWatch, followsChance } from './cross-slot-watch.js';
+export { CrossSlotWatch, keepsToOneSlot } from './cross-slot-watch.js';
 export { prefixesFor } from './key-patterns.js';
 export { dynamoWarning, rackWarning, warnOfLayout } from './layout-warnings.js';

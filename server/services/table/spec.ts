@@ -116,6 +116,8 @@ export interface Call {
   readonly reply: ReplyWriter;
   /** Whether a read with `savesResult` may write its key. */
   readonly maySaveResult?: boolean;
+  /** If set, the command must draw from it, because its run must repeat an earlier one. */
+  readonly chance?: { next(): number } | undefined;
   /**
    * Returns the key's string, or undefined if the key is absent, deleted or expired. The key must be one of
    * the command's keys. Like `elements`, this throws WRONGTYPE if the key holds another type.

@@ -58,7 +58,7 @@ function add(call: ServerCall, hasIncrements: boolean): void {
   for (; at < argv.length; at += hasIncrements ? 2 : 1) {
     const increment = hasIncrements ? (parseInteger(argv[at + 1]) ?? -1) : 1;
     if (increment < 0 || increment > MAX_INCREMENT) break;
-    expelled.push(sketch.add(argv[at], increment, call.server.random));
+    expelled.push(sketch.add(argv[at], increment, call.chance ?? call.server.random));
   }
   save(call, sketch);
   reply.array(expelled.length + (at < argv.length ? 1 : 0));

@@ -32,6 +32,9 @@ const USES: readonly string[] = [
     'MULTI; GET a; SUNION s t; EXEC',
     'MULTI; SET a 1; SUNION s t; EXEC',
     'MULTI; EVAL TOUCH 0 a; SET b 1; EXEC',
+    'MULTI; EVAL TOUCH 0 a c; SET b 1; EXEC',
+    'MULTI; SET a 1; SUNIONSTORE s t; EXEC',
+    'MULTI; SET a 1; EVAL_RO PEEK 1 a b; EXEC',
   ],
   ...['RPUSH n 1 2; SORT n BY w*', 'SORT n BY w* STORE {n}sorted', 'SORT n STORE sorted'],
 ];

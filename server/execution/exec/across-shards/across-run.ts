@@ -2,16 +2,22 @@ import { DEFAULT, QUORUM } from '../../../../cluster/ring/index.js';
 import { Effect, Failure, TOO_LONG } from '../../../../cluster/rpc/index.js';
 import { all, Declined, type PartToSend, type StepDone } from '../../../../cluster/transactions/index.js';
 import { unpackStrings } from '../../../../storage/values/index.js';
-import type { ScriptReport } from '../../../services/client/index.js';
+import { isError, joined, reasonOf } from '../../../protocol/resp/index.js';
+import type { ClientState, ScriptReport } from '../../../services/client/index.js';
 import { type KeyUse, splitUses } from '../../../services/tracking/index.js';
 import { decodeAnswer, type ExecAnswer, type ExecRequest, GARBLED } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { WorkingSet } from '../working-set.js';
+import { type CopiesResult, runOnCopies } from './copies.js';
 import { isUnchanged, unpackPrints } from './fingerprints.js';
 import { encodeBody } from './shard-steps.js';
-import { claimsOf, mayWrite, type ShardPart, Split } from './split.js';
+import { claimsOf, isGuarded, mayWrite, type ShardPart, Split } from './split.js';
 
 export type AcrossDone = (answer: ExecAnswer, uses?: readonly KeyUse[]) => void;
+
+const UNCOPIED = 'ERR the command has used other keys than when the transaction was checked';
+
+type Reports = (readonly [whole: number, report: ScriptReport])[];
 
 const isFailure = (answer: unknown): answer is Failure => answer instanceof Failure;
 
@@ -25,12 +31,12 @@ export class AcrossRun {
 
   constructor(
     private readonly host: ExecHost,
-    private readonly request: ExecRequest,
+    private readonly request: ExecRequest & { readonly client: ClientState },
     /** False for a pipeline, whose commands may be refused one by one. */
     private readonly isAtomic: boolean,
     private readonly done: AcrossDone,
   ) {
-    this.split = new Split(host.node.topology, host.server.table, request.queued, request.watches);
+    this.split = new Split(host.node.topology, host.server, request.queued, request.watches);
     this.onlyReads = !request.queued.some(mayWrite);
   }
 
@@ -57,7 +63,17 @@ export class AcrossRun {
       const expects = pieces.flatMap(({ expects }, i) =>
         expects === undefined ? [] : [[i, expects] as const],
       );
-      const body = encodeBody({ request: { ...request, settings, queued, watches }, isAtomic, expects });
+      const repeatsTrial = isGuarded(part);
+      const roles = pieces.flatMap(({ command: { row }, whole, role }, i) => {
+        const seed = repeatsTrial && (row.isScript || row.name === 'spop') && this.split.seedOf(whole);
+        return seed || role ? [[i, { ...role, ...(seed && { seed }) }] as const] : [];
+      });
+      const body = encodeBody({
+        request: { ...request, settings, queued, watches },
+        isAtomic,
+        expects,
+        roles,
+      });
       return body === undefined ? undefined : { shard, claims: claimsOf(part), body };
     });
     if (encoded.every((part) => part !== undefined)) return encoded;
@@ -112,29 +128,71 @@ export class AcrossRun {
     const { parts } = this.split;
     const encoded = this.encode(parts);
     if (encoded === undefined) return;
-    const isConditional = parts.some(
-      ({ pieces, watches }) => watches.length > 0 || pieces.some(({ expects }) => expects !== undefined),
-    );
-    this.host.transactions.start({ parts: encoded, isConditional }, (outcome) => {
+    const isConditional = parts.some((part) => part.watches.length > 0 || isGuarded(part));
+    const approve = (trials: readonly string[], verdict: (mayOrder: boolean) => void): void =>
+      this.tryCopies(parts, trials, verdict);
+    this.host.transactions.start({ parts: encoded, isConditional, approve }, (outcome) => {
       if (isFailure(outcome)) this.fail(outcome);
+      else if (outcome === Declined.BY_SENDER) this.transact();
       else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
       else this.join(parts, outcome);
     });
   }
 
-  /** Without a reason, a watched key has changed. Otherwise it has a piece's index and its true reply. */
+  /** Tries the reads that find further keys in their copies. They get more copies, if they lack any. */
+  private tryCopies(
+    parts: readonly ShardPart[],
+    trials: readonly string[],
+    verdict: (mayOrder: boolean) => void,
+  ): void {
+    const { split, request } = this;
+    const reads = [...split.copied.keys()].filter((whole) => request.queued[whole].row.reaches);
+    if (reads.length === 0) return verdict(true);
+    for (const [i, { pieces }] of parts.entries()) {
+      const copies = unpackStrings(trials[i]) ?? [];
+      for (const [k, piece] of pieces.filter(({ role }) => role?.isCopy && role.isGuarded).entries())
+        piece.reply = copies[k];
+    }
+    const run = (whole: number, _: number, done: (isComplete: boolean) => void): void =>
+      this.runCopied(whole, true, (result) => {
+        if ('lacking' in result) split.copy(whole, result.lacking);
+        done(!('lacking' in result));
+      });
+    all(reads, run, (results) => verdict(results.every(Boolean)));
+  }
+
+  private runCopied(whole: number, isTrial: boolean, done: (result: CopiesResult) => void): void {
+    const { split, request } = this;
+    const replies = split.piecesOf(whole).map(({ reply }) => reply!);
+    const error = replies.find(isError);
+    if (error !== undefined) return done({ outcome: [error] });
+    const copies = split.copied.get(whole)!.map((ref, i) => ({ ...ref, text: joined(replies[i]) }));
+    const read = { command: request.queued[whole], copies, seed: split.seedOf(whole) };
+    runOnCopies(this.host, request, read, isTrial, done);
+  }
+
+  /**
+   * Without a reason, a watched key has changed. Otherwise it has a piece's index, and its true reply or the
+   * database and name of its stray key.
+   */
   private declined({ pieces }: ShardPart, reason: string): void {
     const { queued, watches } = this.request;
     if (reason === '') return this.done({ outcome: null });
     const space = reason.indexOf(' ');
     const reply = reason.slice(space + 1);
-    const refuses = this.split.revise(pieces[Number(reason.slice(0, space))], reply);
+    const piece = pieces[Number(reason.slice(0, space))];
+    if (piece.role?.tellsStray) {
+      const key = reply.slice(reply.indexOf(' ') + 1);
+      this.split.strayed(piece, { db: Number.parseInt(reply, 10), key });
+      return this.transact();
+    }
+    const refuses = this.split.revise(piece, reply);
     if (refuses && queued.length === 1 && watches.length === 0) this.done({ outcome: [reply] });
     else this.transact();
   }
 
   private join(parts: readonly ShardPart[], answers: readonly string[]): void {
-    const reports: (readonly [number, ScriptReport])[] = [];
+    const reports: Reports = [];
     let allUses: KeyUse[] | undefined;
     for (const [i, { pieces }] of parts.entries()) {
       const { answer, uses } = splitUses(answers[i]);
@@ -147,8 +205,24 @@ export class AcrossRun {
       for (const [k, report] of (decoded.reports ?? []).entries()) reports.push([scripts[k].whole, report]);
       if (uses !== undefined) allUses = (allUses ?? []).concat(uses);
     }
-    const inOrder = reports.sort(([a], [b]) => a - b).map(([, report]) => report);
-    this.done({ outcome: this.split.replies, reports: inOrder }, allUses);
+    this.answer(reports, allUses);
+  }
+
+  /** Runs the reads of copies. The writes are applied by now, so a read that fails does so alone. */
+  private answer(reports: Reports, uses: readonly KeyUse[] | undefined): void {
+    const replies = this.split.replies(this.request.settings.resp);
+    const run = (whole: number, _: number, done: (result: undefined) => void): void =>
+      this.runCopied(whole, false, (result) => {
+        const ran = 'lacking' in result ? { outcome: Failure.of(UNCOPIED) } : result;
+        replies[whole] = isFailure(ran.outcome) ? `-${reasonOf(ran.outcome.line)}\r\n` : ran.outcome![0];
+        if (this.request.queued[whole].row.isScript)
+          reports.push([whole, ran.reports?.[0] ?? { shown: [], denials: [] }]);
+        done(undefined);
+      });
+    all([...this.split.copied.keys()], run, () => {
+      const inOrder = reports.sort(([a], [b]) => a - b).map(([, report]) => report);
+      this.done({ outcome: replies, reports: inOrder }, uses);
+    });
   }
 }
 

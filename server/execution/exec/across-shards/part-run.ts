@@ -1,6 +1,6 @@
-import { TOO_LARGE } from '../../../../cluster/consensus/index.js';
+import { SlotRanges, TOO_LARGE } from '../../../../cluster/consensus/index.js';
 import { hasLargeValue, NotAtHand, type Operation } from '../../../../cluster/replication/index.js';
-import { QUORUM } from '../../../../cluster/ring/index.js';
+import { QUORUM, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import {
   Answer,
@@ -10,18 +10,30 @@ import {
   type StoreStep,
   Use,
 } from '../../../../cluster/transactions/index.js';
-import { expiriesOf, packStrings } from '../../../../storage/values/index.js';
-import { joined, type ReplyBytes, reasonOf } from '../../../protocol/resp/index.js';
+import { encodedBytes, expiriesOf, packStrings } from '../../../../storage/values/index.js';
+import {
+  CommandError,
+  joined,
+  type ReplyBytes,
+  type RespVersion,
+  reasonOf,
+} from '../../../protocol/resp/index.js';
 import type { ClientState, QueuedCommand } from '../../../services/client/index.js';
+import { Draws, LOOKS_AT_ALL } from '../../../services/scripts/index.js';
+import type { KeyRef } from '../../../services/table/index.js';
+import { OTHER_SLOT } from '../atomic-run.js';
 import type { ExecHost } from '../exec-host.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { loadedBytes } from '../working-set.js';
+import { encodeCopy } from './copies.js';
 import { printsOf } from './fingerprints.js';
 import { addInternalKeys, endPart, hasRun, storePart } from './queue-changes.js';
-import type { Body, LookStep } from './shard-steps.js';
+import type { Body, LookStep, Role } from './shard-steps.js';
+import { readsAllShards } from './shares.js';
 
 /** The replies of a whole part fit into any memory if its values are no longer than this. */
 const SHORT_VALUE_BYTES = 2048;
+const EXISTS = ':1\r\n';
 
 type Commands = Exclude<Body, { keys: unknown }>;
 
@@ -31,12 +43,18 @@ abstract class CommandsStep extends ExecRun {
   private stepAnswer: string | null = null;
   /** True if the commands have taken effect in the last run, so that their messages are due. */
   protected isApplied = false;
+  protected readonly roles: ReadonlyMap<QueuedCommand, Role>;
+  /** True if the run must repeat the trial. */
+  protected readonly isGuarded: boolean;
+  /** The time of the trial, in Unix ms. */
+  protected triedAt = 0;
+  private readonly drawsOf = new Map<QueuedCommand, Draws>();
 
   constructor(
     host: ExecHost,
     protected readonly shard: number,
     step: StoreStep | RunStep | LookStep,
-    request: Commands['request'],
+    { request, roles, expects }: Commands,
     client: ClientState,
     private readonly reply: (answer: string) => void,
   ) {
@@ -50,6 +68,45 @@ abstract class CommandsStep extends ExecRun {
     this.repeatable = this.isWrite ? 'no' : 'reads';
     addInternalKeys(this.keys, { shard, shards: host.node.topology.shards, step });
     this.isKeyless = false;
+    this.roles = new Map(roles.map(([index, role]) => [request.queued[index], role]));
+    this.isGuarded = expects.length > 0 || roles.some(([, role]) => role.isGuarded);
+  }
+
+  override get share(): SlotRanges | undefined {
+    if (this.command === undefined || !readsAllShards(this.command)) return undefined;
+    return SlotRanges.between(this.shard, this.shard + this.executor.node.topology.shardWidth);
+  }
+
+  override get draws(): Draws | undefined {
+    const { command, drawsOf } = this;
+    const seed = command && this.roles.get(command)?.seed;
+    if (seed !== undefined && !drawsOf.has(command!)) drawsOf.set(command!, Draws.fixed(seed, this.triedAt));
+    return command && drawsOf.get(command);
+  }
+
+  protected override dropEffects(): void {
+    super.dropEffects();
+    this.drawsOf.clear();
+  }
+
+  override runCommand(command: QueuedCommand, resp?: RespVersion): ReplyBytes {
+    const { row, argv, db } = command;
+    // A script has claimed only its own slots, although the part may hold keys of others.
+    if (command.isOfScript && row.hasKeys && row.keysOf(argv, db).some((ref) => this.isInOtherSlot(ref)))
+      throw new CommandError(OTHER_SLOT);
+    const reply = super.runCommand(command, resp);
+    if (!this.roles.get(command)?.isCopy) return reply;
+    const index = this.indexOf({ db, key: argv[1] });
+    const record = reply === EXISTS ? this.operation!.record(index) : null;
+    if (record !== null) this.workingSet.expectNextReply(encodedBytes(record));
+    return encodeCopy(argv[1], record, this.keyTimes?.[index] ?? this.now, this.executor.coordinator.writers);
+  }
+
+  protected override isInOtherSlot(ref: KeyRef): boolean {
+    const { share, command } = this;
+    const slot = this.roles.get(command!)?.slot;
+    if (share !== undefined) return !share.has(slotOf(ref.key));
+    return slot === undefined ? super.isInOtherSlot(ref) : slot !== slotOf(ref.key);
   }
 
   /** Returns the step's answer, or null if it must run again. */
@@ -89,7 +146,7 @@ export class ReadPart extends CommandsStep {
   readonly claims: readonly Claim[];
 
   constructor(host: ExecHost, shard: number, step: LookStep, body: Commands, ...rest: Rest) {
-    super(host, shard, step, body.request, ...rest);
+    super(host, shard, step, body, ...rest);
     this.claims = step.claims;
   }
 
@@ -106,8 +163,10 @@ type Rest = [client: ClientState, reply: (answer: string) => void];
 /** Stores a part, unless a watched key has changed, or a command fails its trial. */
 export class StorePart extends CommandsStep {
   private readonly expects: ReadonlyMap<QueuedCommand, string>;
-  /** The first command of the trial that has given another reply than expected: its index, and that reply. */
+  /** The first command of the trial that has surprised: its index, and its reply or its stray key. */
   private surprise: string | undefined;
+  /** The copies that the sender needs before it has the transaction ordered. */
+  private copies: string[] = [];
 
   constructor(
     host: ExecHost,
@@ -117,7 +176,8 @@ export class StorePart extends CommandsStep {
     ...rest: Rest
   ) {
     const { request, expects } = body;
-    super(host, shard, partStep, { ...request, settings: { ...request.settings, stage: 'trial' } }, ...rest);
+    const settings = { ...request.settings, stage: 'trial' } as const;
+    super(host, shard, partStep, { ...body, request: { ...request, settings } }, ...rest);
     this.expects = new Map(expects.map(([index, reply]) => [request.queued[index], reply]));
   }
 
@@ -126,17 +186,42 @@ export class StorePart extends CommandsStep {
     if (isFirstTurn && this.hasWatchedChange) return Answer.Declined;
     const claims = this.partStep.claims.concat(this.expiringGuards(operation));
     if (isFirstTurn && operation.parts!.objectsTo(this, claims)) return Answer.Busy;
-    if (isFirstTurn) this.surprise = undefined;
+    const { isAtomic, roles } = this.body;
     if (
-      this.expects.size > 0 ||
-      (this.body.isAtomic ? this.mayBeRefused : this.mayReplyAtLength(operation))
+      this.isGuarded ||
+      roles.length > 0 ||
+      (isAtomic ? this.mayBeRefused : this.mayReplyAtLength(operation))
     ) {
       if (this.runCommands(operation) === null) return null;
+      if (this.surprise !== undefined) return Answer.Declined + this.surprise;
       if (this.outcome instanceof Failure) return `-${this.outcome.line}\r\n`;
       if (this.outcome === null) return Answer.Declined;
-      if (this.surprise !== undefined) return Answer.Declined + this.surprise;
+      // A long trial has moved the time on.
+      this.now = this.triedAt;
     }
-    return storePart(this.executor, operation, this.shard, this.partStep, claims);
+    const answer = storePart(this.executor, operation, this.shard, this.partStep, claims);
+    return answer === Answer.Busy || this.copies.length === 0
+      ? answer
+      : `${answer} ${packStrings(this.copies)}`;
+  }
+
+  protected override dropEffects(): void {
+    super.dropEffects();
+    this.triedAt = this.now;
+    this.surprise = undefined;
+    this.copies = [];
+  }
+
+  /** A walk changes nothing, and would take as long in the trial as in the run. */
+  override fixedReply({ row }: QueuedCommand): ReplyBytes | undefined {
+    return LOOKS_AT_ALL.has(row.name) ? '' : undefined;
+  }
+
+  protected override isInOtherSlot(ref: KeyRef): boolean {
+    if (!super.isInOtherSlot(ref)) return false;
+    if (this.roles.get(this.command!)?.tellsStray)
+      this.surprise ??= `${this.input.queued.indexOf(this.command!)} ${ref.db} ${ref.key}`;
+    return true;
   }
 
   /** The commands of a pipeline may be refused one by one, but not for the length of each other's replies. */
@@ -157,6 +242,8 @@ export class StorePart extends CommandsStep {
   }
 
   override replied(command: QueuedCommand, reply: ReplyBytes): void {
+    const role = this.roles.get(command);
+    if (role?.isCopy && role.isGuarded) this.copies.push(joined(reply));
     if (!this.expects.has(command) || this.expects.get(command) === reply) return;
     this.surprise ??= `${this.input.queued.indexOf(command)} ${joined(reply)}`;
   }
@@ -173,7 +260,6 @@ const notApplied = ({ line }: Failure): string => `-${reasonOf(line)}; this comm
  */
 export class RunPart extends CommandsStep {
   private readonly errors = new Map<QueuedCommand, string>();
-  private storedAt = 0;
 
   constructor(
     host: ExecHost,
@@ -186,12 +272,12 @@ export class RunPart extends CommandsStep {
     const stage = body.isAtomic ? 'tried' : undefined;
     const writeLevel = partStep.isRecovery ? QUORUM : settings.writeLevel;
     const request = { ...body.request, watches: [], settings: { ...settings, stage, writeLevel } } as const;
-    super(host, shard, partStep, request, ...rest);
+    super(host, shard, partStep, { ...body, request }, ...rest);
   }
 
   protected runStep(operation: Operation): string | null {
     if (hasRun(operation, this.partStep)) return Answer.Gone;
-    this.storedAt = operation.parts!.find(this.partStep.id)?.storedAt ?? this.now;
+    this.triedAt = operation.parts!.find(this.partStep.id)?.storedAt ?? this.now;
     let outcome = this.runCommands(operation);
     while (this.outcome instanceof Failure) {
       const { queued } = this.input;
@@ -221,10 +307,12 @@ export class RunPart extends CommandsStep {
   /** A guarded key is judged by the time at which its condition was checked. */
   protected override dropEffects(): void {
     super.dropEffects();
-    const { request, expects } = this.body;
-    if (expects.length + request.watches.length === 0) return;
-    this.keyTimes = Array<number>(this.keys.count).fill(expects.length > 0 ? this.storedAt : this.now);
-    for (const index of request.watches.map((watched) => this.indexOf(watched)))
-      if (index !== -1) this.keyTimes[index] = this.storedAt;
+    const { watches } = this.body.request;
+    if (!this.isGuarded && watches.length === 0) return;
+    this.keyTimes = Array<number>(this.keys.count).fill(this.isGuarded ? this.triedAt : this.now);
+    for (const index of watches.map((watched) => this.indexOf(watched)))
+      if (index !== -1) this.keyTimes[index] = this.triedAt;
+    // The same holds for the keys that its scripts do not declare.
+    if (this.isGuarded) this.undeclaredTime = this.triedAt;
   }
 }

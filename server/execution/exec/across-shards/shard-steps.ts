@@ -16,6 +16,20 @@ export interface LookStep {
 
 export type ShardStep = PartStep | LookStep;
 
+/** How a command of a part runs, if not as it would alone. */
+export interface Role {
+  /** The command is an EXISTS, which answers with a copy of its key (`copies.ts`). */
+  readonly isCopy?: boolean;
+  /** For a script that declares no key: the slot that it may use, or -1 for none. */
+  readonly slot?: number;
+  /** The trial declines the part if the command uses another slot, and names the key. */
+  readonly tellsStray?: boolean;
+  /** The sender relies on the trial of this command, so the part is guarded. */
+  readonly isGuarded?: boolean;
+  /** In a guarded part: the seed of the command's chance, so that the run repeats the trial. */
+  readonly seed?: readonly number[];
+}
+
 /** What a shard does for a request: it runs commands, or only shows the fingerprints of keys. */
 export type Body =
   | { readonly keys: readonly Pick<InternalKey, 'db' | 'key'>[] }
@@ -25,6 +39,7 @@ export type Body =
       readonly isAtomic: boolean;
       /** The replies that commands must give, by their index. */
       readonly expects: readonly (readonly [number, string])[];
+      readonly roles: readonly (readonly [number, Role])[];
     };
 
 const KEYS = 'keys';
@@ -34,7 +49,7 @@ export function encodeBody(body: Body): string | undefined {
   if ('keys' in body) return packStrings([KEYS, ...body.keys.flatMap(({ db, key }) => [String(db), key])]);
   const request = encodeExec(body.request);
   const text = typeof request === 'object' ? joinLazily(request) : request;
-  return text && packStrings([JSON.stringify([body.isAtomic, body.expects]), text]);
+  return text && packStrings([JSON.stringify([body.isAtomic, body.expects, body.roles]), text]);
 }
 
 export function decodeBody(text: string, table: CommandTable): Body | undefined {
@@ -44,8 +59,8 @@ export function decodeBody(text: string, table: CommandTable): Body | undefined 
     return { keys: rest.flatMap((db, i) => (i % 2 === 0 ? [{ db: Number(db), key: rest[i + 1] }] : [])) };
   const request = head === undefined ? undefined : decodeRequest(rest[0], table);
   if (request?.kind !== 'exec') return undefined;
-  const [isAtomic, expects] = JSON.parse(head);
-  return { request, isAtomic, expects };
+  const [isAtomic, expects, roles] = JSON.parse(head);
+  return { request, isAtomic, expects, roles };
 }
 
 /** A step with the shard that it is for, and the number of shards that its sender knew. */

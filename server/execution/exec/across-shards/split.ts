@@ -1,14 +1,16 @@
 // Cuts the commands of a request into one part for each shard, and joins the parts' replies.
 
-import { slotOf, type Topology } from '../../../../cluster/ring/index.js';
-import { Claims, claimOf, Use } from '../../../../cluster/transactions/index.js';
-import { Errors, isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
-import { quoted } from '../../../services/call/index.js';
+import { shardsOf, slotOf, type Topology } from '../../../../cluster/ring/index.js';
+import { Claims, claimOf, claimOfShard, Use } from '../../../../cluster/transactions/index.js';
+import { Errors, isError, joined, type ReplyBytes, type RespVersion } from '../../../protocol/resp/index.js';
+import { quoted, type ServerContext } from '../../../services/call/index.js';
 import type { QueuedCommand, WatchedKey } from '../../../services/client/index.js';
-import { followsChance } from '../../../services/sharding/index.js';
-import type { CommandTable } from '../../../services/table/index.js';
+import { Draws } from '../../../services/scripts/index.js';
+import { keepsToOneSlot } from '../../../services/sharding/index.js';
+import type { KeyRef } from '../../../services/table/index.js';
 import type { Queue } from '../call-codec.js';
-import { isWalk } from '../transactions/keyless.js';
+import type { Role } from './shard-steps.js';
+import { joinShares, readsAllShards, withoutArrayHead } from './shares.js';
 
 /** A command, or its share of one shard. */
 export interface Piece {
@@ -17,6 +19,9 @@ export interface Piece {
   readonly whole: number;
   /** The reply that the piece must give, or else nothing of the request may be applied. */
   readonly expects?: string | undefined;
+  /** Set if the piece belongs to this shard, whatever its keys are. */
+  readonly shard?: number;
+  readonly role?: Role;
   reply?: ReplyBytes;
 }
 
@@ -29,25 +34,33 @@ export interface ShardPart {
 const EXISTS = ':1\r\n';
 const IS_MISSING = ':0\r\n';
 
+const UNREPEATED =
+  '-ERR this command may have been applied in part, because an earlier script of the transaction did not do the same when it ran again\r\n';
+const NO_SLOT = -1;
+/** A script without keys follows its first key to another slot this often. Time may move that key. */
+const STRAYS_MAX = 3;
+
 const keysOf = ({ row, argv, db }: QueuedCommand): string[] =>
   row.hasKeys ? row.keysOf(argv, db).map(({ key }) => key) : [];
 
 export const mayWrite = ({ row }: QueuedCommand): boolean => row.isWrite || row.savesResult !== undefined;
 
-/** Returns an error line if the command cannot be among those of a request across slots. */
-export function splitRefusal(queued: Queue, place: number): string | null {
-  const command = queued[place];
+/** Whether only a trial shows which slots the command of a transaction uses. */
+export function mayStray(command: QueuedCommand): boolean {
   const { row } = command;
-  if (row.oneKey || (row.isSplittable && !followsChance(queued, place))) return null;
-  const name = row.spec.name.toUpperCase().replace('|', ' ');
-  if (row.isSplittable)
-    return `CROSSSLOT ${name} with keys of several slots cannot follow a script or SPOP in a transaction: send it first, or give its keys the same {hash tag}`;
-  if (isWalk(command))
-    return `CROSSSLOT ${name} cannot precede a write in a transaction with keys of several slots: send it last, or before MULTI`;
-  const keys = keysOf(command);
-  if (row.isScript && keys.length === 0)
-    return `CROSSSLOT ${name} must declare a key in a transaction with keys of several slots`;
-  return crossSlotLine(keys);
+  return (
+    row.reaches && !readsAllShards(command) && (!keepsToOneSlot(command) || keysOf(command).length === 0)
+  );
+}
+
+/** Whether the command is a read that needs keys of several slots at once. */
+export function combinesSlots(command: QueuedCommand): boolean {
+  return !command.row.oneKey && !command.row.isSplittable && crossSlotLine(keysOf(command)) !== null;
+}
+
+/** Returns an error line if the command cannot be among those of a request across slots. */
+export function splitRefusal(command: QueuedCommand): string | null {
+  return command.row.oneKey || !keepsToOneSlot(command) ? null : crossSlotLine(keysOf(command));
 }
 
 /** Returns the error line for a command whose keys must share a slot, or null if they do. */
@@ -62,10 +75,14 @@ export function crossSlotLine(keys: readonly string[]): string | null {
 export class Split {
   /** For each command, its pieces in the order of their replies. */
   private readonly pieces: Piece[][];
+  /** The indexes of the reads that run on copies, with the keys of those. */
+  readonly copied = new Map<number, readonly KeyRef[]>();
+  private readonly seeds = new Map<number, readonly number[]>();
+  private readonly strays = new Map<number, number>();
 
   constructor(
     private readonly topology: Topology,
-    private readonly table: CommandTable,
+    private readonly server: Pick<ServerContext, 'table' | 'random'>,
     private readonly queued: Queue,
     private readonly watches: readonly WatchedKey[],
   ) {
@@ -75,17 +92,19 @@ export class Split {
   /** A command without keys joins the part of the command before it. */
   get parts(): ShardPart[] {
     const parts = new Map<number, ShardPart>();
-    const partOf = (key: string): ShardPart => {
-      const shard = this.shardOf(key);
+    const partOf = (shard: number): ShardPart => {
       if (!parts.has(shard)) parts.set(shard, { shard, pieces: [], watches: [] });
       return parts.get(shard)!;
     };
-    for (const watched of this.watches) partOf(watched.key).watches.push(watched);
+    for (const watched of this.watches) partOf(this.shardOf(watched.key)).watches.push(watched);
     const all = this.pieces.flat();
-    const keys = all.map(({ command }) => firstKeyOf(command));
-    let last = keys.find((key) => key !== undefined) ?? this.watches[0]?.key;
+    const shards = all.map(({ command, shard }) => {
+      const key = shard === undefined ? firstKeyOf(command) : undefined;
+      return key === undefined ? shard : this.shardOf(key);
+    });
+    let last = shards.find((shard) => shard !== undefined) ?? [...parts.keys()][0] ?? 0;
     for (const [i, piece] of all.entries()) {
-      last = keys[i] ?? last;
+      last = shards[i] ?? last;
       partOf(last).pieces.push(piece);
     }
     return [...parts.values()];
@@ -104,10 +123,40 @@ export class Split {
     return refuses;
   }
 
-  /** Call it once all pieces have their replies. */
-  get replies(): ReplyBytes[] {
+  /** Takes note that a piece has used a key outside its slots. */
+  strayed({ command, whole, role }: Piece, key: KeyRef): void {
+    const declared = command.row.keysOf(command.argv, command.db);
+    if (!keepsToOneSlot(command) && role!.slot !== NO_SLOT) return this.copy(whole, [...declared, key]);
+    const strays = (this.strays.get(whole) ?? 0) + 1;
+    this.strays.set(whole, strays);
+    const moved = { slot: slotOf(key.key), tellsStray: strays < STRAYS_MAX, isGuarded: true };
+    this.pieces[whole] = [{ command, whole, shard: this.shardOf(key.key), role: moved }];
+  }
+
+  /** Lets a read run on copies of these keys, and of those that it has already. */
+  copy(whole: number, keys: readonly KeyRef[]): void {
+    this.pieces[whole] = this.copyPieces(whole, keys);
+  }
+
+  piecesOf(whole: number): readonly Piece[] {
+    return this.pieces[whole];
+  }
+
+  /** Each command has its own, which stays the same in all attempts. */
+  seedOf(whole: number): readonly number[] {
+    if (!this.seeds.has(whole)) this.seeds.set(whole, Draws.newSeed(this.server.random));
+    return this.seeds.get(whole)!;
+  }
+
+  /** Call it once all pieces have their replies. Those of the `copied` reads are left empty. */
+  replies(resp: RespVersion): ReplyBytes[] {
     return this.pieces.map((pieces, whole) => {
-      const { row } = this.queued[whole];
+      const command = this.queued[whole];
+      const { row } = command;
+      if (this.copied.has(whole)) return '';
+      if (readsAllShards(command))
+        return joinShares(this.server, command, command.resp ?? resp, pieces as Required<Piece>[]);
+      if (pieces.some(hasSurprised)) return UNREPEATED;
       const replies = pieces.map(({ reply }) => reply!);
       const how = replies.length > 1 ? (row.joinsBy ?? row.spec.splits) : undefined;
       const error = replies.find(isError);
@@ -124,6 +173,13 @@ export class Split {
   /** `guess` is the index of the key from which a pop is expected to take. */
   private cut(command: QueuedCommand, whole: number, guess = 0): Piece[] {
     const { row, argv } = command;
+    if (row.oneKey) return [{ command, whole }];
+    if (readsAllShards(command)) return shardsOf(this.topology).map((shard) => ({ command, whole, shard }));
+    if (this.combinesShards(command)) return this.copyPieces(whole, row.keysOf(argv, command.db));
+    if (mayStray(command)) {
+      const slot = keysOf(command).length === 0 ? { slot: NO_SLOT } : {};
+      return [{ command, whole, role: { ...slot, tellsStray: true, isGuarded: true } }];
+    }
     const keys = row.isSplittable ? keysOf(command) : [];
     if (keys.every((key) => this.shardOf(key) === this.shardOf(keys[0]))) return [{ command, whole }];
     const how = row.joinsBy ?? row.spec.splits;
@@ -148,10 +204,28 @@ export class Split {
     }));
   }
 
+  private combinesShards(command: QueuedCommand): boolean {
+    return combinesSlots(command) && new Set(keysOf(command).map((key) => this.shardOf(key))).size > 1;
+  }
+
+  /** A read that finds further keys in its copies must get the same copies in its trial and in its run. */
+  private copyPieces(whole: number, more: readonly KeyRef[]): Piece[] {
+    const named = [...(this.copied.get(whole) ?? []), ...more].map(
+      (ref) => [`${ref.db} ${ref.key}`, ref] as const,
+    );
+    const keys = [...new Map(named).values()];
+    this.copied.set(whole, keys);
+    const [row, role] = [
+      this.server.table.named('exists')!,
+      { isCopy: true, isGuarded: this.queued[whole].row.reaches },
+    ];
+    return keys.map(({ db, key }) => ({ command: { argv: ['exists', key], row, db }, whole, role }));
+  }
+
   private cutPop(command: QueuedCommand, whole: number, keys: readonly string[], guess: number): Piece[] {
     // The last key need not exist, because the pop then finds nothing, as the whole would.
     const checks = keys.slice(0, Math.min(guess + 1, keys.length - 1)).map((key, i) => ({
-      command: { argv: ['exists', key], row: this.table.named('exists')!, db: command.db },
+      command: { argv: ['exists', key], row: this.server.table.named('exists')!, db: command.db },
       whole,
       expects: i === guess ? EXISTS : IS_MISSING,
     }));
@@ -176,19 +250,26 @@ function firstKeyOf(command: QueuedCommand): string | undefined {
   return command.row.oneKey ? command.argv[1] : keysOf(command)[0];
 }
 
-function withoutArrayHead(reply: ReplyBytes): string[] {
-  const [first, ...rest] = typeof reply === 'string' ? [reply] : reply;
-  return [first.slice(first.indexOf('\n') + 1), ...rest];
+function hasSurprised({ expects, reply }: Piece): boolean {
+  return expects !== undefined && !isError(reply!) && expects !== joined(reply!);
 }
 
-/** The reply that a piece expects may rest on any key of its part, so all of them are guarded. */
-export function claimsOf({ pieces, watches }: ShardPart): number[] {
+/** Whether the part's run must repeat its trial. */
+export function isGuarded({ pieces }: ShardPart): boolean {
+  return pieces.some(({ expects, role }) => expects !== undefined || role?.isGuarded);
+}
+
+/** What the trial shows of a piece may rest on any key of its part, so all of them are guarded. */
+export function claimsOf(part: ShardPart): number[] {
+  const { pieces, watches } = part;
   const claims = new Claims(watches.map(({ key }) => claimOf(slotOf(key), key, Use.Guards)));
-  const guards = pieces.some(({ expects }) => expects !== undefined) ? Use.Guards : 0;
-  for (const { command } of pieces) {
+  const guards = isGuarded(part) ? Use.Guards : 0;
+  for (const { command, role } of pieces) {
     const { row, argv } = command;
     const use = guards | (mayWrite(command) ? Use.Writes : Use.Reads);
     const isWide = row.reaches || row.followsLinks(argv);
+    if (readsAllShards(command)) claims.add(claimOfShard(Use.Reads));
+    if (role?.slot !== undefined && role.slot !== NO_SLOT) claims.add(claimOf(role.slot, null, use));
     for (const key of keysOf(command)) claims.add(claimOf(slotOf(key), isWide ? null : key, use));
   }
   return claims.all;

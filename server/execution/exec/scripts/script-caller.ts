@@ -56,6 +56,10 @@ export function callerOf(call: ServerCall, queued: Queue, remembers: boolean): S
   return { userName: name, rights, renames, isOutOfMemory, diskLack, lacksReplicas, isMonitored, reads };
 }
 
+function isBoundToKeys(script: Queue[number]): boolean {
+  return isWritingScript(script) && keysOf([script]).length > 0;
+}
+
 function isWritingScript({ row }: Queue[number]): boolean {
   return row.isScript && row.isWrite;
 }
@@ -81,8 +85,8 @@ export function withScriptReports(server: ServerContext, input: OfClient, done: 
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
   if (scripts.length === 0) return done;
   const isTraced = caller!.reads === 'traced';
-  // Only a writing request in a sharded cluster is confined to the slots of its keys. Null means any slot.
-  const isConfined = isTraced && !server.topology()!.unsharded && queued.some(({ row }) => row.isWrite);
+  // Only a writing script in a sharded cluster is confined to the slot of its keys. Null means any slot.
+  const isConfined = isTraced && !server.topology()!.unsharded && scripts.every(isBoundToKeys);
   const slots = isConfined ? keysOf(queued).map(({ key }) => slotOf(key)) : [];
   if (isTraced) for (const slot of slots.length > 0 ? slots : [null]) server.tracking.follow(slot);
   return (outcome, reports = []) => {

@@ -196,11 +196,11 @@ export class ScriptRun implements ScriptCalls {
   }
 
   get numbers(): Numbers | undefined {
-    return this.atomic.needs.draws?.numbers;
+    return this.atomic.draws?.numbers;
   }
 
   clock(usedUs: number): number {
-    return this.atomic.needs.draws?.clock(usedUs, this.atomic.keys.count === 0) ?? usedUs;
+    return this.atomic.draws?.clock(usedUs, this.atomic.keys.count === 0) ?? usedUs;
   }
 
   isDue(canPause: boolean, hostCalls: number): boolean {
@@ -360,7 +360,7 @@ export class ScriptRun implements ScriptCalls {
   /** Runs a command without keys. If the request has `Draws`, they have a say in TIME. */
   private runOrRepeat(argv: readonly string[], row: CommandRow): string {
     const { atomic, db, resp } = this;
-    const { draws } = atomic.needs;
+    const { draws } = atomic;
     const isFirst = atomic.keys.count === 0;
     if (draws === undefined || row.spec.name !== 'time') return this.runWithoutKeys(argv, row);
     const now = draws.time(atomic.now, isFirst);

@@ -151,8 +151,8 @@ export class ExecRun extends AtomicRun {
   }
 
   /** What other nodes get of the run. The commands outside `withKeys` run on the client's node. */
-  get request(): ExecRequest {
-    const { settings, watches } = this.input;
+  get request(): ExecRequest & Pick<RunInput, 'client'> {
+    const { settings, watches, client } = this.input;
     const queued = this.withKeys;
     for (const { row, argv } of queued)
       if (row.isScript) this.executor.server.scripts.keepForwarded(row.spec.name, argv[1], this.rights);
@@ -162,7 +162,7 @@ export class ExecRun extends AtomicRun {
     const mayStamp = queued.some(({ row }) => row.isScript || row.spec.stampsTime);
     const waitedMs = mayStamp ? this.waitedMs(this.executor.server) : undefined;
     const sent = { ...settings, stage: stage ?? settings.stage, traceMode, waitedMs };
-    return { settings: sent, watches, queued, caller };
+    return { settings: sent, watches, queued, caller, client };
   }
 
   encode(withFirstKey: boolean): Payload {
@@ -220,14 +220,15 @@ export class ExecRun extends AtomicRun {
    */
   start(): void {
     if (this.keys.count > 0 || this.step !== undefined) return this.executor.coordinator.begin(this);
-    this.runWithoutKeys(new Operation(this, this.executor.coordinator));
+    this.runUnbegun(new Operation(this, this.executor.coordinator));
   }
 
-  private runWithoutKeys(operation: Operation): void {
+  /** Runs on the records that the operation has, although no coordinator has begun it. */
+  runUnbegun(operation: Operation): void {
     this.run(operation);
     const { obtain } = operation;
     operation.obtain = null;
-    if (obtain !== null) return obtain(() => this.runWithoutKeys(operation));
+    if (obtain !== null) return obtain(() => this.runUnbegun(operation));
     operation.endSuspension();
     this.finish(null);
   }

@@ -1,14 +1,13 @@
 // Gives the commands without keys their place in a transaction. Those whose reply or effect depends on the
 // commands with keys run among them, in the step. The others run after it, on the client's node.
 
-import { ClusterLevel, hasTransactions, slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, hasTransactions } from '../../../../cluster/ring/index.js';
 import { deletesDocuments } from '../../../commands/index.js';
 import { hasPeers, type ServerCall, type ServerContext } from '../../../services/call/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
 import { LOOKS_AT_ALL } from '../../../services/scripts/index.js';
 import type { Queue } from '../call-codec.js';
 import { erases, flushesInside, isSwap } from '../flush.js';
-import { keysOf } from '../scripts/script-caller.js';
 
 /** The settings that change what a command with keys does. */
 const SETTINGS_OF_KEYS = /^(notify-keyspace-events|(ts|bf|cf|search)-[a-z-]+)$/i;
@@ -38,13 +37,6 @@ export function walksNeedKey(server: ServerContext, keys: number): boolean {
   return keys === 0 && server.topology()?.allowsCrossSlot === true;
 }
 
-/** No shard sees the writes of another's part, so the walks behind the last write of all parts run later. */
-function walksAfterStep(server: ServerContext, queued: Queue): Queue {
-  if (!hasTransactions(server.topology()!) || !queued.some(isWalk)) return [];
-  if (new Set(keysOf(queued).map(({ key }) => slotOf(key))).size < 2) return [];
-  return queued.slice(queued.findLastIndex(({ row }) => row.isWrite) + 1).filter(isWalk);
-}
-
 /** Returns a test for the keyless commands that run in the step, other than flushes. */
 export function keylessInStep(
   call: ServerCall,
@@ -58,17 +50,16 @@ export function keylessInStep(
     isWalk(command) || erases(command) || (swaps && isSwap(command));
   // On a single node even one walk must hold all keys, or it would see half of a long write. A master of a
   // Redis Cluster walks only its own slots, which no other node knows. If its flush is a step, it has all.
-  const hasAllSlots = allowsCrossSlot && (!client.isOnClusterPort || flushesInside(call, queued));
+  const hasAllSlots = client.isOnClusterPort
+    ? allowsCrossSlot && flushesInside(call, queued)
+    : allowsCrossSlot || hasTransactions(server.topology()!);
   const walks = alone || queued.some(usesRecords) || (hasAllSlots && queued.filter(seesKeys).length > 1);
   // Otherwise the client's node publishes, which keeps the order with the connection's other messages.
   const publishes = queued.some(
     ({ row }) => row.isWrite && row.hasKeys && (row.isScript || server.keyEvents.isOn),
   );
-  const afterwards = walksAfterStep(server, queued);
   return (command) =>
-    (walks && isWalk(command) && !afterwards.includes(command)) ||
-    (publishes && isPublish(command)) ||
-    (swaps && isSwap(command));
+    (walks && isWalk(command)) || (publishes && isPublish(command)) || (swaps && isSwap(command));
 }
 
 /** Returns an error line if a walk precedes a flush of the step, but would run after it and miss the keys. */

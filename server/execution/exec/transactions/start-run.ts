@@ -5,7 +5,7 @@ import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
 import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
 import { AcrossRun } from '../across-shards/across-run.js';
-import type { OwnInput } from '../atomic-run.js';
+import { NOT_LOCAL, type OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
@@ -15,7 +15,7 @@ import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { track } from '../tracked-calls.js';
-import { obstacleToRun, type RunWay, wayOfExec, wayOfRun } from '../ways.js';
+import { mayTryInParts, obstacleToRun, type RunWay, wayOfExec, wayOfRun } from '../ways.js';
 import { returnsManyValues } from '../working-set.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
@@ -119,6 +119,8 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const { server } = executor;
   const done = withScriptReports(server, input, answer);
   const end: ExecDone = (outcome, reports) => {
+    if (outcome instanceof Failure && outcome.reason.startsWith(NOT_LOCAL) && !isPart && mayTryInParts(run))
+      return startWhole(executor, { ...input, needsParts: true }, answer);
     server.hotReads.written(run.keys);
     if (run.repeatable === 'no' && way !== 'by slot')
       server.syncedCopies.wrote(client, run, call.command.startedAt);

@@ -3,7 +3,7 @@ import { logDenial, searchRefusalAtExec, searchRefusalInMulti } from '../../../c
 import { parseInt32 } from '../../../protocol/formats/index.js';
 import { Refusal, reasonOf } from '../../../protocol/resp/index.js';
 import { type Denial, denialLine } from '../../../services/acl/index.js';
-import { queryRefusalInStep } from '../../../services/call/index.js';
+import { queryRefusalInMulti } from '../../../services/call/index.js';
 import type {
   ClientState,
   ClientTransaction,
@@ -108,7 +108,7 @@ export class Transaction implements ClientTransaction {
   queue(argv: readonly string[], row: CommandRow): string | null {
     if (!this.active || this.refusal !== null) return null;
     const { server } = this.executor;
-    const refusal = searchRefusalInMulti(server, row, argv) ?? queryRefusalInStep(server, row);
+    const refusal = searchRefusalInMulti(server, row, argv) ?? queryRefusalInMulti(server, row);
     if (refusal !== null) return this.refuse(refusal);
     const meter = new ArgumentMeter(server, this.client);
     this.memory = meter.sizeOf(row, argv);

@@ -64,10 +64,11 @@ const range: ServerCommandSpec = {
   },
 };
 
-function* picks({ random }: ServerCall['server'], set: VectorSet, count: number): Generator<NamedElement> {
+function* picks({ chance, server }: ServerCall, set: VectorSet, count: number): Generator<NamedElement> {
   const { elements, size } = set;
   const first = elements.count('', VECTOR);
-  for (const index of randomIndexes(size, count, () => random.next())) yield elements.at(first + index)!;
+  for (const index of randomIndexes(size, count, () => (chance ?? server.random).next()))
+    yield elements.at(first + index)!;
 }
 
 const randomMember: ServerCommandSpec = {
@@ -79,19 +80,19 @@ const randomMember: ServerCommandSpec = {
   complexity: 'O(N) for N members in the reply',
   syntax: 'VRANDMEMBER key [count]',
   run(call) {
-    const { argv, reply, server } = call;
+    const { argv, reply } = call;
     if (argv.length > 3) wrongArity(call);
     const count = parseInteger(argv.at(2) ?? '1') ?? fail('COUNT value is not an integer');
     const set = count === 0 ? undefined : setOf(call);
     if (!set?.size) return argv.length === 2 ? reply.null() : reply.array(0);
-    if (argv.length === 2) return reply.bulk(picks(server, set, 1).next().value.name.slice(1));
+    if (argv.length === 2) return reply.bulk(picks(call, set, 1).next().value.name.slice(1));
     if (-count > MAX_REPEATED) throw new Refusal(TOO_MANY_REPEATED);
     const isAll = count >= set.size;
     const shown = isAll ? set.size : Math.abs(count);
     if (!isAll && count > 0) call.meterOf(argv[1]).expect(count * PICK_BYTES);
     const slices = isAll
       ? written(reply, shown, set.elements.ascending(VECTOR))
-      : written(reply, shown, picks(server, set, count), PAGE_BYTES);
+      : written(reply, shown, picks(call, set, count), PAGE_BYTES);
     replyWithMembers(call, set, { shown, read: shown }, slices);
   },
 };

@@ -1,0 +1,99 @@
+// A read that combines keys of several shards runs on its client's node. Each part gives it a *copy* of the
+// records that it needs, as they are at the read's place in the transaction.
+
+import { Operation } from '../../../../cluster/replication/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  encodedBytes,
+  encodeRecord,
+  fnv1a,
+  type KeyRecord,
+  type WriterTable,
+} from '../../../../storage/values/index.js';
+import type {
+  ClientState,
+  ExecOutcome,
+  QueuedCommand,
+  ScriptReport,
+} from '../../../services/client/index.js';
+import { Draws } from '../../../services/scripts/index.js';
+import type { KeyRef } from '../../../services/table/index.js';
+import { type ExecRequest, GARBLED } from '../call-codec.js';
+import type { ExecHost } from '../exec-host.js';
+import { ExecRun } from '../transactions/exec-run.js';
+import { withPagesExplained } from '../working-set.js';
+
+export interface Copy extends KeyRef {
+  /** What `encodeCopy` has returned. */
+  readonly text: string;
+}
+
+export interface ReadOfCopies {
+  readonly command: QueuedCommand;
+  readonly copies: readonly Copy[];
+  /** Makes the read's chance the same in each run. */
+  readonly seed: readonly number[];
+}
+
+/** `lacking` has the keys that the read needs beyond its copies. It has no outcome then. */
+export type CopiesResult =
+  | { readonly outcome: ExecOutcome; readonly reports?: readonly ScriptReport[] | undefined }
+  | { readonly lacking: readonly KeyRef[] };
+
+/** `now` is the time by which the part judges the key's expiry. Throws a `Refusal` for an unreadable page. */
+export function encodeCopy(key: string, record: KeyRecord | null, now: number, writers: WriterTable): string {
+  if (record === null) return `${now} `;
+  const bytes = Buffer.allocUnsafe(encodedBytes(record));
+  try {
+    return `${now} ${bytes.latin1Slice(0, encodeRecord(record, fnv1a(key), writers, bytes))}`;
+  } catch (thrown) {
+    throw withPagesExplained(thrown);
+  }
+}
+
+function decodeCopy({ key, text }: Copy, writers: WriterTable): KeyRecord | null | typeof CORRUPT {
+  const bytes = Buffer.from(text.slice(text.indexOf(' ') + 1), 'latin1');
+  return bytes.length === 0 ? null : decodeRecord(fnv1a(key), writers, bytes, 0, bytes.length);
+}
+
+/** Runs one read of a transaction on its copies. A trial has no reply, and publishes nothing. */
+export function runOnCopies(
+  host: ExecHost,
+  whole: ExecRequest & { readonly client: ClientState },
+  { command, copies, seed }: ReadOfCopies,
+  isTrial: boolean,
+  done: (result: CopiesResult) => void,
+): void {
+  const { server, coordinator } = host;
+  const records = copies.map((copy) => decodeCopy(copy, coordinator.writers));
+  if (records.includes(CORRUPT)) return done({ outcome: GARBLED });
+  // A key that has expired comes as a missing one, and no other may expire here.
+  const now = copies.reduce((least, { text }) => Math.min(least, Number.parseInt(text, 10)), Infinity);
+  const reader = command.row.spec.readsAs?.(command.argv);
+  const queued = [reader === undefined ? command : { ...command, row: server.table.named(reader)! }];
+  const settings = { ...whole.settings, stage: isTrial ? 'trial' : undefined, traceMode: undefined } as const;
+  const physical = server.physicalDatabases();
+  const start = (run: ExecRun): void => {
+    const { keys } = run;
+    for (const { db, key } of copies)
+      if (keys.indexOf(physical[db], key) === -1) keys.add(physical[db], slotOf(key), key);
+    const operation = new Operation(run, coordinator);
+    const lacking = new Set(operation.places);
+    for (const [i, { db, key }] of copies.entries()) {
+      const place = operation.places[keys.indexOf(physical[db], key)];
+      place.found = records[i] as KeyRecord | null;
+      lacking.delete(place);
+    }
+    if (lacking.size > 0)
+      return done({ lacking: Array.from(lacking, ({ db, key }) => ({ db: physical.indexOf(db), key })) });
+    run.serial = run.isWrite = run.isKeyless = false;
+    run.restart = start;
+    run.runUnbegun(operation);
+  };
+  const input = { ...whole, settings, queued, watches: [] };
+  const run = new ExecRun(host, input, now, (outcome, reports) => done({ outcome, reports }));
+  run.needs.draws = Draws.fixed(seed, now);
+  start(run);
+}

@@ -1,0 +1,80 @@
+// A walk, or a query by an index, is a piece of every shard's part. Each piece answers for its shard alone.
+
+import { HASHES } from '../../../../storage/records/index.js';
+import { unpackStrings } from '../../../../storage/values/index.js';
+import {
+  isError,
+  joined,
+  type ReplyBytes,
+  ReplyWriter,
+  type RespVersion,
+} from '../../../protocol/resp/index.js';
+import { parserOf, type ServerContext } from '../../../services/call/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+import { bulksOf, LOOKS_AT_ALL, optionOf, scanReply } from '../../../services/scripts/index.js';
+
+const DEFAULT_COUNT = 10;
+
+/** The reply of one shard's piece. */
+export interface Share {
+  readonly shard: number;
+  readonly reply: ReplyBytes;
+}
+
+export const readsAllShards = ({ row }: QueuedCommand): boolean =>
+  LOOKS_AT_ALL.has(row.name) || row.spec.isQuery === true;
+
+/** Returns the command's reply. The shares are in the order of their slots. */
+export function joinShares(
+  { random }: Pick<ServerContext, 'random'>,
+  command: QueuedCommand,
+  resp: RespVersion,
+  shares: readonly Share[],
+): ReplyBytes {
+  const replies = shares.map(({ reply }) => reply);
+  const error = replies.find(isError);
+  if (error !== undefined) return error;
+  if (command.row.spec.isQuery) return joinQuery(command, resp, replies);
+  if (command.row.name === 'scan') return joinPages(command, shares);
+  if (command.row.name === 'randomkey') {
+    const keys = replies.filter((reply) => bulksOf(joined(reply)).length > 0);
+    return keys[Math.floor(random.next() * keys.length)] ?? replies[0];
+  }
+  const heads = replies.map((reply) => (typeof reply === 'string' ? reply : reply[0]));
+  const sum = heads.reduce((all, head) => all + Number.parseInt(head.slice(1), 10), 0);
+  return heads[0][0] === ':' ? `:${sum}\r\n` : [`*${sum}\r\n`, ...replies.flatMap(withoutArrayHead)];
+}
+
+export function withoutArrayHead(reply: ReplyBytes): string[] {
+  const [first, ...rest] = typeof reply === 'string' ? [reply] : reply;
+  return [first.slice(first.indexOf('\n') + 1), ...rest];
+}
+
+/** Each shard has scanned from the cursor on. The page ends with the first that has more, or when it is full. */
+function joinPages({ argv }: QueuedCommand, shares: readonly Share[]): string {
+  const count = Number(optionOf(argv, 'count') ?? DEFAULT_COUNT);
+  let keys: string[] = [];
+  for (const { shard, reply } of shares) {
+    const [next, ...found] = bulksOf(joined(reply));
+    const isFull = keys.length >= count && shard * HASHES > Number(argv[1]);
+    if (isFull && (found.length > 0 || next !== '0')) return scanReply(String(shard * HASHES), keys);
+    keys = keys.concat(found);
+    if (next !== '0') return scanReply(next, keys);
+  }
+  return scanReply('0', keys);
+}
+
+/** Each shard has sent its matching keys with their parts, in pairs, as one bulk string. */
+function joinQuery(
+  { row, argv }: QueuedCommand,
+  resp: RespVersion,
+  replies: readonly ReplyBytes[],
+): ReplyBytes {
+  const pairs = replies.flatMap((reply) => unpackStrings(bulksOf(joined(reply))[0]) ?? []);
+  const parts = pairs.flatMap((key, i) => (i % 2 === 0 ? { key, text: pairs[i + 1] } : []));
+  parts.sort((a, b) => (a.key < b.key ? -1 : 1));
+  const reply = new ReplyWriter(resp);
+  const slices = parserOf(row)!(argv, resp).write(reply, parts);
+  while (!slices.next().done) {}
+  return reply.take();
+}
