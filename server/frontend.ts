@@ -146,6 +146,10 @@ export class Frontend {
   /** Samples the statistics and updates the hot keys. Call it ten times a second. */
   sample(): void {
     this.server.stats.sample(this.server.table, this.server.memory.liveBytes);
+    this.server.stats.transactions.sample(
+      this.host.cluster.transactions.sender.counters,
+      this.host.clock.elapsed(),
+    );
     this.hotKeys.tick(this.host.clock.elapsed());
     this.hotReads.tick();
     this.vectorMemory.trim();

@@ -1,8 +1,10 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { tagOf } from '../../cluster/ring/index.js';
 import { BrowserPage, findBrowser } from '../harness/browser.js';
 import { parseReply } from '../harness/replies.js';
 import { RingCluster } from '../harness/servers.js';
+import { becomes, settles } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 
 const browser = findBrowser();
@@ -35,7 +37,7 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
 
   it('says that all is well, on a phone too, and lets the keyboard pick a node', async () => {
     await page.says(/All is well\s+All 3 nodes are up.*Dynamo mode\s*Each key is on 3 of 3/s);
-    expect(await page.value('document.body.innerText')).not.toContain('Weaker guarantees');
+    expect(await page.value('document.body.innerText')).not.toMatch(/Weaker guarantees|across shards/);
     for (const width of [390, 1280]) {
       await page.show({ ...LAPTOP, width });
       await expect.poll(() => page.value('document.documentElement.scrollWidth')).toBe(width);
@@ -193,6 +195,43 @@ it.skipIf(browser === undefined)(
       await page.close();
       await cluster.stop();
     }
+  },
+);
+
+it.skipIf(browser === undefined)(
+  'the page shows the rate and wait of transactions across shards, and those given up',
+  async () => {
+    const cluster = await RingCluster.start(3, { sharding: 'consensus', 'http-port': '0' });
+    onTestFinished(() => cluster.stop());
+    const [asked, sender] = cluster.nodes;
+    const page = await BrowserPage.open(browser!, await asked.httpUrl(), LAPTOP);
+    onTestFinished(() => page.close());
+    await page.says(/Transactions across shards\s+0 a second\s+– mean wait\s+0 given up/);
+
+    const pairs = [0, 6000, 16383].flatMap((slot) => [tagOf(slot), '1']);
+    const clients = await Promise.all(Array.from({ length: 8 }, () => sender.connect()));
+    let isOver = false;
+    const sending = clients.map(async (client) => {
+      while (!isOver) expect(await client.command('MSET', ...pairs)).toBe('+OK\r\n');
+    });
+    await page.says(/shards\s+[1-9][\d,]* a second\s+[\d.]+ ms mean wait/);
+    // The shards give up what a frozen sender has stored but not ordered.
+    const givenUp = async (): Promise<number> =>
+      Number(/^transactions_given_up:(\d+)/m.exec(await sender.command('INFO', 'ringkv'))![1]);
+    const freeze = async (): Promise<number> => {
+      await sender.process.freeze();
+      await asked.command('MSET', ...pairs);
+      sender.process.signal('SIGCONT');
+      await becomes(sender, ['MSET', ...pairs], /^\+OK/);
+      return givenUp();
+    };
+    await settles(freeze, (count) => count > 0);
+    isOver = true;
+    await Promise.all(sending);
+    await page.says(new RegExp(`wait\\s+${await givenUp()} given up`));
+    await page.show({ ...LAPTOP, width: 390 });
+    await expect.poll(() => page.value('document.documentElement.scrollWidth')).toBe(390);
+    expect(page.complaints).toEqual([]);
   },
 );
 

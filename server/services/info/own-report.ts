@@ -13,6 +13,7 @@ export function reportOf(server: ServerContext): NodeReport {
   return {
     read: workOf(server, 'read'),
     write: workOf(server, 'write'),
+    transactions: server.stats.transactions.load,
     clients: server.clients.size,
     memoryBytes: process.memoryUsage.rss(),
     diskSize: blocks * bsize,

@@ -30,6 +30,8 @@ const work = z.object({ perSecond: count, histogram: z.array(count) });
 const nodeReport = z.object({
   read: work,
   write: work,
+  /** Releases before 0.38 do not report it. */
+  transactions: z.object({ perSecond: count, wait: count, givenUp: count }).optional(),
   clients: count,
   memoryBytes: count,
   diskSize: count,

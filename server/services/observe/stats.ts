@@ -8,6 +8,7 @@ import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
 import { ReadyChecks } from './ready-checks.js';
 import { RecentLoad } from './recent-load.js';
+import { RecentTransactions } from './recent-transactions.js';
 import { errorName, type ScriptCounts } from './script-counts.js';
 import { SlowLog } from './slow-log.js';
 import { MemoryGauge, usedMemory } from './used-memory.js';
@@ -83,6 +84,7 @@ export class Stats {
   readonly readyChecks: ReadyChecks;
   readonly monitors = new Monitors();
   readonly recent = new RecentLoad();
+  readonly transactions = new RecentTransactions();
   readonly commandRate = new Rate();
   /** The bytes per second received from clients. `outputRate` measures the bytes sent. */
   readonly inputRate = new Rate();

@@ -38,6 +38,7 @@ function cluster(members: readonly MemberView[], ring: Partial<ClusterView['ring
       slotPrefixes: '',
       read: QUIET,
       write: QUIET,
+      transactions: { perSecond: 0, wait: 0, givenUp: 0 },
       hints: [],
       hotKeys: [],
     },

@@ -1,7 +1,7 @@
 import { SLOTS, shardLeaders } from '../../../cluster/ring/index.js';
 import { decoded } from '../../protocol/link/index.js';
 import type { ServerContext } from '../../services/call/index.js';
-import { type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
+import { jointLoad, type NodeReport, percentilesMs, summed } from '../../services/observe/index.js';
 import { type MemberRow, type RingView, ringView } from '../operator/index.js';
 import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
 import { adviceOn } from './advice.js';
@@ -60,6 +60,7 @@ export class ClusterOverview {
       ring: this.ringOf(ring),
       read: workOf(told.map(({ read }) => read)),
       write: workOf(told.map(({ write }) => write)),
+      transactions: jointLoad(told.flatMap(({ transactions }) => transactions ?? [])),
       members: ring.members.map((row) => this.memberOf(row, reports)),
       hints: hintsOf(told).map((hint) => ({ ...hint, member: calledIn(ring, hint.member) })),
       repair: this.repairOf(ring, reports),

@@ -20,6 +20,7 @@ export interface ClusterView {
   readonly ring: RingChangeView;
   readonly read: WorkView;
   readonly write: WorkView;
+  readonly transactions: TransactionsView;
   readonly members: readonly MemberView[];
   /** For each member that has missed writes, a summary of the hints that other nodes keep for it. */
   readonly hints: readonly HintView[];
@@ -45,6 +46,14 @@ export interface WorkView {
   readonly p50: number;
   readonly p99: number;
   readonly p999: number;
+}
+
+/** The recent rate and mean time of the transactions across shards that all nodes send. */
+export interface TransactionsView {
+  readonly perSecond: number;
+  readonly wait: number;
+  /** The attempts that a shard gave up as late, since their nodes started. They were repeated. */
+  readonly givenUp: number;
 }
 
 /** The fields of KV.RING that `/cluster` has too. Only `KV.RING VOTES` tells the leader and the voters. */
@@ -139,6 +148,7 @@ export interface MemberView extends MemberStatus {
 export interface MemberReport {
   readonly read: WorkView;
   readonly write: WorkView;
+  readonly transactions?: TransactionsView | undefined;
   readonly clients: number;
   readonly memoryBytes: number;
   readonly diskSize: number;

@@ -7,6 +7,7 @@ import { memberTable } from './members.js';
 import { planner } from './planner.js';
 import { ringDrawing } from './ring-drawing.js';
 import { status } from './status.js';
+import { transactions } from './transactions.js';
 import { underWay } from './under-way.js';
 import { whatIf } from './what-if.js';
 import { visible } from './words.js';
@@ -35,7 +36,10 @@ function page({ view, looks, failure }: Live): JSX.Element {
     status(view),
     h('div', { class: 'overview' }, [
       ringDrawing(members, layout, vnodes, index, [`${up} of ${members.length}`, 'nodes up']),
-      h('div', { class: 'charts' }, charts(looks)),
+      h('div', { class: 'charts' }, [
+        ...charts(looks),
+        ring.shardLeaders.length > 1 && transactions(view.transactions),
+      ]),
     ]),
     memberTable(members, ring.shardLeaders.length, index, pick),
     h('div', { class: 'pair' }, [underWay(view, looks), hotKeys(view.hotKeys)]),
