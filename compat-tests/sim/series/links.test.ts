@@ -210,15 +210,31 @@ describe('a rule across slots', () => {
     for (const command of await imported()) expect(scene.ask(command)).toMatch(/^CROSSSLOT .* is linked to /);
   });
 
-  it('ends if an operator shards the cluster, whose backup shards can restore', async () => {
+  it.each([
+    ['created', () => RULE],
+    ['restored', imported],
+  ])('that was %s is named when an operator is refused the sharding', async (_, commands) => {
     const scene = new SeriesScene(THREE_NODES);
-    const near = ['TS.CREATE {a:raw}max', 'TS.CREATERULE a:raw {a:raw}max AGGREGATION max 10'];
-    scene.ask(...RULE, ...near, 'TS.ADD a:raw 1 5', 'KV.SHARD CONSENSUS');
+    scene.ask(...(await commands()));
+    // The record of commands has a limit, so only the data can be trusted.
+    for (const { instance } of scene.world.nodes) instance!.assembly.crossSlotUses.all = [];
+    for (const node of scene.world.nodes)
+      for (const line of ['KV.SHARD', 'KV.SHARD CONSENSUS', 'KV.SHARD DYNAMO', 'KV.SHARD CHECK'])
+        expect(scene.askAt(node, line)).toMatch(
+          /sharding would stop .* \('a:raw' to 'b:sums' in database 1\): /,
+        );
+    expect(scene.world.rings.latest!.unsharded).toBe(true);
+
+    expect(scene.ask('RENAME b:sums {a:raw}sums', 'TS.ADD a:raw 1 5', 'KV.SHARD')).toMatch(/^OK 1 OK/);
     grow(scene.world, 1);
-    const restored = new SeriesScene(SHARDS);
-    expect(restored.ask(...(await restoring(scene)))).toBe('OK OK OK');
-    const lines = ['TS.ADD a:raw 11 1', 'TS.RANGE b:sums - + LATEST', 'TS.RANGE {a:raw}max - +'];
-    for (const one of [scene, restored]) expect(one.ask(...lines)).toBe('11 [] [[0 5]]');
+    expect(scene.ask('TS.ADD a:raw 11 1', 'TS.RANGE {a:raw}sums - +')).toBe('11 [[0 5]]');
     scene.expectSound();
+  });
+
+  it('is found among many keys and in any database, but not once its destination is gone', () => {
+    const scene = new SeriesScene(THREE_NODES);
+    scene.ask('SELECT 0', ...Array.from({ length: 2500 }, (_, i) => `TS.CREATE other${i}`), ...RULE);
+    expect(scene.ask('KV.SHARD')).toContain("('a:raw' to 'b:sums')");
+    expect(scene.ask('SELECT 0', 'DEL b:sums', 'TS.CREATE b:sums', 'KV.SHARD')).toMatch(/^OK 1 OK OK/);
   });
 });

@@ -11,11 +11,21 @@ import {
   WAIT,
 } from '../../../cluster/rebalance/index.js';
 import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.js';
-import { Errors, toWire } from '../../protocol/resp/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../services/call/index.js';
+import { Errors, type ReplyWriter, toWire } from '../../protocol/resp/index.js';
+import {
+  type LateReply,
+  quoted,
+  type ServerCall,
+  type ServerCommandSpec,
+  type ServerContext,
+  walksOf,
+} from '../../services/call/index.js';
+import { type FarLink, findFarLinks } from '../../services/queries/index.js';
 import { prefixesFor } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
+/** A refusal to shard names at most so many compaction rules. */
+const NAMED_RULES = 10;
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 
 /**
@@ -98,6 +108,8 @@ const MODE = { ...CHANGE, since: '0.9.0', complexity: 'O(1); commands with keys 
 const shard: ServerCommandSpec = {
   ...MODE,
   name: 'kv.shard',
+  complexity:
+    'O(N) for N keys, which are searched for compaction rules; commands with keys wait for a moment',
   arity: -1,
   summary:
     'Give an unsharded cluster shards, so that it can have more members than replicas. CONSENSUS also converts a cluster in Dynamo mode, and DYNAMO puts an unsharded one into that mode. CHECK only tells what clients have done that would be refused then, and with ALL the number of replicas that survives one more failure',
@@ -106,11 +118,14 @@ const shard: ServerCommandSpec = {
     const { argv, reply, server } = call;
     const withAdvice = argv.length === 3 && argv[2].toUpperCase() === 'ALL';
     if ((argv.length === 2 || withAdvice) && argv[1].toUpperCase() === 'CHECK')
-      return check(call, withAdvice);
+      return afterRuleSearch(call, (late, objection) => {
+        check(server, late.reply, withAdvice, objection);
+        late.done();
+      });
     const kind = argv.length === 2 ? argv[1].toUpperCase() : undefined;
     if (argv.length > 1 && kind !== 'CONSENSUS' && kind !== 'DYNAMO') return reply.error('ERR syntax error');
     const warning = warningOf(server.crossSlot.uses.all);
-    change(call, (control, _, done) => {
+    const begin: BeginChange = (control, _, done) => {
       const begun: typeof done = (failure, note) => done(failure, note ?? warning);
       const { current, table, unsharded, shardsToBe } = control.ring()!;
       if (kind === 'DYNAMO' && (table !== undefined || shardsToBe !== undefined))
@@ -118,6 +133,11 @@ const shard: ServerCommandSpec = {
       // Converting a sharded cluster moves most of its data, so that needs to be asked for by name.
       if (kind === 'DYNAMO' || (kind === undefined && !unsharded)) return control.changeMode(false, begun);
       control.cutIntoShards(table?.length ?? shardsFor(current), begun);
+    };
+    afterRuleSearch(call, (late, objection) => {
+      if (objection === null) return change(call, begin, late);
+      late.reply.error(`ERR ${objection}`);
+      late.done();
     });
   },
 };
@@ -156,12 +176,33 @@ function warningOf(all: readonly CrossSlotUse[]): string | null {
   return `clients have sent ${commands} with keys of several slots, which the sharded cluster will refuse: give such keys a common {hash tag}`;
 }
 
+/** Defers the reply, and tells `then` whether the data has compaction rules that sharding would stop. */
+function afterRuleSearch(call: ServerCall, then: (late: LateReply, objection: string | null) => void): void {
+  const { server } = call;
+  const late = call.later();
+  if (server.topology()?.unsharded !== true) return then(late, null);
+  const search = { walks: walksOf(call), databases: server.physicalDatabases(), most: NAMED_RULES + 1 };
+  findFarLinks(server.queries.world, search, (result) => {
+    if (typeof result !== 'string') return then(late, result.length === 0 ? null : objectionTo(result));
+    late.reply.error(result);
+    late.done();
+  });
+}
+
+function objectionTo(rules: readonly FarLink[]): string {
+  const named = rules
+    .slice(0, NAMED_RULES)
+    .map(({ db, from, to }) => `${quoted(from)} to ${quoted(to)}${db === 0 ? '' : ` in database ${db}`}`);
+  const more = rules.length > NAMED_RULES ? '; and more' : '';
+  return `sharding would stop the compaction rules between time series of different slots (${named.join('; ')}${more}): RENAME each destination to a name with its source as {hash tag}, or use TS.DELETERULE`;
+}
+
 /** Programs parse the plain reply, so only `withAdvice` adds fields to it. */
-function check({ reply, server }: ServerCall, withAdvice: boolean): void {
+function check(server: ServerContext, reply: ReplyWriter, withAdvice: boolean, ofRules: string | null): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
   const { all, hasRoom } = server.crossSlot.uses;
-  const objection = server.ring()?.shardingObjection;
+  const objection = server.ring()?.shardingObjection ?? ofRules;
   reply.value({
     mode: modeName(topology),
     'slot-prefixes': toWire(prefixesFor(all, server.settings.values.slotPrefixes)),
@@ -172,19 +213,18 @@ function check({ reply, server }: ServerCall, withAdvice: boolean): void {
   });
 }
 
-/**
- * Starts a ring change with `begin`, and replies with its outcome. `begin` receives this node's name as
- * `own`.
- */
-function change(
-  call: ServerCall,
-  begin: (control: RingControl, own: string, done: RingControlDone) => void,
-): void {
-  const { reply, server } = call;
+/** `own` is this node's name. */
+type BeginChange = (control: RingControl, own: string, done: RingControlDone) => void;
+
+/** Starts a ring change with `begin`, and replies with its outcome. */
+function change(call: ServerCall, begin: BeginChange, late = call.later()): void {
+  const { server } = call;
   const topology = server.topology();
   const control = server.ring();
-  if (topology === null || control === null) return reply.error(server.formingText());
-  const late = call.later();
+  if (topology === null || control === null) {
+    late.reply.error(server.formingText());
+    return late.done();
+  }
   begin(control, topology.members[topology.self].name, (failure, note) => {
     if (failure !== null) late.reply.error(`${codeOf(failure)} ${failure}`);
     else if (note === null) late.reply.ok();

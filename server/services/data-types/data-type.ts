@@ -129,6 +129,8 @@ export interface ReadContext extends WriteContext {
 interface Links {
   /** Returns the keys that the value names. */
   of(elements: NamedElements): readonly string[];
+  /** Returns those of them that the value's commands write. */
+  targetsOf(elements: NamedElements): readonly string[];
   /** Removes the links from the value that COPY is about to write. */
   clear(elements: NamedElements): void;
   /** Called after RENAME has moved the value. It may reach the other ends, and write them. */

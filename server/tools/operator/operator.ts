@@ -13,6 +13,8 @@ import { ringText, statusText, toleranceText } from './tables.js';
  * The exit code of `ringkv shard --check` when clients have sent commands that a sharded cluster would
  * refuse.
  */
+/** `KV.SHARD` walks all keys before it replies, so its link has no timeout. */
+const WAITS_FOR_WALK = 0;
 const EXIT_WOULD_REFUSE = 3;
 
 const TAKEN_BACK = 'an operator rolled the change back';
@@ -185,7 +187,7 @@ function shardsChange({ shards, shardsToBe, members }: RingView): Wanted {
 /** Runs `ringkv shard --check`, which lists the commands that a sharded cluster would refuse. */
 export function checkSharding(options: OperatorOptions): Promise<void> {
   return told(async () => {
-    const link = await NodeLink.open(options);
+    const link = await NodeLink.open(options, WAITS_FOR_WALK);
     const check = shardCheck(await link.commandWith('ALL', 'KV.SHARD', 'CHECK'));
     const isInDynamoMode = check.mode === 'sharded' && !options.json && (await seesDynamoMode(link));
     link.close();
@@ -325,7 +327,7 @@ async function carryOut(options: OperatorOptions, watch: RingWatch, wanted: Want
  * allows a retry.
  */
 async function ask(options: OperatorOptions, command: readonly string[]): Promise<boolean> {
-  const link = await NodeLink.open(options);
+  const link = await NodeLink.open(options, command[0] === 'KV.SHARD' ? WAITS_FOR_WALK : undefined);
   try {
     const reply = await link.command(...command);
     // A reply other than OK is a notice for the operator.

@@ -13,6 +13,10 @@ export const links = {
     return source === undefined ? rules.map(({ destination }) => destination) : [source];
   },
 
+  targetsOf(elements: NamedElements): string[] {
+    return decodeLinks(elements.get(LINKS)).rules.map(({ destination }) => destination);
+  },
+
   clear(elements: NamedElements): void {
     elements.delete(LINKS);
     elements.delete(OPEN_BUCKETS);
