@@ -2,7 +2,16 @@
 
 export { type Claim, Claims, claimOf, claimOfShard, Use } from './claims.js';
 export { PartQueue } from './part-queue.js';
-export { answerKey, bodyKey, hasOwnKey, type InternalKey, queueKey, sequenceKey } from './parts.js';
+export {
+  answerKey,
+  bodyKey,
+  decodeProgress,
+  hasOwnKey,
+  type InternalKey,
+  type QueueProgress,
+  queueKey,
+  sequenceKey,
+} from './parts.js';
 export {
   Answer,
   type PartStep,

@@ -1,7 +1,7 @@
 import { INTERNAL_DB } from '../../storage/records/index.js';
 import { type Claim, ClaimIndex, Claims, claimOf, conflict, isGuard, Use } from './claims.js';
 import { decodeQueue, encodePart, encodeQueue, type InternalKey, type Part } from './parts.js';
-import type { PartStep } from './protocol.js';
+import type { PartStep, RunStep } from './protocol.js';
 
 /** What the queue needs to know of a request. `Request` explains the fields. */
 export interface Claimant {
@@ -44,6 +44,9 @@ export class PartQueue {
   changes = 0;
   private savedChanges = 0;
   isLoaded = false;
+  private partners = new Map<number, number>();
+  /** The step that has begun last in the round that is being built. */
+  private begun: RunStep | undefined;
   private readonly parts = new Map<string, QueuedPart>();
   private readonly waiting = new Map<Claimant, Place>();
   private drafted: (() => void)[] | undefined;
@@ -61,9 +64,10 @@ export class PartQueue {
   }
 
   load(text: string | undefined): void {
-    const { ran, parts } = decodeQueue(text);
+    const { ran, partners, parts } = decodeQueue(text);
     this.forget();
     this.ran = ran;
+    this.partners = new Map(partners);
     for (const part of parts) this.add(part);
     this.isLoaded = true;
   }
@@ -72,6 +76,7 @@ export class PartQueue {
   forget(): void {
     const hadParts = !this.isEmpty;
     this.isLoaded = false;
+    this.begun = undefined;
     this.savedChanges = this.changes;
     this.parts.clear();
     this.waiting.clear();
@@ -81,8 +86,9 @@ export class PartQueue {
 
   save(): string {
     this.savedChanges = this.changes;
+    this.begun = undefined;
     return encodeQueue(
-      this.ran,
+      { ran: this.ran, partners: [...this.partners] },
       Array.from(this.parts.values(), ({ encoded }) => encoded),
     );
   }
@@ -99,6 +105,13 @@ export class PartQueue {
 
   store(part: Part): void {
     this.add(part);
+    this.changes++;
+  }
+
+  /** Call it in the round in which a part makes its first change. */
+  begin(step: RunStep): void {
+    for (const [shard, number] of step.partners) this.partners.set(shard, number);
+    this.begun = step;
     this.changes++;
   }
 
@@ -136,6 +149,7 @@ export class PartQueue {
   isBehind(request: Claimant): boolean {
     const step = request.partStep;
     if (step?.kind === 'skip' && step.id === undefined) return false;
+    if (step?.kind === 'run' && this.begun !== undefined && step.window !== this.begun.window) return true;
     if (step !== undefined && 'number' in step) return step.number > this.ran + 1;
     const earlier = this.isEmpty ? undefined : this.waiting.get(request)?.earlier;
     while (earlier?.at(-1)?.isGone) earlier.pop();

@@ -28,9 +28,19 @@ export interface Part extends PartHead {
   readonly body: string | null;
 }
 
-export interface SavedQueue {
+export type PartNumber = readonly [shard: number, number: number];
+
+export interface QueueProgress {
   /** The number of the last part that has run. */
   readonly ran: number;
+  /**
+   * For each shard, its number in the last transaction that it has shared with this one, or a later number.
+   * A copy of this shard's data shows half of a transaction unless those shards have run so far.
+   */
+  readonly partners: readonly PartNumber[];
+}
+
+export interface SavedQueue extends QueueProgress {
   readonly parts: readonly Part[];
 }
 
@@ -47,14 +57,19 @@ function decodePart(text: string): Part {
   return { id, sender, era, patienceMs, claims, storedAt, body };
 }
 
-export function encodeQueue(ran: number, encodedParts: readonly string[]): string {
-  return packStrings([String(ran), ...encodedParts])!;
+export function encodeQueue({ ran, partners }: QueueProgress, encodedParts: readonly string[]): string {
+  return packStrings([JSON.stringify([ran, partners]), ...encodedParts])!;
 }
 
 /** `text` is undefined for a shard that has never had a part. */
+export function decodeProgress(text: string | undefined): QueueProgress {
+  const [ran, partners] = text === undefined ? [0, []] : JSON.parse(unpackStrings(text)![0]);
+  return { ran, partners };
+}
+
 export function decodeQueue(text: string | undefined): SavedQueue {
-  const [ran = 0, ...parts] = text === undefined ? [] : unpackStrings(text)!;
-  return { ran: Number(ran), parts: parts.map(decodePart) };
+  const parts = text === undefined ? [] : unpackStrings(text)!.slice(1).map(decodePart);
+  return { ...decodeProgress(text), parts };
 }
 
 export interface InternalKey {

@@ -2,7 +2,7 @@
 // applied exactly once.
 
 import type { Failure } from '../rpc/index.js';
-import type { PartHead } from './parts.js';
+import type { PartHead, PartNumber } from './parts.js';
 import type { OrderRequest, Question } from './sequence.js';
 
 /** Puts a part into the queue. One that `yields` never waits, because its transaction holds guards. */
@@ -24,6 +24,10 @@ export interface RunStep extends Awaitable {
   readonly number: number;
   readonly body: string;
   readonly isRecovery?: boolean;
+  /** See `QueueProgress`. The part's own number is among them. */
+  readonly partners: readonly PartNumber[];
+  /** See `OrderAnswer`. A recovery does not know it. */
+  readonly window?: number;
 }
 
 export type PartStep =

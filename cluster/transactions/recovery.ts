@@ -6,7 +6,7 @@ import { Failure } from '../rpc/index.js';
 import { bodyKey, decodeQueue, type InternalKey, type Part, queueKey, type SavedQueue } from './parts.js';
 import type { PartStep, SendStep, StepDone } from './protocol.js';
 import { all } from './sender.js';
-import type { Turns } from './sequence.js';
+import type { Resolution } from './sequence.js';
 
 /** How often a node looks at the queues of the shards that it leads, in ms. */
 const LOOK_MS = 100;
@@ -81,7 +81,7 @@ export class PartRecovery implements NodePart {
           if (!(ended instanceof Failure)) this.context.progress.made();
           done(ended);
         });
-      const turns = JSON.parse(answer.slice(1)) as Turns;
+      const turns = JSON.parse(answer.slice(1)) as Resolution;
       const queue = this.queueOf(shard);
       if (queue === undefined) return end();
       const long = queue.parts.filter(({ id, body }) => body === null && turns.ids.includes(id));
@@ -95,7 +95,7 @@ export class PartRecovery implements NodePart {
     shard: number,
     queue: SavedQueue,
     overdue: readonly Part[],
-    { ran, ids }: Turns,
+    { ran, ids, given }: Resolution,
   ): PartStep[] {
     const steps: PartStep[] = [];
     for (const { id, body } of overdue)
@@ -108,7 +108,7 @@ export class PartRecovery implements NodePart {
       const [part, number] = [parts.get(id), ran + 1 + i];
       const body = part && (part.body ?? this.read(bodyKey(shard, id)));
       if (typeof body === 'string') {
-        steps.push({ kind: 'run', id, number, body, isRecovery: true });
+        steps.push({ kind: 'run', id, number, body, isRecovery: true, partners: given });
         this.counters.run++;
       } else if (number > queue.ran) steps.push({ kind: 'skip', id, number });
     }

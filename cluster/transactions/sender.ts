@@ -72,6 +72,7 @@ interface Attempt {
   readonly begunMs: number;
   id: string;
   era: number;
+  window: number;
   patienceMs: number;
   backoffMs: number;
 }
@@ -107,6 +108,7 @@ export class TransactionSender {
   private idPrefix: string | undefined;
   private sent = 0;
   private era = 0;
+  private window = 0;
   private readonly batch: OrderBatch = { awaitsOutcome: false, orders: [], isOrdering: false };
   private readonly popBatch: OrderBatch = { awaitsOutcome: true, orders: [], isOrdering: false };
 
@@ -134,7 +136,7 @@ export class TransactionSender {
     const bytes = transaction.parts.reduce((sum, { body }) => sum + body.length, 0);
     const patienceMs = (transaction.patienceMs ?? PATIENCE_MS) + Math.floor(bytes / PATIENCE_BYTES_PER_MS);
     const begunMs = this.context.clock.elapsed();
-    this.store({ transaction, done, begunMs, id: '', era: 0, patienceMs, backoffMs: 1 });
+    this.store({ transaction, done, begunMs, id: '', era: 0, window: 0, patienceMs, backoffMs: 1 });
   }
 
   private store(attempt: Attempt): void {
@@ -200,6 +202,7 @@ export class TransactionSender {
     const dropAll = (then: () => void): void => this.drop(attempt, () => true, then);
     if (transaction.pop?.isWanted() === false) return dropAll(() => attempt.done(UNWANTED));
     const done: WaitingOrder['done'] = (numbers) => {
+      attempt.window = this.window;
       if (numbers === null) dropAll(() => this.again(attempt));
       else if (!isFailure(numbers)) this.awaitTurn(attempt, numbers);
       else if (numbers.isNotApplied) dropAll(() => attempt.done(numbers));
@@ -225,7 +228,7 @@ export class TransactionSender {
     const requests = orders.map(({ request }) => request);
     this.send(ONLY_SHARD, { kind: 'order', requests, awaitsOutcome }, (answer) => {
       const ordered = isFailure(answer) ? answer : (JSON.parse(answer.slice(1)) as OrderAnswer);
-      if (!isFailure(ordered)) this.era = ordered.era;
+      if (!isFailure(ordered)) [this.era, this.window] = [ordered.era, ordered.window];
       for (const [i, { done }] of orders.entries()) done(isFailure(ordered) ? ordered : ordered.numbers[i]);
       batch.isOrdering = false;
       this.sendOrders(batch);
@@ -245,13 +248,19 @@ export class TransactionSender {
   }
 
   private run(attempt: Attempt, numbers: readonly number[]): void {
-    const { transaction, id } = attempt;
+    const { transaction, id, window } = attempt;
+    const partners = transaction.parts.map(({ shard }, i) => [shard, numbers[i]] as const);
     const awaited = transaction.pop && { awaitsOutcome: true };
     const run = ({ shard, body }: PartToSend, i: number, done: StepDone): void =>
-      this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body, ...awaited }, (answer) => {
-        if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
-        else this.insist(attempt, shard, { kind: 'fetch', id }, done);
-      });
+      this.insist(
+        attempt,
+        shard,
+        { kind: 'run', id, number: numbers[i], body, partners, window, ...awaited },
+        (answer) => {
+          if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
+          else this.insist(attempt, shard, { kind: 'fetch', id }, done);
+        },
+      );
     all(transaction.parts, run, (answers) => {
       const failure = answers.find(isFailure);
       if (failure !== undefined) return attempt.done(inDoubt(failure));

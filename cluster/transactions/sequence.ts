@@ -1,5 +1,8 @@
+import type { PartNumber } from './parts.js';
+
 /** Beyond this many transactions that were given up, a new era begins. */
 const GIVEN_UP_MAX = 256;
+const WINDOW_MS = 100;
 
 /** A transaction whose parts are all stored. Each shard is named with the last number that it has run. */
 export type OrderRequest = readonly [id: string, era: number, shards: readonly (readonly [number, number])[]];
@@ -8,6 +11,11 @@ export type OrderRequest = readonly [id: string, era: number, shards: readonly (
 export interface OrderAnswer {
   readonly era: number;
   readonly numbers: readonly (readonly number[] | null)[];
+  /**
+   * No round runs parts of two windows. Otherwise the rounds of busy shards could overlap without end, and a
+   * stream of changes would find no place at which all transactions are whole.
+   */
+  readonly window: number;
 }
 
 /** A shard asks for the outcome of its overdue parts, and gives up those that are not ordered. */
@@ -20,6 +28,11 @@ export interface Question {
 export interface Turns {
   ran: number;
   ids: string[];
+}
+
+export interface Resolution extends Turns {
+  /** The last number that each shard has got. The sequence does not keep the shards of a transaction. */
+  readonly given: readonly PartNumber[];
 }
 
 interface SavedSequence {
@@ -46,7 +59,8 @@ export class Sequence {
     return JSON.stringify(this.state);
   }
 
-  order(requests: readonly OrderRequest[]): OrderAnswer {
+  /** `nowMs` is 0 if no stream of changes needs windows. */
+  order(requests: readonly OrderRequest[], nowMs: number): OrderAnswer {
     const { state } = this;
     const numbers = requests.map(([id, era, shards]) => {
       // A later era is one that this register has lost with a majority's disks.
@@ -57,17 +71,20 @@ export class Sequence {
         return turns.ran + turns.ids.push(id);
       });
     });
-    return { era: state.era, numbers };
+    return { era: state.era, numbers, window: Math.floor(nowMs / WINDOW_MS) };
   }
 
   /** Returns the shard's turns. An overdue part that is not among them is never run, or has run. */
-  resolve({ shard, overdue }: Question): Turns {
+  resolve({ shard, overdue }: Question): Resolution {
     const { state } = this;
     const turns = this.turnsOf(shard);
     for (const [id, era] of overdue)
       if (era >= state.era && !turns.ids.includes(id) && !state.givenUp.includes(id)) state.givenUp.push(id);
     if (state.givenUp.length > GIVEN_UP_MAX) Object.assign(state, { era: state.era + 1, givenUp: [] });
-    return turns;
+    const given = Object.entries(state.turns).map(
+      ([one, { ran, ids }]) => [Number(one), ran + ids.length] as const,
+    );
+    return { ...turns, given };
   }
 
   private turnsOf(shard: number): Turns {

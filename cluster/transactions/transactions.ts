@@ -3,7 +3,7 @@ import { hasTransactions, shardsOf } from '../ring/index.js';
 import { Failure } from '../rpc/index.js';
 import type { SendStep } from './protocol.js';
 import { PartRecovery } from './recovery.js';
-import { TransactionSender } from './sender.js';
+import { type PartToSend, TransactionSender } from './sender.js';
 
 /** How long shards wait for a live node that keeps all transactions back, in ms. */
 const BETWEEN_PATIENCE_MS = 10_000;
@@ -32,9 +32,19 @@ export class Transactions {
   between(work: (ended: () => void) => void, done: (failure: Failure | null) => void): void {
     const topology = this.context.topology();
     if (!hasTransactions(topology)) return work(() => done(null));
-    const parts = shardsOf(topology).map((shard) => ({ shard, claims: [], body: '' }));
+    const parts = this.emptyParts;
     this.sender.start({ parts, atTurn: work, patienceMs: BETWEEN_PATIENCE_MS }, (outcome) =>
       done(outcome instanceof Failure ? outcome : null),
     );
+  }
+
+  /** Runs an empty transaction on all shards, so that each skips the numbers whose parts it has lost. */
+  advanceAll(done: () => void): void {
+    if (hasTransactions(this.context.topology())) this.sender.start({ parts: this.emptyParts }, done);
+    else done();
+  }
+
+  private get emptyParts(): PartToSend[] {
+    return shardsOf(this.context.topology()).map((shard) => ({ shard, claims: [], body: '' }));
   }
 }

@@ -74,10 +74,17 @@ export class ProtocolStep extends BaseRequest {
       case 'fetch':
         return this.stored(operation) ?? Answer.Gone;
       case 'order':
-        return this.inSequence(operation, (sequence) => sequence.order(step.requests));
+        return this.inSequence(operation, (sequence) =>
+          sequence.order(step.requests, this.isStreamed ? this.now : 0),
+        );
       case 'resolve':
         return this.inSequence(operation, (sequence) => sequence.resolve(step));
     }
+  }
+
+  /** The leader of the first shard records its changes while a replica follows. */
+  private get isStreamed(): boolean {
+    return this.host.coordinator.store.tap !== null;
   }
 
   private stored(operation: Operation): string | undefined {

@@ -74,6 +74,7 @@ export function endPart(
   step: RunStep,
   answer: string,
 ): void {
+  operation.parts!.begin(step);
   operation.parts!.remove(step.id, step.number);
   if (hasOwnKey(step.body)) put(host, operation, bodyKey(shard, step.id), null);
   if (!step.isRecovery) return;
