@@ -16,13 +16,15 @@ export interface Visit {
 /**
  * Receives a coordinator's answer to a blocked client's request. `ticket` orders the client in the wait
  * queue; it is 0 if the client was served or the request failed. `failure` is a whole error line,
- * `OUTCOME_LOST` or null. `isRerouted` means that the request may have run on a node other than the slot's
- * coordinator.
+ * `OUTCOME_LOST`, `VISIT_AGAIN` or null. `isRerouted` means that the request may have run on a node other
+ * than the slot's coordinator.
  */
 export type VisitDone = (ticket: number, failure: string | null, isRerouted?: boolean) => void;
 
 /** The failure of a linearizable pop that may have taken an element, and whose reply cannot be recovered. */
 export const OUTCOME_LOST = 'lost';
+/** The failure of a request that has taken nothing, and has not queued the client either. */
+export const VISIT_AGAIN = 'again';
 
 /**
  * How a blocking command ends. `gone` means that the client has disconnected. After `stopping` (its node
@@ -43,7 +45,10 @@ export interface BlockingCommand {
   readonly isRestless?: boolean;
   /** Asked before each request, because a connection that is not read can break unnoticed. */
   isGone?(): boolean;
-  visit(visit: Visit, done: VisitDone): void;
+  /** Whether a request for an element now looks at the keys of all slots, and not only at its own. */
+  seesAllSlots?(): boolean;
+  /** A request of several rounds stops once `isWanted` returns false. */
+  visit(visit: Visit, done: VisitDone, isWanted: () => boolean): void;
   /** Called when no element is available at once, and the client begins to wait. */
   blocked(): void;
   /** Called exactly once, when the command ends. */
@@ -206,7 +211,8 @@ export class BlockedClient {
     const coordinator = this.host.topology().firstLive[slot];
     this.isVisiting = true;
     stand.visited = coordinator;
-    this.command.visit({ slot, id: this.id, ticket, takes }, (place, failure, isRerouted) => {
+    const seesAll = takes && this.stands.length > 1 && this.command.seesAllSlots?.() === true;
+    const done: VisitDone = (place, failure, isRerouted) => {
       this.isVisiting = false;
       stand.visited = undefined;
       if (place > 0) {
@@ -215,11 +221,20 @@ export class BlockedClient {
         // A rerouted request may have been answered from a reply log, or by a node other than the
         // coordinator. The client is then not in the coordinator's queue, so queue it again.
         if (isRerouted) stand.wants ??= 'place';
+        if (seesAll) for (const other of this.stands) if (other.ticket === 0) other.wants = 'place';
       } else if (failure === null) this.finish('served', isRerouted ? NOBODY : coordinator);
       else if (failure === OUTCOME_LOST) this.finish('lost', NOBODY);
+      else if (failure === VISIT_AGAIN) stand.wants = 'element';
       else this.failed(stand, takes, failure);
       this.go();
-    });
+    };
+    this.command.visit({ slot, id: this.id, ticket, takes }, done, () => this.wantsFrom(stand));
+  }
+
+  /** A client that is called for an earlier slot goes there first, since other steps may wait for it. */
+  private wantsFrom(stand: Stand): boolean {
+    if (this.ending !== null || this.command.isGone?.()) return false;
+    return !this.stands.slice(0, this.stands.indexOf(stand)).some(({ wants }) => wants === 'element');
   }
 
   private failed(stand: Stand, takes: boolean, failure: string): void {

@@ -100,6 +100,8 @@ class Queue {
   places = new Map<number, Place>();
   /** The number of elements reserved for woken clients: the sum of the most that each of them may pop. */
   called = 0;
+  /** The woken clients that pop with a transaction across shards. No further visit of theirs is awaited. */
+  readonly takers = new Set<Place>();
   /**
    * The total number of elements that the waiting clients may pop, by stream wait condition
    * (`AwaitedKey.of`). Clients that wait for other types are counted under the empty string.
@@ -151,6 +153,7 @@ class Queue {
     if (others > 0) this.waiting.set(place.of, others);
     else this.waiting.delete(place.of);
     if (place.calledAt > 0) this.called -= place.most;
+    this.takers.delete(place);
   }
 
   inOrder(): Iterable<Place> {
@@ -272,6 +275,17 @@ export class WaitQueues implements BlockedOnKeys {
     if (place?.calledAt === 0) this.callPlace(place);
   }
 
+  /** Notes that a woken client goes on with a transaction. Its elements stay reserved meanwhile. */
+  offer(key: AwaitedKey, waiter: Waiter): void {
+    const place = this.queues.get(queueName(key))?.places.get(nameOfWaiter(waiter));
+    if (place !== undefined && place.calledAt > 0) place.queue.takers.add(place);
+  }
+
+  isBeingTaken(key: StoredKey): boolean {
+    const takers = this.slots.has(key.slot) ? this.queues.get(queueName(key))?.takers : undefined;
+    return takers !== undefined && [...takers].some((place) => !this.isLate(place));
+  }
+
   isAwaited(key: StoredKey): boolean {
     return this.slots.has(key.slot) && this.queues.has(queueName(key));
   }
@@ -293,6 +307,7 @@ export class WaitQueues implements BlockedOnKeys {
       if (share === undefined || (place.of === '' && place.type !== type) || this.isLate(place)) continue;
       if (share > place.most) left.set(place.of, share - place.most);
       else left.delete(place.of);
+      if (queue.takers.has(place)) continue;
       due.push(place);
       this.callLater(place);
     }
@@ -304,6 +319,7 @@ export class WaitQueues implements BlockedOnKeys {
     for (const place of this.queues.get(queueName(key))?.inOrder() ?? []) {
       // Each entry of a stream calls all its plain readers anyway.
       if ((!place.waitsForTurn && place.of !== '') || this.isLate(place)) continue;
+      if (place.queue.takers.has(place)) continue;
       this.callLater(place);
       if (--left === 0) return;
     }

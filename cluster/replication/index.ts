@@ -33,13 +33,13 @@ export {
   askAgain,
   NotAtHand,
   Operation,
-  type Pop,
   type ReadCheck,
   type Request,
   type Route,
 } from './operation.js';
 export { Overlay } from './overlay.js';
 export { ownRequest } from './own-request.js';
+export type { Pop } from './pop.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';

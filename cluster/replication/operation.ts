@@ -7,6 +7,7 @@ import { contextDominates, stateOf } from '../versions/index.js';
 import type { Horizon, Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
+import type { Pop } from './pop.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { Place, WriteOrder } from './write-order.js';
@@ -34,17 +35,6 @@ export interface Route {
    */
   moved?: ((bounce?: Bounce) => void) | undefined;
   step?: Step | undefined;
-}
-
-/** Describes the attempt of a blocking command (`cluster/consensus/blocked`). */
-export interface Pop {
-  /** The client's number in the wait queues. */
-  readonly client: number;
-  /**
-   * Whether a shard's leader holds the pop back until its turn. It does not if the pop takes nothing, or is
-   * no step. Nor does it if the client also waits in other slots, whose leaders could wait for each other.
-   */
-  readonly waitsForTurn: boolean;
 }
 
 /**
@@ -135,6 +125,8 @@ export interface Request extends Route {
   /** True for one command, whose run touches only its declared keys and never waits for more. */
   readonly isCommand?: boolean;
   readonly pop?: Pop;
+  /** True for a command that takes no element away from a blocked client, such as a push. */
+  readonly onlyAdds?: boolean;
   /** Set if the request is a step of a transaction across shards. */
   readonly partStep?: PartStep | undefined;
   /** Says more exactly than `keys` which queued parts the request must wait for. */

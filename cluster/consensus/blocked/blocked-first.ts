@@ -7,6 +7,7 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import { OUT_OF_TURN } from '../../rpc/index.js';
 import { GIVEN_UP } from '../leader/batch.js';
 import type { LeaderWorld } from '../leader/leader-world.js';
+import { endsPart } from '../leader/queued-parts.js';
 import type { RetryQueue } from '../leader/retry-queue.js';
 import { isRead, type Task } from '../task.js';
 
@@ -27,6 +28,8 @@ export interface BlockedOnKeys {
   isAwaited(key: RecordEntry): boolean;
   /** Returns the first clients that are due if the key has this record, and calls them. */
   callDue(key: RecordEntry, record: KeyRecord | null, most: number): readonly DueClient[];
+  /** Whether a client is about to pop from the key with a transaction across shards. */
+  isBeingTaken(key: RecordEntry): boolean;
   /** Calls the key's first clients, for elements that are yet to come. */
   callAhead(key: RecordEntry, count: number): void;
   /** Whether the client was called, and still has time to answer. */
@@ -78,7 +81,8 @@ export class BlockedFirst {
   /** Whether the key's chosen record has an element for a blocked client. */
   isOwed(entry: RecordEntry): boolean {
     const blocked = this.blocked();
-    return blocked?.isAwaited(entry) === true && blocked.callDue(entry, entry.record ?? null, 1).length > 0;
+    if (blocked?.isAwaited(entry) !== true) return false;
+    return blocked.isBeingTaken(entry) || blocked.callDue(entry, entry.record ?? null, 1).length > 0;
   }
 
   /** Call between batches. If anything has happened, the waiting tasks try again, with the pops in front. */
@@ -111,7 +115,7 @@ export class BlockedFirst {
     if (blocked === null) return this.wake();
     blocked.whenLeft(this.wake);
     const writes = new Map<RecordEntry, number>();
-    for (const { operation, entries } of queue.setAside) {
+    for (const { operation, entries } of queue.setAside.concat(queue.waiting.filter(endsPart))) {
       if (isRead(operation) || operation.request.pop !== undefined) continue;
       for (const entry of entries)
         if (this.promised.has(entry)) writes.set(entry, (writes.get(entry) ?? 0) + 1);

@@ -1,5 +1,6 @@
-import { INTERNAL_DB, type RecordEntry } from '../../../storage/records/index.js';
-import type { KeyRecord } from '../../../storage/values/index.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
+import { type KeyRecord, presence } from '../../../storage/values/index.js';
+import { isFlushKey } from '../../replication/index.js';
 import { type BatchState, type BatchWorld, PROPOSAL_BYTES } from '../leader/batch.js';
 import { ShardBatch } from '../leader/shard-batch.js';
 import { isRead, type Task } from '../task.js';
@@ -17,6 +18,8 @@ type Draft = readonly [index: number, record: KeyRecord];
  * - A write that brings elements for blocked clients is dropped, and runs again once their pops have arrived.
  *   These run right behind it, in the clients' order. So no reader ever finds such an element.
  * - If a key still has an element for a blocked client, as after a `BLMOVE`, its other steps wait.
+ *
+ * The part of a transaction across shards follows only the first rule, because pops may wait for that part.
  */
 export class ServingBatch extends ShardBatch {
   /** The pops of called clients that have yet to run, by client. No other step follows or precedes a pop. */
@@ -26,6 +29,8 @@ export class ServingBatch extends ShardBatch {
   /** Its writes. Null means that they go straight into the proposal, and undefined that it has none yet. */
   private drafts: Draft[] | null | undefined;
   private isDropped = false;
+  /** The keys that the last write has changed, while its clients are served. */
+  private pushed: readonly RecordEntry[] = [];
 
   constructor(
     world: BatchWorld,
@@ -48,10 +53,15 @@ export class ServingBatch extends ShardBatch {
   protected override runTask(task: Task): void {
     if (this.isBehindHeld(task)) return super.runTask(task);
     const { operation, entries } = task;
-    // A step of a transaction across shards changes its queue, and the pops themselves wait for its part.
-    const isFree = operation.suspension === null && operation.request.partStep === undefined;
-    const mayWait = isFree && this.first.mayWait(task);
-    if (entries.some(this.isAwaited)) {
+    const { partStep } = operation.request;
+    let mayWait = operation.suspension === null && this.first.mayWait(task);
+    if (partStep !== undefined) {
+      mayWait &&= partStep.kind === 'run' && this.serve(entries);
+      if (mayWait && this.lacksPops(task)) {
+        this.promise(task);
+        return this.wait(task);
+      }
+    } else if (entries.some(this.isAwaited)) {
       if (this.mustWait(task) && mayWait) return this.wait(task);
       this.runEarlierPops(task);
     }
@@ -64,6 +74,27 @@ export class ServingBatch extends ShardBatch {
       this.runEarlierPops(task);
       this.first.wait(task);
     } else if (operation.wrote && this.pops.size > 0) this.serve(entries);
+    this.pushed = [];
+  }
+
+  /**
+   * Two kinds of pop pass the queued parts. One runs right behind its push, and so has the push's place in
+   * the order of transactions. The other finds nothing. If it waited for the guards on its empty keys, it
+   * would keep other workers from setting theirs.
+   */
+  protected override waitsForParts(task: Task): boolean {
+    const { entries, operation } = task;
+    const { pop } = operation.request;
+    const { parts } = this.state;
+    if (pop === undefined || parts?.isEmpty !== false) return super.waitsForParts(task);
+    const filled = entries.filter((entry) =>
+      presence(this.view(entry), this.world.now(), this.world.store.writers),
+    );
+    const passes =
+      filled.length === 0
+        ? !entries.some(({ slot, key }) => parts.delaysRead(slot, key))
+        : !pop.hasTarget && filled.every((entry) => this.pushed.includes(entry));
+    return !passes && super.waitsForParts(task);
   }
 
   /** The pops that no write has needed find an element that was there before, or queue again. */
@@ -79,19 +110,25 @@ export class ServingBatch extends ShardBatch {
   }
 
   private readonly isAwaited = (entry: RecordEntry): boolean => this.blocked.isAwaited(entry);
+  private readonly isBeingTaken = (entry: RecordEntry): boolean => this.blocked.isBeingTaken(entry);
 
   /** Serves the clients that are due before the task, and tells whether it must wait for more of them. */
   private mustWait(task: Task): boolean {
-    const { operation, entries, awaitedPops } = task;
-    const { pop } = operation.request;
+    const { operation, entries } = task;
+    const { pop, onlyAdds } = operation.request;
     const isOwed = !this.serve(entries, pop?.client);
+    // Pushes do not wait for a transaction's rounds, or each of a pipeline would.
+    if (pop?.waitsForTurn !== false && !onlyAdds && entries.some(this.isBeingTaken)) return true;
     if (pop !== undefined) return isOwed && pop.waitsForTurn;
     if (isRead(operation)) return isOwed;
     if (this.isBehindPromise(task)) return true;
-    const isMissing = (client: number): boolean => !this.pops.has(client) && this.blocked.isCalled(client);
-    if (!isOwed && !awaitedPops?.some(isMissing)) return false;
+    if (!isOwed && !this.lacksPops(task)) return false;
     this.promise(task);
     return true;
+  }
+
+  private lacksPops({ awaitedPops }: Task): boolean {
+    return awaitedPops?.some((client) => !this.pops.has(client) && this.blocked.isCalled(client)) === true;
   }
 
   private isBehindPromise({ operation, entries }: Task): boolean {
@@ -136,7 +173,8 @@ export class ServingBatch extends ShardBatch {
    * that has arrived later: it runs first, and its client is called again.
    */
   private runEarlierPops({ operation, entries, sinceMs }: Task): void {
-    if (isRead(operation) || operation.request.pop !== undefined) return;
+    const { request } = operation;
+    if (isRead(operation) || request.pop !== undefined || request.partStep !== undefined) return;
     for (const pop of this.pops.values())
       if (pop.sinceMs < sinceMs && pop.entries.some((entry) => entries.includes(entry))) this.runPop(pop, []);
   }
@@ -146,8 +184,8 @@ export class ServingBatch extends ShardBatch {
     if (droppable === undefined) return super.write(index, record);
     if (this.drafts === undefined) {
       const { entries } = droppable;
-      // A flush has an internal key, and raises its marks outside the drafts.
-      this.drafts = entries.some(this.isAwaited) && !entries.some(({ db }) => db === INTERNAL_DB) ? [] : null;
+      // A flush raises its marks outside the drafts.
+      this.drafts = entries.some(this.isAwaited) && !entries.some(isFlushKey) ? [] : null;
     }
     if (this.drafts === null) return super.write(index, record);
     this.drafts.push([index, record]);
@@ -155,22 +193,30 @@ export class ServingBatch extends ShardBatch {
   }
 
   protected override execute(task: Task): void {
+    if (task !== this.droppable || task.operation.request.partStep === undefined) this.executeDrafted(task);
+    else this.state.parts!.draft(() => this.executeDrafted(task));
+  }
+
+  /** Returns false if the run is dropped. */
+  private executeDrafted(task: Task): boolean {
     super.execute(task);
     const { drafts } = this;
     this.drafts = undefined;
-    if (!drafts) return;
+    if (!drafts) return true;
     task.awaitedPops = this.clientsToServe(task, drafts);
-    this.isDropped = task.awaitedPops.some(
-      (client) => !((this.pops.get(client)?.sinceMs ?? -1) >= task.sinceMs),
-    );
+    // A part has arrived when it was stored, and the pops that have come since then wait for it.
+    const sinceMs = task.operation.request.partStep === undefined ? task.sinceMs : 0;
+    this.isDropped = task.awaitedPops.some((client) => (this.pops.get(client)?.sinceMs ?? -1) < sinceMs);
     if (!this.isDropped) {
       for (const [index, record] of drafts) super.write(index, record);
-      return;
+      this.pushed = drafts.map(([index]) => task.entries[index]);
+      return true;
     }
     this.promise(task);
     // The task keeps its place, as any run does that has lacked something.
     task.operation.wrote = false;
     task.operation.obtain = (done) => done();
+    return false;
   }
 
   private clientsToServe({ entries }: Task, drafts: readonly Draft[]): number[] {

@@ -95,7 +95,7 @@ export class ShardBatch extends Batch {
   }
 
   /** A suspended run has kept its place since it began. */
-  private waitsForParts(task: Task): boolean {
+  protected waitsForParts(task: Task): boolean {
     const { request, suspension } = task.operation;
     if (suspension !== null || this.state.parts?.delays(request) !== true) return false;
     this.stand(task);

@@ -22,8 +22,8 @@ export type Step =
   /** Runs the parts one after the other, as a transaction or script does. The reply has all their results. */
   | { readonly do: 'all'; readonly parts: readonly Part[] }
   /**
-   * Appends an element to a list; `pop` removes the first. The model stores a list as comma-separated
-   * elements.
+   * Appends an element to a list; `pop` removes the first of the first list that has any. The model stores a
+   * list as comma-separated elements.
    */
   | { readonly do: 'push'; readonly element: string }
   | { readonly do: 'pop' }
@@ -112,9 +112,11 @@ export function takeStep(step: Step, shown: readonly (string | null)[], isExpect
       return { reply: String(all.length), writes: [held({ value: all.join() })] };
     }
     case 'pop': {
-      if (shown[0] === null) return { reply: '', writes: [] };
-      const [first, ...rest] = shown[0].split(',');
-      return { reply: first, writes: [rest.length === 0 ? NOTHING : held({ value: rest.join() })] };
+      const source = shown.findIndex((list) => list !== null);
+      if (source === -1) return { reply: '', writes: [] };
+      const [first, ...rest] = shown[source]!.split(',');
+      const left = rest.length === 0 ? NOTHING : held({ value: rest.join() });
+      return { reply: first, writes: shown.map((_, i) => (i === source ? left : undefined)) };
     }
     case 'move': {
       const { reply, writes } = takeStep({ do: 'pop' }, [shown[0]]);

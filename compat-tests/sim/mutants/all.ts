@@ -14,6 +14,7 @@ import { shardMutants } from '../shards/mutants.js';
 import { shortReadMutants } from '../short-reads/mutants.js';
 import { tableCopyMutants } from '../table-copy/mutants.js';
 import { transactionMutants } from '../transactions/mutants.js';
+import { popMutants } from '../transactions/pop-mutants.js';
 import { walkMutants } from '../walks/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
@@ -81,6 +82,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     growthMutants,
     shardMutants,
     transactionMutants,
+    popMutants,
     moveMutants,
     roundMutants,
     flushMutants,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CROSS_SLOT_POP_NAMES, POP_NAMES } from '../service/pop-kinds.js';
+import { POP_NAMES } from '../service/pop-kinds.js';
 import { POP_FAULTS, type PopFault, popsInDoubt } from './pop-scenes.js';
 
 describe.each([
@@ -7,6 +7,6 @@ describe.each([
   ['a node without the shard', true],
 ])('each blocking pop through %s gets its element once', (_, isOutsider) => {
   it.each(Object.keys(POP_FAULTS) as PopFault[])('if %s', (fault) => {
-    expect(popsInDoubt(1, [...POP_NAMES, ...CROSS_SLOT_POP_NAMES], fault, isOutsider)).toEqual([]);
+    expect(popsInDoubt(1, [...POP_NAMES, 'XREADGROUP across slots'], fault, isOutsider)).toEqual([]);
   });
 });

@@ -28,7 +28,7 @@ const READ_CHANCE = 0.35;
 /** With `any slots`, the share of the steps that are several in one transaction. */
 const SEVERAL_CHANCE = 0.2;
 /** These steps write one key by what another holds. */
-const NEED_ONE_SLOT: readonly Step['do'][] = ['move', 'copy', 'rename'];
+const NEED_ONE_SLOT: readonly Step['do'][] = ['copy', 'rename'];
 /**
  * A set of keys is no longer used once it has more writes in doubt than this. Each such write multiplies the
  * orders that the linearizability check may have to try.
@@ -165,7 +165,9 @@ export class SharedKeys {
     const choices: Choice[] = [];
     while (choices.length < count) {
       const choice = this.chooseOne(`${value}.${choices.length}`, random);
-      if (!NEED_ONE_SLOT.includes(choice.step.do)) choices.push(choice);
+      // A move would be refused, so a pop from the first of its two lists takes its place.
+      if (choice.step.do === 'move') choices.push({ ...choice, step: { do: 'pop' } });
+      else if (!NEED_ONE_SLOT.includes(choice.step.do)) choices.push(choice);
     }
     return count === 1 ? choices[0] : this.together(choices);
   }

@@ -78,7 +78,11 @@ export function callsOf(object: SharedKeys, { step, keys }: Choice): Call[] {
     case 'push':
       return [on(first, 'RPUSH', step.element)];
     case 'pop':
-      return [on(first, 'LPOP')];
+      return [
+        isOneDb
+          ? { db: first.db, command: ['LMPOP', String(names.length), ...names, 'LEFT'] }
+          : on(first, 'LPOP'),
+      ];
     case 'move':
       return [on(first, 'LMOVE', second.name, 'LEFT', 'RIGHT')];
     default:
@@ -121,12 +125,9 @@ export function sendingOf(
     return { commands: lines, replyIn: (replies) => replies[places[0]], resultsIn: (reply) => [reply] };
   if (way === 'blocking command') {
     const [word, ...rest] = calls[0].command;
-    const { commands, replyIn } = sendingOf(
-      'command',
-      [{ ...calls[0], command: [`B${word}`, ...rest, BLOCKS] }],
-      keys,
-      random,
-    );
+    const command =
+      word === 'LMPOP' ? ['BLPOP', ...rest.slice(1, -1), BLOCKS] : [`B${word}`, ...rest, BLOCKS];
+    const { commands, replyIn } = sendingOf('command', [{ ...calls[0], command }], keys, random);
     // `BLPOP` replies with the key and then the element.
     return { commands, replyIn, resultsIn: (reply) => [Array.isArray(reply) ? reply[1] : reply] };
   }
@@ -172,6 +173,8 @@ export function answerOf(object: SharedKeys, step: Step, results: readonly Reply
     return { reply: '', saw: values as (string | null)[] };
   }
   if (step.do === 'set') return { reply: String(results[0]), saw: [] };
+  // `LMPOP` replies with the key and then a list of the element.
+  if (step.do === 'pop' && Array.isArray(results[0])) return { reply: String(results[0][1]) };
   if (step.do === 'rename') return { reply: results[0] === 'OK' ? '1' : '0' };
   return { reply: results.map((result) => result ?? '').join(' ') };
 }

@@ -218,6 +218,11 @@ export class CommandCall extends Routable implements OwnCall {
     return carriesValues(this.command.row);
   }
 
+  get onlyAdds(): boolean {
+    const { row } = this.command;
+    return row.oneKey && row.spec.flags.includes('denyoom') && !this.overwrites;
+  }
+
   get isCommand(): boolean {
     return !this.followsLinks;
   }

@@ -17,6 +17,13 @@ export type AcrossDone = (answer: ExecAnswer, uses?: readonly KeyUse[]) => void;
 
 const UNCOPIED = 'ERR the command has used other keys than when the transaction was checked';
 
+/** A blocking pop that has found an element for its client. */
+export interface Offer {
+  /** The index of the key that had it. */
+  readonly source: number;
+  isWanted(): boolean;
+}
+
 type Reports = (readonly [whole: number, report: ScriptReport])[];
 
 const isFailure = (answer: unknown): answer is Failure => answer instanceof Failure;
@@ -31,12 +38,18 @@ export class AcrossRun {
 
   constructor(
     private readonly host: ExecHost,
-    private readonly request: ExecRequest & { readonly client: ClientState },
+    private readonly request: ExecRequest & { readonly client: ClientState; readonly offer?: Offer },
     /** False for a pipeline, whose commands may be refused one by one. */
     private readonly isAtomic: boolean,
     private readonly done: AcrossDone,
   ) {
-    this.split = new Split(host.node.topology, host.server, request.queued, request.watches);
+    this.split = new Split(
+      host.node.topology,
+      host.server,
+      request.queued,
+      request.watches,
+      request.offer?.source,
+    );
     this.onlyReads = !request.queued.some(mayWrite);
   }
 
@@ -74,7 +87,9 @@ export class AcrossRun {
         expects,
         roles,
       });
-      return body === undefined ? undefined : { shard, claims: claimsOf(part), body };
+      return body === undefined
+        ? undefined
+        : { shard, claims: claimsOf(part, request.offer !== undefined), body };
     });
     if (encoded.every((part) => part !== undefined)) return encoded;
     this.fail(Failure.of(Failure.inReply(TOO_LONG)!.reason, Effect.NotApplied));
@@ -131,12 +146,15 @@ export class AcrossRun {
     const isConditional = parts.some((part) => part.watches.length > 0 || isGuarded(part));
     const approve = (trials: readonly string[], verdict: (mayOrder: boolean) => void): void =>
       this.tryCopies(parts, trials, verdict);
-    this.host.transactions.start({ parts: encoded, isConditional, approve }, (outcome) => {
-      if (isFailure(outcome)) this.fail(outcome);
-      else if (outcome === Declined.BY_SENDER) this.transact();
-      else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
-      else this.join(parts, outcome);
-    });
+    this.host.transactions.start(
+      { parts: encoded, isConditional, approve, pop: this.request.offer },
+      (outcome) => {
+        if (isFailure(outcome)) this.fail(outcome);
+        else if (outcome === Declined.BY_SENDER) this.transact();
+        else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
+        else this.join(parts, outcome);
+      },
+    );
   }
 
   /** Tries the reads that find further keys in their copies. They get more copies, if they lack any. */

@@ -85,8 +85,10 @@ export class Split {
     private readonly server: Pick<ServerContext, 'table' | 'random'>,
     private readonly queued: Queue,
     private readonly watches: readonly WatchedKey[],
+    /** The index of the key from which a pop is first expected to take. */
+    guess = 0,
   ) {
-    this.pieces = queued.map((command, whole) => this.cut(command, whole));
+    this.pieces = queued.map((command, whole) => this.cut(command, whole, guess));
   }
 
   /** A command without keys joins the part of the command before it. */
@@ -234,7 +236,11 @@ export class Split {
 }
 
 /** Returns the command with only these of its `count` keys, or undefined if it lacks arguments. */
-function withKeysAt(command: QueuedCommand, count: number, indexes: number[]): QueuedCommand | undefined {
+export function withKeysAt(
+  command: QueuedCommand,
+  count: number,
+  indexes: number[],
+): QueuedCommand | undefined {
   const { row, argv } = command;
   const { counted, countedStride = 1, keys } = row.spec;
   const [first, width] = counted === undefined ? [keys.first, keys.step] : [counted + 1, countedStride];
@@ -259,14 +265,18 @@ export function isGuarded({ pieces }: ShardPart): boolean {
   return pieces.some(({ expects, role }) => expects !== undefined || role?.isGuarded);
 }
 
-/** What the trial shows of a piece may rest on any key of its part, so all of them are guarded. */
-export function claimsOf(part: ShardPart): number[] {
+/**
+ * What the trial shows of a piece may rest on any key of its part, so all of them are guarded. A lone pop
+ * guards only the keys that it checks, so that many workers can take from one queue at once.
+ */
+export function claimsOf(part: ShardPart, isLonePop = false): number[] {
   const { pieces, watches } = part;
   const claims = new Claims(watches.map(({ key }) => claimOf(slotOf(key), key, Use.Guards)));
   const guards = isGuarded(part) ? Use.Guards : 0;
-  for (const { command, role } of pieces) {
+  for (const { command, role, expects } of pieces) {
     const { row, argv } = command;
-    const use = guards | (mayWrite(command) ? Use.Writes : Use.Reads);
+    const use =
+      (isLonePop && expects === undefined ? 0 : guards) | (mayWrite(command) ? Use.Writes : Use.Reads);
     const isWide = row.reaches || row.followsLinks(argv);
     if (readsAllShards(command)) claims.add(claimOfShard(Use.Reads));
     if (role?.slot !== undefined && role.slot !== NO_SLOT) claims.add(claimOf(role.slot, null, use));

@@ -1,6 +1,7 @@
 import { type AwaitedKey, nameOfWaiter, type Visit } from '../../../../cluster/blocking/index.js';
+import type { Node } from '../../../../cluster/node/index.js';
 import type { Operation, Pop } from '../../../../cluster/replication/index.js';
-import { slotOf } from '../../../../cluster/ring/index.js';
+import { ClusterLevel, hasTransactions, slotOf } from '../../../../cluster/ring/index.js';
 import type { PeerId } from '../../../../cluster/rpc/index.js';
 import {
   available,
@@ -23,11 +24,26 @@ import { withPagesExplained } from '../working-set.js';
  * RESP reply begins with this character.
  */
 export const WAITS = '@';
+/**
+ * Prefix of the internal answer that a key has an element for the client, but keys of other slots come before
+ * it. The key's index follows. The client's node then pops with a transaction (`pop-across.ts`).
+ */
+export const OFFERS = '^';
+
+const isStepOf = (node: Node, call: CommandCall): boolean =>
+  call.command.row.isWrite && node.ready && (call.serial || becomesStep(node, call));
+
+/** Whether one attempt looks at the keys of all slots, because one node or register orders them all. */
+export function seesAllSlots(node: Node, call: CommandCall, { type }: Awaited): boolean {
+  if (!node.ready || type === STREAM) return false;
+  const { alone, unsharded, clusterLevel } = node.topology;
+  return alone || (unsharded && clusterLevel >= ClusterLevel.Transactions && isStepOf(node, call));
+}
 
 /**
  * One attempt of a blocking command, on the coordinator of one of its slots. It takes an element if one is
  * available and the client is next in line. Otherwise it adds the client to the wait queues of its keys. Both
- * happen atomically.
+ * happen atomically. It passes over no element of an earlier key, except where writes are no steps.
  */
 export class BlockingAttempt extends CommandCall {
   readonly pop: Pop;
@@ -35,6 +51,10 @@ export class BlockingAttempt extends CommandCall {
   private readonly waiter: { readonly peer: PeerId; readonly id: number };
   /** The keys in this attempt's slot that the client waits for. */
   private readonly keysHere: readonly AwaitedKey[];
+  /** The keys that it may take from, in the command's order. */
+  private readonly sources: readonly AwaitedKey[];
+  /** True if a transaction must check the earlier keys of other slots. */
+  private readonly guardsEarlier: boolean;
 
   constructor(
     { server, coordinator, node }: ExecHost,
@@ -53,15 +73,21 @@ export class BlockingAttempt extends CommandCall {
     const { type, target, most = 1 } = awaited;
     const keys = [...new Set(awaited.keys)];
     const names = keys.filter((key) => slotOf(key) === visit.slot);
-    const isStep = row.isWrite && node.ready && (this.serial || becomesStep(node, this));
+    const isStep = isStepOf(node, this);
     const waitsForTurn = isStep && (names.length === keys.length || node.topology.unsharded);
-    this.pop = { client: nameOfWaiter(this.waiter), waitsForTurn };
+    this.pop = { client: nameOfWaiter(this.waiter), waitsForTurn, hasTarget: target !== undefined };
+    const isSpread = visit.takes && names.length < keys.length;
+    const others =
+      isSpread && seesAllSlots(node, this, awaited) ? keys.filter((key) => slotOf(key) !== visit.slot) : [];
+    this.guardsEarlier = isSpread && isStep && type !== STREAM && hasTransactions(node.topology);
     // An attempt that only joins the wait queues is not a write.
     this.isWrite = visit.takes;
     this.serial &&= visit.takes;
     const place = { db: this.command.physical[this.command.db], slot: visit.slot, type, most, waitsForTurn };
     this.keysHere = names.map((key) => ({ ...place, key, of: awaited.of?.(key) ?? '' }));
-    for (const key of names) this.command.takeKey(key);
+    this.sources =
+      others.length === 0 ? this.keysHere : keys.map((key) => ({ ...place, key, slot: slotOf(key) }));
+    for (const key of names.concat(others)) this.command.takeKey(key);
     if (target !== undefined && !names.includes(target)) this.command.takeKey(target);
   }
 
@@ -80,18 +106,32 @@ export class BlockingAttempt extends CommandCall {
     const { command, visit, awaited, queues, waiter, keysHere: keys } = this;
     // Even an attempt that takes nothing may write: a consumer's first `XREADGROUP` creates the consumer.
     command.operation = operation;
-    command.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
-    if (command.chosen !== undefined) {
+    const source = visit.takes ? this.sources.find((key) => this.mayTake(key) || this.isDue(key)) : undefined;
+    command.chosen = source?.key;
+    if (source !== undefined && this.followsOtherSlot(source)) {
+      queues.offer(source, waiter);
+      return this.tell(`${OFFERS}${awaited.keys.indexOf(source.key)}`);
+    }
+    if (source !== undefined) {
       queues.leave(waiter);
       return super.run(operation);
     }
     if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(command, key);
-    this.uses = this.traceMode && [];
     let { ticket } = visit;
     for (const key of keys) ticket = queues.join(key, command.recordOf(key.key), waiter, ticket);
     if (!visit.takes) for (const key of keys) if (this.isDue(key)) queues.callNow(key, waiter);
-    command.reply.take();
-    command.reply.raw(`${WAITS}${ticket}`);
+    this.tell(`${WAITS}${ticket}`);
+  }
+
+  private tell(answer: string): void {
+    this.uses = this.traceMode && [];
+    this.command.reply.take();
+    this.command.reply.raw(answer);
+  }
+
+  private followsOtherSlot({ key, slot }: AwaitedKey): boolean {
+    const { keys } = this.awaited;
+    return this.guardsEarlier && keys.slice(0, keys.indexOf(key)).some((earlier) => slotOf(earlier) !== slot);
   }
 
   override encode(): Payload {

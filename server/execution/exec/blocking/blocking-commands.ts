@@ -1,4 +1,4 @@
-import { type Blocking, type Ending, OUTCOME_LOST } from '../../../../cluster/blocking/index.js';
+import { type Blocking, type Ending, OUTCOME_LOST, VISIT_AGAIN } from '../../../../cluster/blocking/index.js';
 import { DEFAULT, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure, SELF } from '../../../../cluster/rpc/index.js';
 import { refuseByRights } from '../../../commands/index.js';
@@ -11,10 +11,10 @@ import type { Executor } from '../executor.js';
 import { becomesStep, promoteIfJoint } from '../promotion.js';
 import { Forwarded, route, shareRegister } from '../router.js';
 import { track } from '../tracked-calls.js';
-import { BlockingAttempt, WAITS } from './blocking-attempt.js';
+import { BlockingAttempt, OFFERS, seesAllSlots, WAITS } from './blocking-attempt.js';
+import { NOTHING_FOUND, popAcross } from './pop-across.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
-const NO_ENTRIES: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
 /**
  * Error codes that come from the cluster. Unlike a command's own error, they do not show whether an earlier
  * attempt took an element.
@@ -50,7 +50,13 @@ export class BlockingCommands implements BlockingCalls {
       timeoutMs,
       isRestless: isDue !== undefined,
       isGone: () => client.closeIfGone(),
-      visit: (visit, done) => {
+      seesAllSlots: () => seesAllSlots(node, call, awaited),
+      visit: (visit, done, isWanted) => {
+        const popped = (reply: ReplyBytes, failure: string | null): void => {
+          lastReply = reply;
+          // No coordinator has taken the client out of its queues.
+          done(0, failure, true);
+        };
         const owner = replyingTo((reply) => {
           lastReply = reply;
           const text = typeof reply === 'string' ? reply : '';
@@ -58,6 +64,15 @@ export class BlockingCommands implements BlockingCalls {
           // The attempt may have run on a node other than the slot's coordinator.
           const isRerouted = attempt.forwardedPop?.doubtful || attempt.forwardedPop?.passedBy !== undefined;
           if (isLost(attempt, reply)) done(0, OUTCOME_LOST);
+          else if (text.startsWith(OFFERS))
+            popAcross(
+              this.executor,
+              call,
+              keys,
+              { source: Number(text.slice(OFFERS.length)), isWanted },
+              popped,
+            );
+          else if (metSharding(attempt, text)) done(0, VISIT_AGAIN);
           else done(ticket, isError(text) ? text.slice(1, -2) : null, isRerouted);
         });
         // Restart the timer, so that statistics and the slow log count the work and not the waiting.
@@ -145,7 +160,7 @@ export class BlockingCommands implements BlockingCalls {
     if (command.row.isWrite && !readsFirst) return this.start(command, awaited);
     const read = this.readOf(call, (reply) => {
       if (isLost(read, reply)) end(call, 'lost');
-      else if (NO_ENTRIES.has(reply) && call.server.clients.has(command.client.id))
+      else if (NOTHING_FOUND.has(reply) && call.server.clients.has(command.client.id))
         this.start(command, awaited);
       else call.answered(reply);
     });
@@ -184,6 +199,11 @@ function end(call: CommandCall, how: Ending, reply: ReplyBytes = ''): void {
     else command.reply.nullArray();
   }
   call.finish(null);
+}
+
+/** Whether the cluster was sharded under an attempt that has the keys of all slots. */
+function metSharding({ keys, awaited, doubtful }: BlockingAttempt, reply: string): boolean {
+  return reply.startsWith('-CROSSSLOT') && !keys.inOneSlot && awaited.target === undefined && !doubtful;
 }
 
 /** Whether a linearizable pop may have taken an element that this reply does not contain. */

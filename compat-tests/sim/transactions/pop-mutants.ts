@@ -1,0 +1,32 @@
+import { ServingBatch } from '../../../cluster/consensus/blocked/serving-batch.js';
+import type { Task } from '../../../cluster/consensus/task.js';
+import { type Transaction, TransactionSender } from '../../../cluster/transactions/sender.js';
+import { BlockingAttempt } from '../../../server/execution/exec/blocking/blocking-attempt.js';
+import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { passedOverElement, popInDoubt, pushInTransaction } from './pop-scenes.js';
+
+const named = (name: string): string => `transactions: ${name}`;
+
+export const popMutants: readonly Mutant[] = [
+  inScene(named('unguarded pop'), 'a blocking pop trusts its look at earlier keys', passedOverElement, () =>
+    replace(BlockingAttempt.prototype, 'followsOtherSlot', () => () => false),
+  ),
+  inScene(named('unserved push'), 'a part that pushes waits for no blocked client', pushInTransaction, () =>
+    around<ServingBatch, [Task, unknown]>(
+      ServingBatch.prototype,
+      'clientsToServe',
+      (_, find, task, drafts) => (task.operation.request.partStep === undefined ? find(task, drafts) : []),
+    ),
+  ),
+  inScene(
+    named('impatient pop'),
+    "a blocking pop gives its transaction's outcome up with the majority",
+    (seed) => popInDoubt(seed, 'run', 'its shard loses the majority'),
+    () =>
+      around<TransactionSender, [Transaction, unknown]>(
+        TransactionSender.prototype,
+        'start',
+        (_, start, transaction, done) => start({ ...transaction, pop: undefined }, done),
+      ),
+  ),
+];

@@ -1,0 +1,55 @@
+import { OUTCOME_LOST, VISIT_AGAIN } from '../../../../cluster/blocking/index.js';
+import { hasTransactions } from '../../../../cluster/ring/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import { isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { withUses } from '../../../services/tracking/index.js';
+import { AcrossRun, type Offer } from '../across-shards/across-run.js';
+import { withKeysAt } from '../across-shards/split.js';
+import type { CommandCall } from '../command-call.js';
+import type { ExecHost } from '../exec-host.js';
+import { track } from '../tracked-calls.js';
+
+/** The replies of a pop or a read of streams that has found nothing. */
+export const NOTHING_FOUND: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
+
+const REPLY_LOST = 'ERR the transaction was run';
+
+/**
+ * Pops for a blocking command from the first key that has elements, up to the offered one. A transaction
+ * guards the keys that it passes over. `failure` is as in `VisitDone`.
+ */
+export function popAcross(
+  host: ExecHost,
+  call: CommandCall,
+  keys: readonly string[],
+  offer: Offer,
+  done: (reply: ReplyBytes, failure: string | null) => void,
+): void {
+  if (!hasTransactions(host.node.topology)) return done('', VISIT_AGAIN);
+  const { argv, row, db, client } = call.command;
+  const tried = keys.slice(0, offer.source + 1);
+  const command = withKeysAt({ argv, row, db }, keys.length, [...tried.keys()])!;
+  let outcome: string | null = null;
+  // The call tells CLIENT TRACKING and WAIT of the write.
+  const pop = host.partOf(call, command.argv, (reply) => done(reply, outcome));
+  pop.command.reply.resp = call.command.reply.resp;
+  pop.promote();
+  for (const key of new Set(tried)) pop.command.takeKey(key);
+  track(pop);
+  const request = { settings: pop.settings, queued: [command], watches: [], client, offer };
+  new AcrossRun(host, request, true, (answer, uses) => {
+    if (answer.outcome instanceof Failure) {
+      outcome = outcomeOf(answer.outcome);
+      return pop.finish(answer.outcome);
+    }
+    const reply = joined(answer.outcome![0]);
+    if (NOTHING_FOUND.has(reply)) outcome = VISIT_AGAIN;
+    else if (isError(reply)) outcome = reply.slice(1, -2);
+    pop.answered(withUses(reply, uses));
+  }).start();
+}
+
+function outcomeOf(failure: Failure): string {
+  if (failure.isInDoubt || failure.line.startsWith(REPLY_LOST)) return OUTCOME_LOST;
+  return failure.code === 'TRYAGAIN' ? VISIT_AGAIN : failure.line;
+}
