@@ -121,6 +121,17 @@ export abstract class Versioning {
     return true;
   }
 
+  /** Returns a reading that would do as the mark of a flush for the shards that this node leads. */
+  readingForFlush(): number {
+    // A leader has observed the reading of its last round, even if a stored version lies too far ahead.
+    return this.marks!.newMark() ?? this.hlc.next(this.clock.now(), 0);
+  }
+
+  /** Applies a flush on whose mark all shards have agreed. */
+  adoptFlush(dbs: readonly number[], mark: number): void {
+    this.marks!.adopt(marksOf(dbs, mark));
+  }
+
   /** Like `replace`, for the marks of a flush. */
   raiseMarks(operation: Operation, marks: readonly number[]): void {
     if (operation.overlay !== null) operation.overlay.flush(marks);

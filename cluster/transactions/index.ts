@@ -22,4 +22,5 @@ export {
 } from './protocol.js';
 export { all, Declined, type PartToSend, type TransactionSender } from './sender.js';
 export { Sequence } from './sequence.js';
+export { answerOfStage } from './stages.js';
 export { Transactions } from './transactions.js';

@@ -1,6 +1,13 @@
 import { INTERNAL_DB } from '../../storage/records/index.js';
 import { type Claim, ClaimIndex, Claims, claimOf, conflict, isGuard, Use } from './claims.js';
-import { decodeQueue, encodePart, encodeQueue, type InternalKey, type Part } from './parts.js';
+import {
+  decodeQueue,
+  encodePart,
+  encodeQueue,
+  type InternalKey,
+  type LastFlush,
+  type Part,
+} from './parts.js';
 import type { PartStep, RunStep } from './protocol.js';
 
 /** What the queue needs to know of a request. `Request` explains the fields. */
@@ -22,8 +29,8 @@ interface Place {
 }
 
 interface QueuedPart extends Place {
-  readonly part: Part;
-  readonly encoded: string;
+  part: Part;
+  encoded: string;
 }
 
 const isHeldGuard = (own: Claim, held: Claim): boolean => isGuard(held) && conflict(own, held);
@@ -47,6 +54,7 @@ export class PartQueue {
   private partners = new Map<number, number>();
   /** The step that has begun last in the round that is being built. */
   private begun: RunStep | undefined;
+  private lastFlush: LastFlush | undefined;
   private readonly parts = new Map<string, QueuedPart>();
   private readonly waiting = new Map<Claimant, Place>();
   private drafted: (() => void)[] | undefined;
@@ -64,10 +72,11 @@ export class PartQueue {
   }
 
   load(text: string | undefined): void {
-    const { ran, partners, parts } = decodeQueue(text);
+    const { ran, partners, lastFlush, parts } = decodeQueue(text);
     this.forget();
     this.ran = ran;
     this.partners = new Map(partners);
+    this.lastFlush = lastFlush;
     for (const part of parts) this.add(part);
     this.isLoaded = true;
   }
@@ -88,7 +97,7 @@ export class PartQueue {
     this.savedChanges = this.changes;
     this.begun = undefined;
     return encodeQueue(
-      { ran: this.ran, partners: [...this.partners] },
+      { ran: this.ran, partners: [...this.partners], lastFlush: this.lastFlush },
       Array.from(this.parts.values(), ({ encoded }) => encoded),
     );
   }
@@ -108,11 +117,40 @@ export class PartQueue {
     this.changes++;
   }
 
-  /** Call it in the round in which a part makes its first change. */
+  /** Call it in each round in which a part, or one of its stages, runs. */
   begin(step: RunStep): void {
     for (const [shard, number] of step.partners) this.partners.set(shard, number);
+    if (step.mark !== undefined) this.lastFlush = { id: step.id, stage: step.stage!, mark: step.mark };
     this.begun = step;
     this.changes++;
+  }
+
+  /** Notes that a stage of a part has run, and that another follows. */
+  endStage(step: RunStep, reading: number): void {
+    this.begin(step);
+    const place = this.parts.get(step.id);
+    if (place === undefined) return;
+    place.part = { ...place.part, stage: (step.stage ?? 0) + 1, reading };
+    place.encoded = encodePart(place.part);
+    this.putAhead(place);
+    this.onRoom();
+  }
+
+  /** Nothing may run between the stages of a part, not even a request that has come before it. */
+  private putAhead(part: Place): void {
+    for (const [request, { earlier }] of this.waiting)
+      if (request.partStep === undefined && !earlier.includes(part)) earlier.push(part);
+  }
+
+  /**
+   * Returns this shard's reading for the mark of a stage, or that mark. It returns 0 if the part is lost, or
+   * if the shard has come to a later flush, which shows that all shards have run the stage.
+   */
+  readingBefore(id: string, stage: number): number {
+    const { lastFlush } = this;
+    if (lastFlush?.id === id && lastFlush.stage === stage) return lastFlush.mark;
+    const part = this.find(id);
+    return part?.stage === stage ? part.reading : 0;
   }
 
   /** Takes the part out of the queue. `number` is its number if it has run. */
@@ -150,6 +188,7 @@ export class PartQueue {
     const step = request.partStep;
     if (step?.kind === 'skip' && step.id === undefined) return false;
     if (step?.kind === 'run' && this.begun !== undefined && step.window !== this.begun.window) return true;
+    if (step?.kind === 'mark') return (this.find(step.id)?.stage ?? step.stage) < step.stage;
     if (step !== undefined && 'number' in step) return step.number > this.ran + 1;
     const earlier = this.isEmpty ? undefined : this.waiting.get(request)?.earlier;
     while (earlier?.at(-1)?.isGone) earlier.pop();

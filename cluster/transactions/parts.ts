@@ -18,6 +18,8 @@ export interface PartHead {
   /** How long the shard waits for a live sender before it decides the outcome itself, in ms. */
   readonly patienceMs: number;
   readonly claims: readonly Claim[];
+  /** How many stages follow the first (`stages.ts`). */
+  readonly flushes: number;
 }
 
 /** One shard's share of a transaction, from its storing until it has run or is dropped. */
@@ -26,6 +28,16 @@ export interface Part extends PartHead {
   readonly storedAt: number;
   /** Its encoded commands, or null if they are in the key `bodyKey`. */
   readonly body: string | null;
+  /** How many of its stages have run, and the clock reading behind the last of them. */
+  readonly stage: number;
+  readonly reading: number;
+}
+
+/** The flush with which a shard has last begun a stage. Other shards may still need its mark. */
+export interface LastFlush {
+  readonly id: string;
+  readonly stage: number;
+  readonly mark: number;
 }
 
 export type PartNumber = readonly [shard: number, number: number];
@@ -38,6 +50,7 @@ export interface QueueProgress {
    * A copy of this shard's data shows half of a transaction unless those shards have run so far.
    */
   readonly partners: readonly PartNumber[];
+  readonly lastFlush?: LastFlush | undefined;
 }
 
 export interface SavedQueue extends QueueProgress {
@@ -46,25 +59,29 @@ export interface SavedQueue extends QueueProgress {
 
 export const hasOwnKey = (body: string): boolean => body.length > INLINE_BODY_BYTES_MAX;
 
-export function encodePart({ id, sender, era, patienceMs, claims, storedAt, body }: Part): string {
-  const numbers = [era, patienceMs, storedAt, ...claims].join(' ');
+export function encodePart(part: Part): string {
+  const { id, sender, era, patienceMs, claims, flushes, storedAt, body, stage, reading } = part;
+  const numbers = [era, patienceMs, storedAt, flushes, stage, reading, ...claims].join(' ');
   return packStrings(body === null ? [id, sender, numbers] : [id, sender, numbers, body])!;
 }
 
 function decodePart(text: string): Part {
   const [id, sender, numbers, body = null] = unpackStrings(text)!;
-  const [era, patienceMs, storedAt, ...claims] = numbers.split(' ').map(Number);
-  return { id, sender, era, patienceMs, claims, storedAt, body };
+  const [era, patienceMs, storedAt, flushes, stage, reading, ...claims] = numbers.split(' ').map(Number);
+  return { id, sender, era, patienceMs, claims, flushes, storedAt, body, stage, reading };
 }
 
-export function encodeQueue({ ran, partners }: QueueProgress, encodedParts: readonly string[]): string {
-  return packStrings([JSON.stringify([ran, partners]), ...encodedParts])!;
+export function encodeQueue(
+  { ran, partners, lastFlush }: QueueProgress,
+  encodedParts: readonly string[],
+): string {
+  return packStrings([JSON.stringify([ran, partners, lastFlush]), ...encodedParts])!;
 }
 
 /** `text` is undefined for a shard that has never had a part. */
 export function decodeProgress(text: string | undefined): QueueProgress {
-  const [ran, partners] = text === undefined ? [0, []] : JSON.parse(unpackStrings(text)![0]);
-  return { ran, partners };
+  const [ran, partners, lastFlush] = text === undefined ? [0, []] : JSON.parse(unpackStrings(text)![0]);
+  return { ran, partners, lastFlush: lastFlush ?? undefined };
 }
 
 export function decodeQueue(text: string | undefined): SavedQueue {
@@ -88,5 +105,6 @@ const internalKey = (shard: number, name: string): InternalKey => ({
 export const queueKey = (shard: number, shards: number): InternalKey => internalKey(shard, `parts ${shards}`);
 export const sequenceKey = (shards: number): InternalKey => internalKey(0, `sequence ${shards}`);
 export const bodyKey = (shard: number, id: string): InternalKey => internalKey(shard, `part ${id}`);
-/** Holds the answer of a part that has run without its sender. */
-export const answerKey = (shard: number, id: string): InternalKey => internalKey(shard, `part ${id} answer`);
+/** Holds the answer of a stage that has run without its sender. */
+export const answerKey = (shard: number, id: string, stage = 0): InternalKey =>
+  internalKey(shard, `part ${id} answer ${stage}`);

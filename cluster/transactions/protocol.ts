@@ -28,6 +28,9 @@ export interface RunStep extends Awaitable {
   readonly partners: readonly PartNumber[];
   /** See `OrderAnswer`. A recovery does not know it. */
   readonly window?: number;
+  /** For a part with flushes: the stage to run, and from stage 1 on the mark of its flush (`stages.ts`). */
+  readonly stage?: number | undefined;
+  readonly mark?: number;
 }
 
 export type PartStep =
@@ -35,10 +38,12 @@ export type PartStep =
   | RunStep
   /** Ends once all lower numbers have run. */
   | { readonly kind: 'turn'; readonly number: number }
+  /** Ends once the part has come to this stage, with what the shard knows of its mark. */
+  | { readonly kind: 'mark'; readonly id: string; readonly stage: number }
   /** Passes over a number whose part was lost with a majority's disks. Without an id, over all up to it. */
   | { readonly kind: 'skip'; readonly number: number; readonly id?: string }
   | { readonly kind: 'drop'; readonly id: string; readonly hasOwnKey: boolean }
-  | { readonly kind: 'fetch'; readonly id: string }
+  | { readonly kind: 'fetch'; readonly id: string; readonly stage?: number | undefined }
   | ({ readonly kind: 'order'; readonly requests: readonly OrderRequest[] } & Awaitable)
   | ({ readonly kind: 'resolve' } & Question);
 

@@ -4,12 +4,15 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import { hasTransactions, ONLY_SHARD, shardsOf } from '../ring/index.js';
 import { Failure } from '../rpc/index.js';
 import { bodyKey, decodeQueue, type InternalKey, type Part, queueKey, type SavedQueue } from './parts.js';
-import type { PartStep, SendStep, StepDone } from './protocol.js';
+import type { PartStep, RunStep, SendStep, StepDone } from './protocol.js';
 import { all } from './sender.js';
 import type { Resolution } from './sequence.js';
+import { markBehind } from './stages.js';
 
 /** How often a node looks at the queues of the shards that it leads, in ms. */
 const LOOK_MS = 100;
+
+type MarkDone = (mark: number | Failure) => void;
 
 /**
  * Ends the parts whose sender is dead or late, in the shards that this node leads. It asks the sequence for
@@ -23,6 +26,7 @@ export class PartRecovery implements NodePart {
   /** For each shard, when this node first saw each of its queued parts. */
   private readonly seenMs = new Map<number, Map<string, number>>();
   private readonly recovering = new Set<number>();
+  private readonly awaitedMarks = new Map<string, MarkDone[]>();
   private lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -76,17 +80,52 @@ export class PartRecovery implements NodePart {
     this.send(ONLY_SHARD, { kind: 'resolve', ...question }, (answer) => {
       const end = (): void => void this.recovering.delete(shard);
       if (answer instanceof Failure || this.context.topology().shards !== shards) return end();
-      const send = (step: PartStep, _: number, done: StepDone): void =>
-        this.send(shard, step, (ended) => {
-          if (!(ended instanceof Failure)) this.context.progress.made();
-          done(ended);
-        });
       const turns = JSON.parse(answer.slice(1)) as Resolution;
       const queue = this.queueOf(shard);
       if (queue === undefined) return end();
+      const flushes = new Map(queue.parts.map((part) => [part.id, part.flushes]));
+      const send = (step: PartStep, _: number, done: StepDone): void =>
+        step.kind === 'run'
+          ? this.runStages(shard, step, flushes.get(step.id)!, done)
+          : this.take(shard, step, done);
       const long = queue.parts.filter(({ id, body }) => body === null && turns.ids.includes(id));
       const keys = long.map(({ id }) => bodyKey(shard, id));
       this.whileLoaded(keys, () => all(this.stepsFor(shard, queue, overdue, turns), send, end));
+    });
+  }
+
+  private take(shard: number, step: PartStep, done: StepDone): void {
+    this.send(shard, step, (answer) => {
+      if (!(answer instanceof Failure)) this.context.progress.made();
+      done(answer);
+    });
+  }
+
+  /** Runs a part from this stage on. The leaders of the other shards do the same for theirs. */
+  private runStages(shard: number, step: RunStep, flushes: number, done: StepDone): void {
+    const { id, stage = 0 } = step;
+    const next: StepDone = (answer) => {
+      if (answer instanceof Failure || stage === flushes) done(answer);
+      else this.runStages(shard, { ...step, stage: stage + 1 }, flushes, done);
+    };
+    if (stage === 0) return this.take(shard, step, next);
+    this.askForMark(id, stage, (mark) =>
+      mark instanceof Failure ? done(mark) : this.take(shard, { ...step, mark }, next),
+    );
+  }
+
+  /** Asks every shard, once for all the shards of this node that wait. */
+  private askForMark(id: string, stage: number, done: MarkDone): void {
+    const name = `${id} ${stage}`;
+    if (this.awaitedMarks.has(name)) return void this.awaitedMarks.get(name)!.push(done);
+    const waiting = [done];
+    this.awaitedMarks.set(name, waiting);
+    const ask = (shard: number, _: number, answered: StepDone): void =>
+      this.send(shard, { kind: 'mark', id, stage }, answered);
+    all(shardsOf(this.context.topology()), ask, (answers) => {
+      this.awaitedMarks.delete(name);
+      const mark = answers.find((answer) => answer instanceof Failure) ?? markBehind(answers as string[]);
+      for (const one of waiting) one(mark);
     });
   }
 
@@ -108,7 +147,7 @@ export class PartRecovery implements NodePart {
       const [part, number] = [parts.get(id), ran + 1 + i];
       const body = part && (part.body ?? this.read(bodyKey(shard, id)));
       if (typeof body === 'string') {
-        steps.push({ kind: 'run', id, number, body, isRecovery: true, partners: given });
+        steps.push({ kind: 'run', id, number, body, stage: part!.stage, isRecovery: true, partners: given });
         this.counters.run++;
       } else if (number > queue.ran) steps.push({ kind: 'skip', id, number });
     }

@@ -4,8 +4,9 @@ import { ONLY_SHARD } from '../ring/index.js';
 import { Effect, Failure, MAX_WAIT_MS, tooFewReachable } from '../rpc/index.js';
 import type { Claim } from './claims.js';
 import { hasOwnKey } from './parts.js';
-import { Answer, type PartStep, type SendStep, type StepDone } from './protocol.js';
+import { Answer, type PartStep, type RunStep, type SendStep, type StepDone } from './protocol.js';
 import type { OrderAnswer, OrderRequest } from './sequence.js';
+import { markBehind, outcomeOfStage } from './stages.js';
 
 /** How long shards wait for the first attempt of a live sender, in ms. It doubles after each give-up. */
 const PATIENCE_MS = 1000;
@@ -34,6 +35,8 @@ export interface PartToSend {
 
 export interface Transaction {
   readonly parts: readonly PartToSend[];
+  /** The number of flushes in each part (`stages.ts`). */
+  readonly flushes?: number;
   /** True if a part has guards. */
   readonly isConditional?: boolean;
   /** Gets what each part has told of its trial, once all are stored. Only its yes has them ordered. */
@@ -63,7 +66,7 @@ export class Declined {
   ) {}
 }
 
-/** Gets the answer of each part, if the transaction has run. */
+/** Gets the answer of each part, stage after stage, if the transaction has run. */
 export type TransactionDone = (outcome: Failure | Declined | readonly string[]) => void;
 
 interface Attempt {
@@ -88,6 +91,8 @@ interface OrderBatch {
   orders: WaitingOrder[];
   isOrdering: boolean;
 }
+
+type NextStage = Required<Pick<RunStep, 'stage' | 'mark'>>;
 
 type Answers = readonly (string | Failure)[];
 
@@ -140,7 +145,7 @@ export class TransactionSender {
   }
 
   private store(attempt: Attempt): void {
-    const { parts, isConditional: yields = false, pop } = attempt.transaction;
+    const { parts, isConditional: yields = false, flushes = 0, pop } = attempt.transaction;
     if (pop?.isWanted() === false) return attempt.done(UNWANTED);
     const obstacle = this.isLate(attempt) ? STARVED : this.obstacle(parts.map(({ shard }) => shard));
     if (obstacle !== null) return attempt.done(obstacle);
@@ -151,7 +156,7 @@ export class TransactionSender {
     const { members, self } = this.context.topology();
     const sender = members[self].name;
     const store = ({ shard, claims, body }: PartToSend, _: number, done: StepDone): void =>
-      this.send(shard, { kind: 'store', id, sender, era, patienceMs, claims, yields, body }, done);
+      this.send(shard, { kind: 'store', id, sender, era, patienceMs, claims, flushes, yields, body }, done);
     all(parts, store, (answers) => {
       if (answers.every(isDone)) this.approve(attempt, answers);
       else
@@ -247,27 +252,28 @@ export class TransactionSender {
     });
   }
 
-  private run(attempt: Attempt, numbers: readonly number[]): void {
+  /** `outcomes` are those of the earlier stages. */
+  private run(attempt: Attempt, numbers: readonly number[], next?: NextStage, outcomes: string[] = []): void {
     const { transaction, id, window } = attempt;
+    const stage = next?.stage ?? 0;
     const partners = transaction.parts.map(({ shard }, i) => [shard, numbers[i]] as const);
-    const awaited = transaction.pop && { awaitsOutcome: true };
+    const more = { partners, window, ...next, ...(transaction.pop && { awaitsOutcome: true }) };
     const run = ({ shard, body }: PartToSend, i: number, done: StepDone): void =>
-      this.insist(
-        attempt,
-        shard,
-        { kind: 'run', id, number: numbers[i], body, partners, window, ...awaited },
-        (answer) => {
-          if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
-          else this.insist(attempt, shard, { kind: 'fetch', id }, done);
-        },
-      );
+      this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body, ...more }, (answer) => {
+        if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);
+        else this.insist(attempt, shard, { kind: 'fetch', id, stage }, done);
+      });
     all(transaction.parts, run, (answers) => {
       const failure = answers.find(isFailure);
       if (failure !== undefined) return attempt.done(inDoubt(failure));
       if (!answers.every(isDone)) return transaction.atTurn ? this.again(attempt) : attempt.done(ANSWER_LOST);
+      if (stage < (transaction.flushes ?? 0)) {
+        outcomes.push(...answers.map(outcomeOfStage));
+        return this.run(attempt, numbers, { stage: stage + 1, mark: markBehind(answers) }, outcomes);
+      }
       this.counters.committed++;
       this.counters.waitUsec += Math.round(1000 * (this.context.clock.elapsed() - attempt.begunMs));
-      attempt.done(answers.map((answer) => answer.slice(1)));
+      attempt.done(outcomes.concat(answers.map((answer) => answer.slice(1))));
     });
   }
 

@@ -50,6 +50,10 @@ export class FlushMarks {
     return this.marks;
   }
 
+  get highest(): number {
+    return Math.max(...this.marks);
+  }
+
   /**
    * The marks as a chain key stores them. Each run of databases with the same mark is written as the number
    * of its last database, a colon, and the mark in base 36. The text is empty before the first flush.

@@ -1,8 +1,9 @@
 // @module-tag redis
 // A flush among other commands of a transaction or script. The simulator has the scenes with faults.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { startAs } from '../harness/layouts.js';
 import { parseReply } from '../harness/replies.js';
-import { RedisServer, RingCluster, type RingNode } from '../harness/servers.js';
+import { RedisServer, type RingCluster, type RingNode } from '../harness/servers.js';
 
 type Commands = readonly (readonly string[])[];
 
@@ -26,7 +27,7 @@ const CASES: Record<string, Commands> = {
   'a walk before it': multi('DBSIZE; FLUSHDB; DBSIZE; KEYS *'),
   'a walk before it, and keys': [['WATCH', 'a'], ...multi('DBSIZE; FLUSHDB; SET new 1; DBSIZE')],
   'large values that leave before it': multi('MOVE big 1; MOVE long 1; FLUSHDB; SET big x'),
-  'large values that are copied before it': multi('COPY big b DB 1; COPY long l DB 1; FLUSHDB'),
+  'large values that are copied before it': multi('COPY big {big}b DB 1; COPY long {long}l DB 1; FLUSHDB'),
   'a large value that moves in behind it': multi('MOVE big 1; FLUSHDB; SELECT 1; MOVE big 0; SELECT 0'),
   'a large value made anew': [['MULTI'], ['FLUSHDB'], ['SADD', 'big', ...members('new')], ['EXEC']],
   'a long transaction': multi(`${'INCR n; '.repeat(700)} FLUSHDB ${'; INCR n'.repeat(700)}`),
@@ -70,17 +71,20 @@ async function contents(server: RingNode | RedisServer, ...level: string[]): Pro
   return found;
 }
 
-describe.each([1, 3])('on %i nodes, a flush is as in Redis', (count) => {
+const LAYOUTS = ['one node', 'three nodes', 'three sharded nodes'] as const;
+
+describe.each(LAYOUTS)('on %s, a flush is as in Redis', (layout) => {
+  const hasShards = layout === 'three sharded nodes';
   let redis: RedisServer;
   let cluster: RingCluster;
   beforeAll(async () => {
-    [redis, cluster] = await Promise.all([RedisServer.start(), RingCluster.start(count)]);
+    [redis, cluster] = await Promise.all([RedisServer.start(), startAs(layout)]);
   });
   afterAll(() => Promise.all([redis.stop(), cluster.stop()]));
 
   async function expectSame(commands: Commands, via: number): Promise<void> {
     const all = [...FILL, ...commands];
-    expect(await run(cluster.nodes[via % count], all)).toEqual(await run(redis, all));
+    expect(await run(cluster.nodes[via % cluster.nodes.length], all)).toEqual(await run(redis, all));
     expect(await contents(cluster.nodes[0])).toEqual(await contents(redis));
   }
 
@@ -92,12 +96,16 @@ describe.each([1, 3])('on %i nodes, a flush is as in Redis', (count) => {
     }
   }
 
-  it.each(Object.keys(CASES).map((name, i) => [name, i] as const))('with %s', async (name, i) => {
+  // With shards a script cannot flush.
+  const names = Object.keys(CASES).filter(
+    (name) => !hasShards || !/redis\.call\('flush/.test(String(CASES[name])),
+  );
+  it.each(names.map((name, i) => [name, i] as const))('with %s', async (name, i) => {
     await expectSame(CASES[name], i);
     await expectSameOnEachNode();
   });
 
-  if (count === 1)
+  if (layout === 'one node')
     it('behind a SWAPDB', async () => {
       const flushes = script(`call('flushdb') return call('incr', 'n')`);
       await expectSame(multi('SET b 0; SWAPDB 0 1; SET b 1; GET kept; SWAPDB 0 x; INCR b'), 0);
@@ -115,17 +123,18 @@ describe.each([1, 3])('on %i nodes, a flush is as in Redis', (count) => {
       expect(await node.command('INFO', 'everything')).toContain('corrupt_records:0\r');
   });
 
-  it('drops the search indexes, in the order of the commands', async () => {
-    const create = (name: string): string => `FT.CREATE ${name} ON HASH SCHEMA f TEXT`;
-    for (const node of cluster.nodes) {
-      const indexesAfter = async (commands: Commands): Promise<unknown> =>
-        parseReply(
-          (await run(node, [...lines(`FLUSHALL; ${create('old')}`), ...commands, ['FT._LIST']])).at(-1)!,
-        );
-      expect(await indexesAfter(multi(`SET a 1; FLUSHDB; ${create('new')}`))).toEqual(['new']);
-      expect(await indexesAfter(multi(`SET a 1; ${create('new')}; FLUSHDB`))).toEqual([]);
-      expect(await indexesAfter(script(`return call('flushall')`))).toEqual([]);
-      expect(await indexesAfter(script(`call('select', 1) return call('flushdb')`))).toEqual(['old']);
-    }
-  });
+  if (!hasShards)
+    it('drops the search indexes, in the order of the commands', async () => {
+      const create = (name: string): string => `FT.CREATE ${name} ON HASH SCHEMA f TEXT`;
+      for (const node of cluster.nodes) {
+        const indexesAfter = async (commands: Commands): Promise<unknown> =>
+          parseReply(
+            (await run(node, [...lines(`FLUSHALL; ${create('old')}`), ...commands, ['FT._LIST']])).at(-1)!,
+          );
+        expect(await indexesAfter(multi(`SET a 1; FLUSHDB; ${create('new')}`))).toEqual(['new']);
+        expect(await indexesAfter(multi(`SET a 1; ${create('new')}; FLUSHDB`))).toEqual([]);
+        expect(await indexesAfter(script(`return call('flushall')`))).toEqual([]);
+        expect(await indexesAfter(script(`call('select', 1) return call('flushdb')`))).toEqual(['old']);
+      }
+    });
 });

@@ -158,9 +158,7 @@ describe.each(LAYOUTS.slice(0, 3))('%s, beside a Redis Cluster', (layout) => {
     `SET other 1; ${multi(`${count} SLOT; SET {t}a 1; ${count} SLOT; ${list} SLOT 9; ${list} SLOT 0; ${count} 1; ${list} 1 9; ${count} x; ${list} SLOT -1; SET {t}b 1`)}`,
     `MSET {t}a 1 {t}b 1 {t}c 1; ${multi(`DEL {t}a {t}b; ${list} SLOT 1; SET {t}a 1; DEL {t}c; ${list} SLOT 1; DEL {t}a`)}`,
     'EVAL COUNT_SLOT 1 {t}a SLOT',
-    ...(refusesCrossSlot(layout)
-      ? []
-      : [`SET {t}a 1; ${multi(`${count} SLOT; FLUSHALL; ${count} SLOT; ${list} SLOT 1`)}`]),
+    `SET {t}a 1; ${multi(`${count} SLOT; FLUSHALL; ${count} SLOT; ${list} SLOT 1`)}`,
   ])('the keys of a slot are counted and listed in their place: %#', async (text) => {
     const right = await repliesOf(redis, text);
     for (const node of ring.nodes.slice(0, 2)) expect(await repliesOf(node, text)).toEqual(right);

@@ -2,6 +2,7 @@ import { clockMutants } from '../clocks/mutants.js';
 import { longScriptMutants } from '../commands/long-script-mutants.js';
 import { expiryMutants } from '../expiry/mutants.js';
 import { tombstoneMutants } from '../expiry/tombstone-mutants.js';
+import { shardFlushMutants } from '../flushes/shard-mutants.js';
 import { growthMutants } from '../growth/mutants.js';
 import { valueMutants } from '../large-values/mutants.js';
 import { moveMutants } from '../moves/mutants.js';
@@ -86,6 +87,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     moveMutants,
     roundMutants,
     flushMutants,
+    shardFlushMutants,
     evictionMutants,
     userMutants,
     queryMutants,

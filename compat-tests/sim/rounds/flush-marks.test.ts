@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
+import { threeNodes } from './flush-scenes.js';
 
 /** A key of slot 0, in whose order `ThreeNodes` names the nodes. */
 const KEY = '{06S}key';
@@ -98,10 +99,10 @@ it('a node whose own clock is behind flushes beside a busy peer', () => {
   expect(scene.ask(scene.third, 'FLUSHDB')).toBe('OK');
 });
 
-it.each(['consensus', 'dynamo'] as const)(
+it.each(['older shards', 'dynamo'] as const)(
   'with sharding %s, a node that refuses its own mark lets its peers write again at once',
   (sharding) => {
-    const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+    const scene = threeNodes(1, sharding);
     const { world, first, second, third } = scene;
     scene.ask(first, `KV.AT ALL SET ${KEY} 1`);
     // Its hybrid clock still agrees with the others, and only its wall clock objects.
@@ -113,10 +114,10 @@ it.each(['consensus', 'dynamo'] as const)(
   },
 );
 
-it.each(['consensus', 'dynamo'] as const)(
+it.each(['older shards', 'dynamo'] as const)(
   'with sharding %s, nothing is flushed if a peer would refuse the mark',
   (sharding) => {
-    const scene = new ThreeNodes(1, { sharding, sloppy: 'default' });
+    const scene = threeNodes(1, sharding);
     const { world, first, third } = scene;
     scene.ask(first, `KV.AT ALL SET ${KEY} 1`);
     third.skewMs = -700;

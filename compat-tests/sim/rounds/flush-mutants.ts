@@ -19,7 +19,7 @@ export const flushMutants: readonly Mutant[] = [
   inScene(
     'shard without fence',
     'a flush leaves a missed leader alone',
-    scenes.unknowingLeader('consensus'),
+    scenes.unknowingLeader('older shards'),
     withoutFences,
   ),
   inScene(
@@ -34,7 +34,7 @@ export const flushMutants: readonly Mutant[] = [
   inScene(
     'blind write unnoticed',
     'a voter does not compare marks',
-    scenes.writeBeforeFence('consensus'),
+    scenes.writeBeforeFence('older shards'),
     () => replace(KeptMarks.prototype, 'noteBlindWrite', () => () => {}),
   ),
   inScene(

@@ -154,7 +154,7 @@ it.each(['auto', 'consensus', 'dynamo'] as const)(
     world.runFor(NOTICED_MS);
     const mend = refuseWrites(third);
     scene.send(first, 'FLUSHDB');
-    until(scene, () => store.writeError !== null);
+    until(scene, () => store.writeError !== null && store.flushedUpTo(COMMANDS_DB) > 0);
     // Each peer passes the mark on once, and then not for a second.
     world.runFor(PASSED_ON_MS);
     const mark = store.flushedUpTo(COMMANDS_DB);

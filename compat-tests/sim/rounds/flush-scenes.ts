@@ -1,4 +1,5 @@
 // Directed scenes in which flushed data could come back: see cluster/flush/README.md.
+import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
@@ -6,7 +7,8 @@ import type { SimSettings } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 
 type Scene = (seed: number) => readonly string[];
-type Sharding = SimSettings['sharding'];
+/** Shards of the last release flush by a cut. */
+type Sharding = SimSettings['sharding'] | 'older shards';
 
 /** A key of slot 0, in whose order `ThreeNodes` names the nodes. */
 const KEY = '{06S}key';
@@ -18,8 +20,14 @@ const LATE_MS = 1500;
 
 const hasMark = ({ instance }: SimNode): boolean => instance!.store.flushedUpTo(COMMANDS_DB) > 0;
 
+export function threeNodes(seed: number, sharding: Sharding): ThreeNodes {
+  return sharding === 'older shards'
+    ? new ThreeNodes(seed, { sharding: 'consensus', sloppy: 'default' }, ClusterLevel.Transactions - 1)
+    : new ThreeNodes(seed, { sharding, sloppy: 'default' });
+}
+
 function withOldValue(seed: number, sharding: Sharding): ThreeNodes {
-  const scene = new ThreeNodes(seed, { sharding, sloppy: 'default' });
+  const scene = threeNodes(seed, sharding);
   scene.ask(scene.first, ...write(`SET ${KEY} old`));
   return scene;
 }

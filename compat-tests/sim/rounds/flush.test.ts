@@ -7,6 +7,7 @@ import {
   markBehindPause,
   readAtFollower,
   refusedMark,
+  threeNodes,
   unknowingCoordinator,
   unknowingLeader,
   unknowingPair,
@@ -16,11 +17,14 @@ import {
 
 const SEED = 1;
 
-describe.each(['auto', 'consensus', 'dynamo'] as const)('with sharding %s nothing comes back', (sharding) => {
-  it.each(Object.entries({ unknowingLeader, writeBeforeFence, markBehindPause }))('in %s', (_, scene) => {
-    expect(scene(sharding)(SEED)).toEqual([]);
-  });
-});
+describe.each(['auto', 'consensus', 'older shards', 'dynamo'] as const)(
+  'with sharding %s nothing comes back',
+  (sharding) => {
+    it.each(Object.entries({ unknowingLeader, writeBeforeFence, markBehindPause }))('in %s', (_, scene) => {
+      expect(scene(sharding)(SEED)).toEqual([]);
+    });
+  },
+);
 
 it.each(Object.entries({ readAtFollower, fastClock, refusedMark, longScript, unknowingPair }))(
   'nothing goes wrong in %s',
@@ -64,7 +68,7 @@ it.each(flushMutants)('the mistake $name is found', ({ make, scenario }) => {
 });
 
 it('a node that stops says what has become of a flush', () => {
-  const scene = new ThreeNodes(SEED, { sharding: 'consensus' });
+  const scene = threeNodes(SEED, 'dynamo');
   scene.first.instance!.assembly.snapshots.stop();
   expect(scene.ask(scene.first, 'FLUSHDB')).toContain('the node is stopping; nothing was flushed');
 });

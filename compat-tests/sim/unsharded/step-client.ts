@@ -53,6 +53,8 @@ export interface Workbench {
    * The ring epoch since which the cluster has been unsharded, or undefined if the newest ring is sharded.
    */
   readonly unshardedSince: number | undefined;
+  /** The same for being unsharded or having shards. Such a cluster puts all keys into one order. */
+  readonly orderedSince: number | undefined;
   /** Whether a connection at a quorum level may get keys of several slots. */
   readonly needsUnsharded: boolean;
   readonly flushes: Flushes | undefined;
@@ -69,6 +71,8 @@ interface Sent {
    * cluster has stayed so.
    */
   readonly isUnsharded: () => boolean;
+  /** The same for `orderedSince`. */
+  readonly isOrdered: () => boolean;
 }
 
 const MOST_CHUNKS = 3;
@@ -78,7 +82,7 @@ const WATCH_CHANCE = 0.25;
 const MOVE_CHANCE = 0.05;
 const QUEUED_CHANCE = 0.2;
 const LONG_CHANCE = 0.25;
-/** Share of an unsharded cluster's flushes that stand in a transaction or script. */
+/** Share of the flushes that stand in a transaction or script, where they may. */
 const ENCLOSED_CHANCE = 0.5;
 /** Most steps before an enclosed flush, and after it. */
 const MOST_AROUND = 2;
@@ -90,8 +94,9 @@ const REPEAT_CHANCE = 0.3;
  */
 const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
-/** The refusal of a flush in a transaction or script that meets a cluster which has just been sharded. */
-const FLUSH_ALONE = /only in an unsharded cluster.*send the flush separately/;
+/** The refusals of a flush among other commands: by a cluster without one order, and by shards for a script. */
+const FLUSH_ALONE = /cannot run with other commands.*send the flush separately/;
+const SCRIPT_FLUSH = /a script cannot flush a sharded cluster/;
 /** The rest of this error says whether the flush may have taken effect. */
 const STOPPING = 'ERR the node is stopping; ';
 const STOPPED = 'ERR the node has stopped';
@@ -184,13 +189,13 @@ export class StepClient extends BusyClient {
       this.flush(object, unsettled ?? random.pick(targets));
   }
 
-  /** Sends a flush. In an unsharded cluster it may be one step with reads and writes of `object`. */
+  /** Sends a flush. In a cluster with one order it may be one step with reads and writes of `object`. */
   protected flush(object: SharedKeys, dbs: readonly number[]): void {
     const { random } = this.world;
     const flushes = this.bench.flushes!;
     const some = (): Choice[] =>
       Array.from({ length: random.below(MOST_AROUND + 1) }, () => this.choose(object));
-    const isEnclosed = this.modeCheck()() && random.chance(ENCLOSED_CHANCE);
+    const isEnclosed = this.modeCheck('orderedSince')() && random.chance(ENCLOSED_CHANCE);
     const choice = isEnclosed
       ? object.together([...some(), object.flush(dbs), ...some()])
       : object.flush(dbs);
@@ -201,7 +206,8 @@ export class StepClient extends BusyClient {
     const { random } = this.world;
     const { step, keys } = choice;
     const calls = callsOf(object, choice);
-    const way = random.pick(waysOf(object, choice, calls));
+    const mayScript = flush === undefined || step.do === 'flush' || this.modeCheck()();
+    const way = mayScript ? random.pick(waysOf(object, choice, calls)) : 'transaction';
     const isPlainRead = !this.isSerial && step.do === 'get' && keys.length === 1 && way !== 'script';
     const isFresh = isPlainRead ? this.freshnessCheck() : () => true;
     const isScript = way.endsWith('script');
@@ -270,7 +276,8 @@ export class StepClient extends BusyClient {
     const { world, name } = this;
     const keys = choice.keys.map((key) => key.name);
     const text = `${words(choice.step)} ${keys.join(' ')} by ${way}`;
-    const sent: Sent = { object, choice, text, at: world.queue.now, isUnsharded: this.modeCheck() };
+    const [isUnsharded, isOrdered] = [this.modeCheck(), this.modeCheck('orderedSince')];
+    const sent: Sent = { object, choice, text, at: world.queue.now, isUnsharded, isOrdered };
     // A lone flush reaches every history through `Flushes`.
     const open = choice.step.do === 'flush' ? undefined : object.history.ask(name, choice.step, keys);
     const concerned = flush === undefined ? object.history.keys : undefined;
@@ -301,7 +308,7 @@ export class StepClient extends BusyClient {
 
   private endFlush(flush: OpenFlush, sent: Sent, failure: string | undefined, isRefused: boolean): void {
     const isEnclosed = sent.choice.step.do === 'all';
-    const isStep = isEnclosed || sent.isUnsharded();
+    const isStep = isEnclosed || sent.isOrdered();
     const outcome = isRefused ? 'refused' : failure === undefined ? 'done' : 'in doubt';
     count(
       this.world.struck,
@@ -324,7 +331,8 @@ export class StepClient extends BusyClient {
       if (object.suitsShards || isUnsharded()) this.complain(sent, `was refused: ${failure}`);
       return true;
     }
-    if (FLUSH_ALONE.test(failure) && !Array.isArray(reply) && !isUnsharded()) return true;
+    if (FLUSH_ALONE.test(failure) && !Array.isArray(reply) && !sent.isOrdered()) return true;
+    if (SCRIPT_FLUSH.test(failure) && !Array.isArray(reply) && !isUnsharded()) return true;
     if (choice.step.do === 'flush' && failure.startsWith(STOPPING)) return SURELY_NOT.test(failure);
     if (failure.startsWith(STOPPED)) return choice.step.do === 'get';
     if (failure.startsWith('ERR')) this.complain(sent, `was refused: ${failure}`);
@@ -355,13 +363,13 @@ export class StepClient extends BusyClient {
 
   /**
    * Returns a function that is true if the client's node knew the cluster to be unsharded at this call, and
-   * the cluster has stayed unsharded since.
+   * the cluster has stayed unsharded since. `mode` may name another property.
    */
-  private modeCheck(): () => boolean {
-    const since = this.bench.unshardedSince;
+  private modeCheck(mode: 'unshardedSince' | 'orderedSince' = 'unshardedSince'): () => boolean {
+    const since = this.bench[mode];
     const { node } = this.node.instance ?? {};
     const knows = since !== undefined && node?.ready === true && node.topology.epoch >= since;
-    return () => knows && this.bench.unshardedSince === since;
+    return () => knows && this.bench[mode] === since;
   }
 
   /**

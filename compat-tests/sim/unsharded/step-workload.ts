@@ -31,6 +31,7 @@ export class StepWorkload implements Workbench {
   readonly clients: readonly StepClient[];
   readonly flushes: Flushes | undefined;
   unshardedSince: number | undefined;
+  orderedSince: number | undefined;
   private readonly objects: SharedKeys[] = [];
   private readonly inUse = new Map<string, SharedKeys>();
 
@@ -107,7 +108,8 @@ export class StepWorkload implements Workbench {
    * Tracks the newest ring. If it is sharded, the histories of `default` keys are closed, because their steps
    * may be split by slot.
    */
-  private follow({ unsharded, epoch }: RingState): void {
+  private follow({ unsharded, shards, epoch }: RingState): void {
+    this.orderedSince = unsharded || shards !== undefined ? (this.orderedSince ?? epoch) : undefined;
     this.unshardedSince = unsharded ? (this.unshardedSince ?? epoch) : undefined;
     if (!unsharded) for (const object of this.objects) object.isClosed ||= object.usage === 'default';
   }

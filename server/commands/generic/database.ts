@@ -12,8 +12,7 @@ import { NO_KEYS } from '../../services/table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 import { flushOwnSlots } from './flush-own-slots.js';
 
-const NOT_SERIAL =
-  'With shards or in Dynamo mode it is not linearizable: a concurrent write may or may not survive';
+const NOT_SERIAL = 'In Dynamo mode it is not linearizable: a concurrent write may or may not survive';
 
 /** DBSIZE, RANDOMKEY, FLUSHDB, FLUSHALL and SWAPDB, which act on whole databases. */
 export const databaseCommands: readonly ServerCommandSpec[] = [

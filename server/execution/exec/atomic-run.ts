@@ -78,7 +78,7 @@ export abstract class AtomicRun extends Routable implements Whole {
   readonly withKeys: Queue;
   /** True if a script has flushed database 0, whose search indexes the client's node must drop. */
   dropsIndexes = false;
-  /** True once the attempt has flushed any database. */
+  /** True once a script of the attempt has flushed any database. */
   hasErased = false;
   /** The keys whose records were not at hand when a command last needed them. */
   wanted: readonly KeyRef[] = NO_KEYS;
@@ -185,9 +185,9 @@ export abstract class AtomicRun extends Routable implements Whole {
 
   private flush(command: QueuedCommand): ReplyBytes {
     const { executor, operation } = this;
-    expectFlushStep(executor, operation!);
+    expectFlushStep(executor, operation!, command);
     runFlush(executor, operation!, this.placesOf([FLUSH_KEY])![0], this.physical, command);
-    this.hasErased = true;
+    this.hasErased ||= command.isOfScript === true;
     this.dropsIndexes ||=
       command.isOfScript === true && (command.db === 0 || command.row.name === 'flushall');
     // A single node keeps a flush that its disk refuses, and writes it later.

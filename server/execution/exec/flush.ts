@@ -1,17 +1,19 @@
 // FLUSHDB, FLUSHALL and SWAPDB as writes of a transaction or script. A flush that stands alone runs as a
-// transaction of one command. Where no register orders all keys, its handler makes a cut (`cluster/flush`).
+// transaction of one command. Where nothing orders all keys, its handler makes a cut (`cluster/flush`).
 
 import type { Operation } from '../../../cluster/replication/index.js';
-import { flushesInStep, type Level, ONLY_SHARD, QUORUM } from '../../../cluster/ring/index.js';
+import { flushesInStep, hasTransactions, type Level, QUORUM, shardsOf } from '../../../cluster/ring/index.js';
 import { parseInt32 } from '../../protocol/formats/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
-import { type ServerCall, slotsToFlush } from '../../services/call/index.js';
+import { type ServerCall, type ServerContext, slotsToFlush } from '../../services/call/index.js';
 import type { QueuedCommand } from '../../services/client/index.js';
 import type { Queue } from './call-codec.js';
 import type { ExecHost } from './exec-host.js';
 
 export const NO_FLUSH_STEP =
-  'ERR FLUSHALL and FLUSHDB can run with other commands only in an unsharded cluster whose nodes all run 0.33 or later: send the flush separately';
+  'ERR FLUSHALL and FLUSHDB cannot run with other commands in Dynamo mode, for cluster clients, or while the nodes are being upgraded or sharded: send the flush separately';
+const FLUSH_OF_SCRIPT =
+  'ERR a script cannot flush a sharded cluster, because it keeps to one slot: send the flush separately, or in a MULTI';
 export const SWAP_IN_CLUSTER = 'ERR SWAPDB is not allowed in cluster mode';
 const STORED_AHEAD =
   'NOQUORUM a stored timestamp is more than max-clock-drift ahead of the clock: check time synchronisation; nothing was flushed';
@@ -35,21 +37,39 @@ export function swapped(physical: readonly number[], { argv }: QueuedCommand): r
 /** Whether the flushes of a client's transaction run atomically with its other writes. */
 export function flushesInside(call: ServerCall, queued: Queue): boolean {
   const topology = call.server.topology();
-  if (!queued.some(erases) || topology === null || !flushesInStep(topology)) return false;
+  if (!queued.some(erases) || topology === null) return false;
+  if (!flushesInStep(topology) && !hasTransactions(topology)) return false;
   return !call.client.isOnClusterPort || !slotsToFlush(call).includes(0);
+}
+
+/** Whether the run is a transaction with a part on every shard. */
+export function flushesAllShards({ node }: ExecHost, input: { readonly flushesInside?: boolean }): boolean {
+  return input.flushesInside === true && hasTransactions(node.topology);
 }
 
 /** A request that writes nothing but its flushes needs no node that is down, whatever the client's level. */
 export function levelOfFlush({ server }: ServerCall, queued: Queue, asked: Level): Level {
   const topology = server.topology()!;
-  const isWhole = topology.liveReplicas(ONLY_SHARD) === topology.sizeOf(ONLY_SHARD);
+  const isWhole = shardsOf(topology).every(
+    (shard) => topology.liveReplicas(shard) === topology.sizeOf(shard),
+  );
   return isWhole || queued.some(({ row }) => row.hasKeys) ? asked : QUORUM;
 }
 
 /** Throws a `Refusal` if a flush cannot be a step here. The cluster may have changed since it was sent. */
-export function expectFlushStep({ node }: ExecHost, operation: Operation): void {
+export function expectFlushStep({ node }: ExecHost, operation: Operation, command: QueuedCommand): void {
+  if (command.isOfScript && hasTransactions(node.topology)) throw new Refusal(FLUSH_OF_SCRIPT);
   const isPlainInCluster = operation.isBegun && !operation.mayWait && !node.topology.alone;
   if (!flushesInStep(node.topology) || isPlainInCluster) throw new Refusal(NO_FLUSH_STEP);
+}
+
+/** Returns the stored databases that a flush empties. */
+export function databasesOf(
+  server: ServerContext,
+  physical: readonly number[],
+  { row, argv, db }: QueuedCommand,
+): readonly number[] {
+  return row.spec.erases!(argv) === 'all' ? server.physicalDatabases() : [physical[db]];
 }
 
 /** Runs a flush on the operation, whose `index`th key is the flush key. */
@@ -58,8 +78,8 @@ export function runFlush(
   operation: Operation,
   index: number,
   physical: readonly number[],
-  { row, argv, db }: QueuedCommand,
+  command: QueuedCommand,
 ): void {
-  const dbs = row.spec.erases!(argv) === 'all' ? server.physicalDatabases() : [physical[db]];
-  if (!coordinator.flush(operation, index, dbs)) throw new Refusal(STORED_AHEAD);
+  if (!coordinator.flush(operation, index, databasesOf(server, physical, command)))
+    throw new Refusal(STORED_AHEAD);
 }

@@ -13,7 +13,7 @@ import { combinesSlots, mayStray, splitRefusal } from './across-shards/split.js'
 import type { OwnInput, RunInput } from './atomic-run.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
-import { erases, isSwap, NO_FLUSH_STEP, SWAP_IN_CLUSTER } from './flush.js';
+import { erases, flushesAllShards, isSwap, NO_FLUSH_STEP, SWAP_IN_CLUSTER } from './flush.js';
 import { needsMeasuring } from './measure.js';
 import { canBeCut, isLong } from './pieces/long-command.js';
 import { isLongSet } from './pieces/long-set.js';
@@ -112,13 +112,14 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
   // A cut runs on all nodes and the other commands on one, so their order could not be kept.
   if (!input.flushesInside && input.queued.some(erases)) return Failure.of(NO_FLUSH_STEP);
   if (unsharded || (keys.inOneSlot && !inParts)) return null;
-  if (joinsShards(executor.node, input)) return obstacleAcrossSlots(run);
+  if (inParts || joinsShards(executor.node, input)) return obstacleAcrossSlots(run);
   return mayBeCut(call, input) ? 'by slot' : Failure.of(Errors.crossSlot);
 }
 
 /** Whether an EXEC runs in parts, whichever keys it names. A cluster client walks only one node's slots. */
 function needsParts(run: ExecRun): boolean {
   const { executor, input, withKeys } = run;
+  if (flushesAllShards(executor, input)) return true;
   if (!hasTransactions(executor.node.topology) || input.client.isOnClusterPort || !isExec(run)) return false;
   return (input.needsParts === true || withKeys.some(readsAllShards)) && joinsShards(executor.node, input);
 }
@@ -153,14 +154,18 @@ export type RunWay = 'here' | 'routed' | 'across shards';
 
 /** Chooses the way of a client's transaction or script that has passed `prepareRun`. */
 export function wayOfRun(run: ExecRun, before?: ExecRun): RunWay {
-  if (run.maySpanSlots && run.withKeys.some((command) => readsAllShards(command) || mayStray(command)))
-    return 'across shards';
+  if (run.maySpanSlots && run.withKeys.some(mayLeaveShard)) return 'across shards';
   // A run without keys starts here. With its first key it is routed as if it had declared that key.
   if (run.keys.count === 0) return !isExec(run) && run.executor.node.topology.alone ? 'routed' : 'here';
   if (run.maySpanSlots && !run.keys.shareRegister(run.executor.node.topology)) return 'across shards';
   if (!isExec(run) || isUnplacedExec(run, before)) return 'routed';
   // A transaction stays on the node that it has reached, unless it needs a register from here on.
   return run.isJoint || (run.serial && !before!.serial) ? 'routed' : 'here';
+}
+
+/** Whether the command concerns other shards than its keys show. */
+function mayLeaveShard(command: QueuedCommand): boolean {
+  return readsAllShards(command) || mayStray(command) || erases(command);
 }
 
 /** False for a script or SORT outside a transaction. */

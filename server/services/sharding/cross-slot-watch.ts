@@ -22,6 +22,7 @@ interface RanStep {
   readonly input: Transaction;
   /** All keys that the transaction or script has touched. */
   readonly keys: RequestKeys;
+  /** True if one of its scripts has flushed. */
   readonly hasErased?: boolean;
 }
 
@@ -42,7 +43,7 @@ export class CrossSlotWatch {
 
   step({ input, keys: touched, hasErased }: RanStep): void {
     if (!this.uses.areKept) return;
-    if (hasErased) return this.judgeFlush(input, touched);
+    if (hasErased) return this.noteFlush(input);
     const keys = withoutFlushKey(touched);
     if (keys.count === 0 || keys.inOneSlot) return;
     const { queued, watches } = input;
@@ -71,11 +72,9 @@ export class CrossSlotWatch {
     if (this.uses.areKept) this.uses.note({ command, keys: '*', prefix: '' });
   }
 
-  /** A sharded cluster refuses a flush in a script, or in a transaction with keys. It touches every slot. */
-  private judgeFlush({ queued }: Transaction, keys: RequestKeys): void {
-    const script = queued.find(({ row }) => row.isScript);
-    if (script === undefined && keys.count === 1) return;
-    const name = queued.length === 1 && script !== undefined ? script.row.name : 'exec';
+  /** A sharded cluster refuses a flush in a script. It touches every slot. */
+  private noteFlush({ queued }: Transaction): void {
+    const { name } = queued.find(({ row }) => row.isScript)!.row;
     this.uses.note({ command: `${name.toUpperCase()} with a flush`, keys: '*', prefix: '' });
   }
 

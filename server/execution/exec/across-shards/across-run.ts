@@ -7,9 +7,11 @@ import type { ClientState, ScriptReport } from '../../../services/client/index.j
 import { type KeyUse, splitUses } from '../../../services/tracking/index.js';
 import { decodeAnswer, type ExecAnswer, type ExecRequest, GARBLED } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
+import { erases } from '../flush.js';
 import { WorkingSet } from '../working-set.js';
 import { type CopiesResult, runOnCopies } from './copies.js';
 import { isUnchanged, unpackPrints } from './fingerprints.js';
+import { inStages } from './flush-stages.js';
 import { encodeBody } from './shard-steps.js';
 import { claimsOf, isGuarded, mayWrite, type ShardPart, Split } from './split.js';
 
@@ -146,15 +148,14 @@ export class AcrossRun {
     const isConditional = parts.some((part) => part.watches.length > 0 || isGuarded(part));
     const approve = (trials: readonly string[], verdict: (mayOrder: boolean) => void): void =>
       this.tryCopies(parts, trials, verdict);
-    this.host.transactions.start(
-      { parts: encoded, isConditional, approve, pop: this.request.offer },
-      (outcome) => {
-        if (isFailure(outcome)) this.fail(outcome);
-        else if (outcome === Declined.BY_SENDER) this.transact();
-        else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
-        else this.join(parts, outcome);
-      },
-    );
+    const flushes = this.request.queued.filter(erases).length;
+    const transaction = { parts: encoded, flushes, isConditional, approve, pop: this.request.offer };
+    this.host.transactions.start(transaction, (outcome) => {
+      if (isFailure(outcome)) this.fail(outcome);
+      else if (outcome === Declined.BY_SENDER) this.transact();
+      else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
+      else this.join(parts, outcome);
+    });
   }
 
   /** Tries the reads that find further keys in their copies. They get more copies, if they lack any. */
@@ -212,8 +213,10 @@ export class AcrossRun {
   private join(parts: readonly ShardPart[], answers: readonly string[]): void {
     const reports: Reports = [];
     let allUses: KeyUse[] | undefined;
-    for (const [i, { pieces }] of parts.entries()) {
-      const { answer, uses } = splitUses(answers[i]);
+    const stages = parts.map(({ pieces }) => inStages(pieces, ({ command }) => command));
+    for (const [i, text] of answers.entries()) {
+      const pieces = stages[i % parts.length][Math.floor(i / parts.length)];
+      const { answer, uses } = splitUses(text);
       const decoded = decodeAnswer(answer);
       const { outcome } = decoded;
       if (isFailure(outcome)) return this.fail(this.onlyReads ? outcome : outcome.doubted());

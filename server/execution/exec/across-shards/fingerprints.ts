@@ -4,12 +4,16 @@ import { packStrings, unpackStrings } from '../../../../storage/values/index.js'
 import type { ExecHost } from '../exec-host.js';
 import { fingerprint, isAlive } from '../transactions/watch-read.js';
 
-/** A flush leaves no trace in a record, so its mark is a part of each key's fingerprint. */
+/**
+ * A flush leaves no trace in a record, so the highest mark is a part of each key's fingerprint. It tells of the
+ * flush of another database too, whose transaction may have written the key in several stages.
+ */
 export function printOf({ coordinator }: ExecHost, operation: Operation, index: number): string {
-  const { db } = operation.places[index];
   const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);
-  return `${coordinator.store.flushedUpTo(db)} ${print}`;
+  return `${coordinator.marks!.own.highest} ${print}`;
 }
+
+export const markIn = (print: string): string => print.slice(0, print.indexOf(' '));
 
 /** Returns the fingerprints of the operation's keys, as one text. */
 export function printsOf(host: ExecHost, operation: Operation): string {

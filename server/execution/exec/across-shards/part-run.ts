@@ -1,5 +1,10 @@
 import { SlotRanges, TOO_LARGE } from '../../../../cluster/consensus/index.js';
-import { hasLargeValue, NotAtHand, type Operation } from '../../../../cluster/replication/index.js';
+import {
+  flushKeyOf,
+  hasLargeValue,
+  NotAtHand,
+  type Operation,
+} from '../../../../cluster/replication/index.js';
 import { QUORUM, slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import {
@@ -10,6 +15,7 @@ import {
   type StoreStep,
   Use,
 } from '../../../../cluster/transactions/index.js';
+import { INTERNAL_DB } from '../../../../storage/records/index.js';
 import { encodedBytes, expiriesOf, packStrings } from '../../../../storage/values/index.js';
 import {
   CommandError,
@@ -23,17 +29,20 @@ import { Draws, LOOKS_AT_ALL } from '../../../services/scripts/index.js';
 import type { KeyRef } from '../../../services/table/index.js';
 import { OTHER_SLOT } from '../atomic-run.js';
 import type { ExecHost } from '../exec-host.js';
+import { erases, runFlush } from '../flush.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { loadedBytes } from '../working-set.js';
 import { encodeCopy } from './copies.js';
 import { printsOf } from './fingerprints.js';
-import { addInternalKeys, endPart, hasRun, storePart } from './queue-changes.js';
+import { beginStage, inStages } from './flush-stages.js';
+import { addInternalKeys, endPart, endStage, hasRun, storePart } from './queue-changes.js';
 import type { Body, LookStep, Role } from './shard-steps.js';
 import { readsAllShards } from './shares.js';
 
 /** The replies of a whole part fit into any memory if its values are no longer than this. */
 const SHORT_VALUE_BYTES = 2048;
 const EXISTS = ':1\r\n';
+const OK = '+OK\r\n';
 
 type Commands = Exclude<Body, { keys: unknown }>;
 
@@ -48,6 +57,8 @@ abstract class CommandsStep extends ExecRun {
   protected readonly isGuarded: boolean;
   /** The time of the trial, in Unix ms. */
   protected triedAt = 0;
+  /** The number of flushes in the whole part. */
+  protected readonly flushes: number;
   private readonly drawsOf = new Map<QueuedCommand, Draws>();
 
   constructor(
@@ -57,15 +68,19 @@ abstract class CommandsStep extends ExecRun {
     { request, roles, expects }: Commands,
     client: ClientState,
     private readonly reply: (answer: string) => void,
+    queued = request.queued,
   ) {
     const now = host.server.nowMs();
     const receivedAt = now - (request.settings.waitedMs ?? 0);
-    super(host, { ...request, client, alsoTakes: () => true, receivedAt }, now, () =>
+    super(host, { ...request, queued, client, alsoTakes: () => true, receivedAt }, now, () =>
       reply(this.stepAnswer!),
     );
     this.serial = true;
     this.isWrite = step.kind !== 'look';
     this.repeatable = this.isWrite ? 'no' : 'reads';
+    this.flushes = request.queued.filter(erases).length;
+    // By this key the steps of a flush wait for a long script, which could end between its stages.
+    if (this.flushes > 0) this.keys.add(INTERNAL_DB, shard, flushKeyOf(shard).key);
     addInternalKeys(this.keys, { shard, shards: host.node.topology.shards, step });
     this.isKeyless = false;
     this.roles = new Map(roles.map(([index, role]) => [request.queued[index], role]));
@@ -189,6 +204,7 @@ export class StorePart extends CommandsStep {
     const { isAtomic, roles } = this.body;
     if (
       this.isGuarded ||
+      this.flushes > 0 ||
       roles.length > 0 ||
       (isAtomic ? this.mayBeRefused : this.mayReplyAtLength(operation))
     ) {
@@ -210,6 +226,14 @@ export class StorePart extends CommandsStep {
     this.triedAt = this.now;
     this.surprise = undefined;
     this.copies = [];
+  }
+
+  /** The trial's flush has a mark of its own, which is dropped with its overlay. */
+  override runCommand(command: QueuedCommand, resp?: RespVersion): ReplyBytes {
+    if (command.isOfScript || !erases(command)) return super.runCommand(command, resp);
+    const { db, key } = flushKeyOf(this.shard);
+    runFlush(this.executor, this.operation!, this.keys.indexOf(db, key), this.physical, command);
+    return OK;
   }
 
   /** A walk changes nothing, and would take as long in the trial as in the run. */
@@ -249,14 +273,14 @@ export class StorePart extends CommandsStep {
   }
 }
 
-/** The ids of the parts whose writes did not fit into a proposal. They run again without their commands. */
+/** The names of the stages whose writes did not fit into a proposal. They run again without their commands. */
 const oversized = new Set<string>();
 
 const notApplied = ({ line }: Failure): string => `-${reasonOf(line)}; this command was not applied\r\n`;
 
 /**
- * Runs an ordered part. Other parts may have run already, so it cannot be refused any more. A command that
- * still meets a limit, or is killed, gets that error as its reply, and the others run.
+ * Runs an ordered part, or one of its stages. Other parts may have run already, so it cannot be refused any
+ * more. A command that still meets a limit, or is killed, gets that error as its reply, and the others run.
  */
 export class RunPart extends CommandsStep {
   private readonly errors = new Map<QueuedCommand, string>();
@@ -272,7 +296,13 @@ export class RunPart extends CommandsStep {
     const stage = body.isAtomic ? 'tried' : undefined;
     const writeLevel = partStep.isRecovery ? QUORUM : settings.writeLevel;
     const request = { ...body.request, watches: [], settings: { ...settings, stage, writeLevel } } as const;
-    super(host, shard, partStep, { ...body, request }, ...rest);
+    const queued = inStages(request.queued, (command) => command)[partStep.stage ?? 0];
+    super(host, shard, partStep, { ...body, request }, ...rest, queued);
+    beginStage(host, partStep, queued);
+  }
+
+  private get name(): string {
+    return `${this.partStep.id} ${this.shard} ${this.partStep.stage ?? 0}`;
   }
 
   protected runStep(operation: Operation): string | null {
@@ -290,17 +320,20 @@ export class RunPart extends CommandsStep {
     }
     if (outcome === null || this.outcome instanceof NotAtHand) return null;
     this.isApplied = true;
+    if ((this.partStep.stage ?? 0) < this.flushes)
+      return endStage(this.executor, operation, this.shard, this.partStep, outcome);
     endPart(this.executor, operation, this.shard, this.partStep, Answer.Done + outcome);
     return Answer.Done + outcome;
   }
 
   override fixedReply(command: QueuedCommand): ReplyBytes | undefined {
-    return oversized.has(this.partStep.id) ? notApplied(TOO_LARGE) : this.errors.get(command);
+    if (erases(command)) return OK;
+    return oversized.has(this.name) ? notApplied(TOO_LARGE) : this.errors.get(command);
   }
 
   override finish(failure: Failure | null): void {
-    if (failure === TOO_LARGE) oversized.add(this.partStep.id);
-    else if (failure === null) oversized.delete(this.partStep.id);
+    if (failure === TOO_LARGE) oversized.add(this.name);
+    else if (failure === null) oversized.delete(this.name);
     super.finish(failure);
   }
 

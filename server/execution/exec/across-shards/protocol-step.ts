@@ -3,6 +3,7 @@ import { QUORUM, SERIAL, slotOf } from '../../../../cluster/ring/index.js';
 import type { Failure } from '../../../../cluster/rpc/index.js';
 import {
   Answer,
+  answerOfStage,
   bodyKey,
   type InternalKey,
   type PartStep,
@@ -64,6 +65,8 @@ export class ProtocolStep extends BaseRequest {
       }
       case 'turn':
         return Answer.Done;
+      case 'mark':
+        return answerOfStage(parts.readingBefore(step.id, step.stage), '');
       case 'skip':
         if (step.id === undefined || parts.find(step.id) === undefined) parts.remove(undefined, step.number);
         return Answer.Done;

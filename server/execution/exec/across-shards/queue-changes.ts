@@ -5,6 +5,7 @@ import type { Operation, RequestKeys } from '../../../../cluster/replication/ind
 import {
   Answer,
   answerKey,
+  answerOfStage,
   bodyKey,
   type Claim,
   hasOwnKey,
@@ -20,11 +21,11 @@ import type { AddressedStep } from './shard-steps.js';
 
 function internalKeysOf({ shard, shards, step }: AddressedStep): InternalKey[] {
   if (step.kind === 'order' || step.kind === 'resolve') return [sequenceKey(shards)];
-  if (step.kind === 'fetch') return [answerKey(shard, step.id)];
+  if (step.kind === 'fetch') return [answerKey(shard, step.id, step.stage)];
   if (step.kind === 'drop') return step.hasOwnKey ? [bodyKey(shard, step.id)] : [];
   if (step.kind !== 'store' && step.kind !== 'run') return [];
   const keys = hasOwnKey(step.body) ? [bodyKey(shard, step.id)] : [];
-  return step.kind === 'run' && step.isRecovery ? [...keys, answerKey(shard, step.id)] : keys;
+  return step.kind === 'run' && step.isRecovery ? [...keys, answerKey(shard, step.id, step.stage)] : keys;
 }
 
 /** A step needs a key to find its shard by, so one that has no other gets the queue's. */
@@ -50,20 +51,37 @@ export function storePart(
   host: ExecHost,
   operation: Operation,
   shard: number,
-  { id, sender, era, patienceMs, body }: StoreStep,
+  { id, sender, era, patienceMs, flushes, body }: StoreStep,
   claims: readonly Claim[],
 ): string {
   const { parts, request } = operation;
   if (parts!.objectsTo(request, claims)) return Answer.Busy;
   if (hasOwnKey(body)) put(host, operation, bodyKey(shard, id), body);
   const kept = hasOwnKey(body) ? null : body;
-  parts!.store({ id, sender, era, patienceMs, claims, storedAt: request.now, body: kept });
+  const head = { id, sender, era, patienceMs, claims, flushes };
+  parts!.store({ ...head, storedAt: request.now, body: kept, stage: 0, reading: 0 });
   return Answer.Done + parts!.ran;
 }
 
 /** A part that is missing although its number is due was lost with a majority's disks, and runs anyway. */
-export function hasRun({ parts }: Operation, { id, number }: RunStep): boolean {
-  return number <= parts!.ran && parts!.find(id) === undefined;
+export function hasRun({ parts }: Operation, { id, number, stage = 0 }: RunStep): boolean {
+  const part = parts!.find(id);
+  return part === undefined ? number <= parts!.ran : stage < part.stage;
+}
+
+/** Notes that a stage has run, and that a flush is next. Returns the stage's answer. */
+export function endStage(
+  host: ExecHost,
+  operation: Operation,
+  shard: number,
+  step: RunStep,
+  outcome: string,
+): string {
+  const reading = host.coordinator.readingForFlush();
+  const answer = answerOfStage(reading, outcome);
+  operation.parts!.endStage(step, reading);
+  keepAnswer(host, operation, shard, step, answer);
+  return answer;
 }
 
 /** Takes a part that has just run out of the queue. */
@@ -77,7 +95,17 @@ export function endPart(
   operation.parts!.begin(step);
   operation.parts!.remove(step.id, step.number);
   if (hasOwnKey(step.body)) put(host, operation, bodyKey(shard, step.id), null);
+  keepAnswer(host, operation, shard, step, answer);
+}
+
+function keepAnswer(
+  host: ExecHost,
+  operation: Operation,
+  shard: number,
+  step: RunStep,
+  answer: string,
+): void {
   if (!step.isRecovery) return;
   const expireAt = host.server.nowMs() + replyLogLifeMs(host.server.settings.values.requestTimeout);
-  put(host, operation, answerKey(shard, step.id), answer, expireAt);
+  put(host, operation, answerKey(shard, step.id, step.stage), answer, expireAt);
 }

@@ -13,7 +13,7 @@ import {
 import type { ExecHost } from '../exec-host.js';
 import { goesToFallbacks } from '../promotion.js';
 import { Routable } from '../routable.js';
-import { isUnchanged, printOf, unpackPrints } from './fingerprints.js';
+import { isUnchanged, markIn, printOf, unpackPrints } from './fingerprints.js';
 import { encodeBody } from './shard-steps.js';
 
 /** After its keys have changed this often, a read holds them. */
@@ -38,6 +38,8 @@ export function readCheckFor(host: ExecHost, operation: Operation): ReadCheck | 
  */
 class LeadersCheck implements ReadCheck {
   private looks = 0;
+  /** The flush mark that the last look has shown. */
+  private mark: string | undefined;
   /** Set while the records are fetched under a hold. */
   private release: (() => void) | undefined;
 
@@ -50,13 +52,15 @@ class LeadersCheck implements ReadCheck {
     const { release, operation, host } = this;
     this.release = undefined;
     if (release !== undefined) return release();
-    // One key may be of any moment behind the parts that were queued when the read began.
-    if (operation.count === 1 && this.looks > 0) return pass(null);
     const parts = this.parts();
     const judge = (answers: readonly (string | Failure)[], isHeld: boolean): void => {
       const failure = answers.find((answer) => answer instanceof Failure);
       if (failure !== undefined) return pass(failure.ofRead().line);
       if (this.areSame(parts, answers as string[], isHeld)) return pass(null);
+      // One key may be of any moment behind the last look, except one between the stages of a flush.
+      const mark = markIn(unpackPrints(answers[0] as string)[0] ?? '');
+      if (operation.count === 1 && mark === this.mark) return pass(null);
+      this.mark = mark;
       this.looks++;
       fetchAgain();
     };

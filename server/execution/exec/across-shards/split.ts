@@ -9,6 +9,7 @@ import { Draws } from '../../../services/scripts/index.js';
 import { keepsToOneSlot } from '../../../services/sharding/index.js';
 import type { KeyRef } from '../../../services/table/index.js';
 import type { Queue } from '../call-codec.js';
+import { erases } from '../flush.js';
 import type { Role } from './shard-steps.js';
 import { joinShares, readsAllShards, withoutArrayHead } from './shares.js';
 
@@ -176,7 +177,8 @@ export class Split {
   private cut(command: QueuedCommand, whole: number, guess = 0): Piece[] {
     const { row, argv } = command;
     if (row.oneKey) return [{ command, whole }];
-    if (readsAllShards(command)) return shardsOf(this.topology).map((shard) => ({ command, whole, shard }));
+    if (readsAllShards(command) || erases(command))
+      return shardsOf(this.topology).map((shard) => ({ command, whole, shard }));
     if (this.combinesShards(command)) return this.copyPieces(whole, row.keysOf(argv, command.db));
     if (mayStray(command)) {
       const slot = keysOf(command).length === 0 ? { slot: NO_SLOT } : {};
@@ -279,6 +281,7 @@ export function claimsOf(part: ShardPart, isLonePop = false): number[] {
       (isLonePop && expects === undefined ? 0 : guards) | (mayWrite(command) ? Use.Writes : Use.Reads);
     const isWide = row.reaches || row.followsLinks(argv);
     if (readsAllShards(command)) claims.add(claimOfShard(Use.Reads));
+    if (erases(command)) claims.add(claimOfShard(Use.Writes));
     if (role?.slot !== undefined && role.slot !== NO_SLOT) claims.add(claimOf(role.slot, null, use));
     for (const key of keysOf(command)) claims.add(claimOf(slotOf(key), isWide ? null : key, use));
   }

@@ -51,7 +51,7 @@ export function keylessInStep(
   // On a single node even one walk must hold all keys, or it would see half of a long write. A master of a
   // Redis Cluster walks only its own slots, which no other node knows. If its flush is a step, it has all.
   const hasAllSlots = client.isOnClusterPort
-    ? allowsCrossSlot && flushesInside(call, queued)
+    ? flushesInside(call, queued)
     : allowsCrossSlot || hasTransactions(server.topology()!);
   const walks = alone || queued.some(usesRecords) || (hasAllSlots && queued.filter(seesKeys).length > 1);
   // Otherwise the client's node publishes, which keeps the order with the connection's other messages.

@@ -9,7 +9,7 @@ import { NOT_LOCAL, type OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall, ReplyDone } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
+import { flushesAllShards, flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
 import { measure, needsMeasuring } from '../measure.js';
 import { prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
@@ -121,6 +121,9 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const end: ExecDone = (outcome, reports) => {
     if (outcome instanceof Failure && outcome.reason.startsWith(NOT_LOCAL) && !isPart && mayTryInParts(run))
       return startWhole(executor, { ...input, needsParts: true }, answer);
+    // The cluster has got shards while the flush was on its way.
+    if (outcome instanceof Failure && outcome.reason === NO_FLUSH_STEP && flushesAllShards(executor, input))
+      return startWhole(executor, input, answer);
     server.hotReads.written(run.keys);
     if (run.repeatable === 'no' && way !== 'by slot')
       server.syncedCopies.wrote(client, run, call.command.startedAt);

@@ -1,0 +1,16 @@
+// A flush raises one mark for all shards. It must lie above every earlier write, and below every later one.
+// So a part with flushes runs in *stages*: the commands before the first flush are stage 0, and each flush
+// begins another. Each stage ends with a clock reading. The highest reading of all shards is the next mark.
+
+import { Answer } from './protocol.js';
+
+/** Returns the answer of a stage that another one follows. */
+export const answerOfStage = (reading: number, outcome: string): string =>
+  `${Answer.Done}${reading} ${outcome}`;
+
+/** Returns the mark that follows from such answers of all shards. */
+export function markBehind(answers: readonly string[]): number {
+  return Math.max(...answers.map((answer) => Number(answer.slice(1, answer.indexOf(' ')))));
+}
+
+export const outcomeOfStage = (answer: string): string => answer.slice(answer.indexOf(' ') + 1);
