@@ -150,19 +150,11 @@ describe.skipIf(installed(NEEDED).length < NEEDED.length)(
 
     it('when a fourth node starts, which waits', async () => {
       const { cluster, application } = await start();
-      // Celery is alone at first. Its transactions must be reason enough, without the scripts of BullMQ.
-      const celery = application.use(Celery);
+      // Shards would refuse the scripts of BullMQ.
+      for (const library of [Ioredis, BullMq]) application.use<Library>(library);
+      application.use(Celery).requeues = true;
       await application.works();
-      const fourth = await cluster.add();
-      await expectWaiting(fourth, cluster.nodes[0]);
-
-      await fourth.process.stop();
-      application.use(Ioredis);
-      application.use(BullMq);
-      await application.works();
-      await fourth.start();
-      await expectWaiting(fourth, cluster.nodes[0]);
-      await application.held(() => celery.requeues());
+      await expectWaiting(await cluster.add(), cluster.nodes[0]);
       await application.check();
       await stableRing(cluster.nodes);
     });

@@ -1,4 +1,4 @@
-# What sidekiq.rb and its worker share.
+# What the programs of Sidekiq and their workers share.
 require 'sidekiq'
 
 class Count
