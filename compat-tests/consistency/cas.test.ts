@@ -107,7 +107,7 @@ function testsOn(count: number, sharding: 'auto' | 'consensus' | 'dynamo'): void
     expect(await client.command('MSET', 'a{t}', '1', 'b{t}', '2')).toBe('+OK\r\n');
     expect(await client.command('MGET', 'a{t}', 'b{t}')).toBe('*2\r\n$1\r\n1\r\n$1\r\n2\r\n');
     expect(await client.command('DEL', 'a{t}', 'b{t}')).toBe(':2\r\n');
-    const crossing = sharding === 'auto' ? /^[+*:]/ : /^-CROSSSLOT/;
+    const crossing = sharding === 'dynamo' ? /^-CROSSSLOT/ : /^[+*:]/;
     for (const line of ['MSET a 1 b 2', 'MGET a b', 'DEL a b', 'EXISTS a b'])
       expect(await client.command(...line.split(' ')), line).toMatch(crossing);
     client.close();

@@ -51,7 +51,7 @@ const SETUPS: readonly Setup[] = [
     settings: {},
     tinyPages: true,
   },
-  { title: 'three sharded nodes', layout: 'three sharded nodes', keyspace: true, share: 0.25, settings: {} },
+  { title: 'three sharded nodes', layout: 'three sharded nodes', keyspace: true, share: 0.5, settings: {} },
   { title: DYNAMO, layout: DYNAMO, keyspace: false, share: 0.25, settings: {}, tags: ['long'] },
   {
     title: 'three Dynamo nodes, writes on all',
@@ -112,7 +112,7 @@ for (const { title, layout, keyspace, share, settings, serial, tinyPages, tags =
       let crossSlot = 0;
       for (let n = 0; n < sequences && different.length < DIFFERENCES_SHOWN; n++) {
         const seed = FIRST_SEED + n * 2 + (resp - 2);
-        const oneSlot = bySlot && (serial === true || seed % 3 > 0);
+        const oneSlot = bySlot && (serial === true || seed % 3 > (layout === DYNAMO ? 0 : 1));
         const sequence = sequenceOf(seed, { oneSlot, layout, keyspace });
         const servers = serversFor(resp, seed % 7);
         const outcome = await compare(sequence.commands, servers);

@@ -16,8 +16,8 @@ export interface Sequence {
 
 export interface SequenceOptions {
   /**
-   * All keys are in one slot. Without it a sharded cluster is given no commands that look at keys of several
-   * slots together.
+   * All keys are in one slot. Without it, shards get no script and no command that writes one key by what
+   * another holds. Dynamo mode gets no transaction either, and no command that combines keys.
    */
   readonly oneSlot: boolean;
   readonly layout: Layout;
@@ -73,6 +73,7 @@ const MEANT_TO_DIFFER =
 /** The newest Redis judges these alone. */
 const NOT_AS_IN_REDIS_7 =
   /^(z(rev)?rank(?! [^ ]* [^ ]*$)|lrem [^ ]* -9223372036854775808 |(eval .*)?(xread .* \+( |$)|xgroup .* entriesread |xinfo (consumers|groups|stream .* full)))/is;
+const NEEDS_ONE_SLOT = /^(rename|copy|bitop|pfmerge|smove|b?lmove|b?rpoplpush|\w+store|georadius)/i;
 /** Of these only all, or none, are the same on both. */
 const BY_CHANCE = new Set(['spop', 'srandmember', 'hrandfield', 'zrandmember']);
 
@@ -86,13 +87,15 @@ export function sequenceOf(seed: number, options: SequenceOptions): Sequence {
   const keys = keyNames(random, options.oneSlot);
   const play: Play = { random, keys };
   const choice = new FamilyChoice(random, options);
-  const scripted = seed % SCRIPTED_EVERY < 2 && choice.mayMix;
+  const scripted = seed % SCRIPTED_EVERY < 2 && !choice.refusesSome;
   const commands: string[][] = [];
   const length = random.between(6, 14);
   while (commands.length < length) {
     const command = random.pick(choice.next())(play);
     const argv = random.chance(12) ? damaged(random, command) : dressed(random, command);
-    const isLeftOut = !options.newest && NOT_AS_IN_REDIS_7.test(argv.join(' '));
+    const isLeftOut =
+      (!options.newest && NOT_AS_IN_REDIS_7.test(argv.join(' '))) ||
+      (choice.refusesSome && NEEDS_ONE_SLOT.test(argv[0]));
     if (!isLeftOut && !MEANT_TO_DIFFER.test(argv.join(' ')) && !isByChance(argv))
       commands.push(scripted ? called(random, argv, keys) : argv);
   }
@@ -113,8 +116,9 @@ export function sequenceOf(seed: number, options: SequenceOptions): Sequence {
 /** Mostly commands of one family, so that they meet; now and then others, and transactions around them. */
 class FamilyChoice {
   readonly transactional: boolean;
-  /** Commands, scripts and transactions may name any of the keys together. */
-  readonly mayMix: boolean;
+  readonly refusesSome: boolean;
+  /** Commands and transactions may name any of the keys together. */
+  private readonly mayMix: boolean;
   private readonly main: readonly Make[];
   private readonly all: readonly (readonly Make[])[];
 
@@ -124,7 +128,8 @@ class FamilyChoice {
   ) {
     this.all = options.newest ? NEWEST : FAMILIES;
     this.main = random.pick(this.all);
-    this.mayMix = options.oneSlot || !refusesCrossSlot(options.layout);
+    this.refusesSome = !options.oneSlot && refusesCrossSlot(options.layout);
+    this.mayMix = options.oneSlot || options.layout !== 'three Dynamo nodes';
     this.transactional = this.mayMix && random.chance(40);
   }
 

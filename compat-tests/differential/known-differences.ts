@@ -347,7 +347,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   // --- clusters: every node serves every key, so a plain Redis is what clients are to see ---
   {
-    what: 'RENAME, COPY, BITOP, MSETNX, MSETEX across slots',
+    what: 'RENAME, COPY and BITOP across slots',
     reason: 'slots have different replicas, so one step changes one slot; use a {hash tag}',
     script: 'SET a 1\nRENAME a b',
     redis: /^\+OK/,
@@ -361,7 +361,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'WATCH a\nMULTI\nSET a 1\nSET b 2\nEXEC',
     redis: /^\*2/,
     ringkv: /^-CROSSSLOT/,
-    only: 'shards and Dynamo mode',
+    only: 'Dynamo mode',
   },
   {
     what: 'WATCH across slots',
@@ -369,7 +369,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     script: 'WATCH a b',
     redis: /^\+OK/,
     ringkv: /^-CROSSSLOT/,
-    only: 'shards and Dynamo mode',
+    only: 'Dynamo mode',
   },
   {
     what: 'a flush and keys in one transaction',
