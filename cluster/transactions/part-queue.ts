@@ -16,6 +16,8 @@ export interface Claimant {
   readonly isWrite: boolean;
   readonly repeatable?: string;
   readonly isCommand?: boolean;
+  /** True for a followed import's request, whose internal keys parts may write. */
+  readonly isReplayed?: boolean;
   readonly partStep?: PartStep | undefined;
   readonly claims?: readonly Claim[] | undefined;
 }
@@ -250,13 +252,14 @@ export class PartQueue {
 }
 
 /** A script, or a command that follows links, may come to use any key of its slot. */
-function claimsOf({ keys, isWrite, repeatable, isCommand, partStep, claims }: Claimant): Claims {
+function claimsOf(request: Claimant): Claims {
+  const { keys, isWrite, repeatable, isCommand, isReplayed, partStep, claims } = request;
   const named = partStep?.kind === 'store' ? partStep.claims : claims;
   const all = new Claims(named);
   const use = isWrite && repeatable !== 'reads' ? Use.Writes : Use.Reads;
   for (let i = 0; named === undefined && i < keys.count; i++) {
     const { db, slot, key } = keys.at(i);
-    if (db !== INTERNAL_DB) all.add(claimOf(slot, isCommand ? key : null, use));
+    if (db !== INTERNAL_DB || isReplayed) all.add(claimOf(slot, isCommand ? key : null, use));
   }
   return all;
 }

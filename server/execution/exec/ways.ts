@@ -142,9 +142,9 @@ function obstacleAcrossSlots(run: ExecRun): Failure | null {
   return null;
 }
 
-/** Whether an EXEC across slots runs as one transaction. An import batches only for speed. */
+/** Whether an EXEC across slots runs as one transaction. An import of a file batches only for speed. */
 function joinsShards(node: Node, { call, client, queued, watches, settings }: RunInput): boolean {
-  if (!hasTransactions(node.topology) || call!.isReplayed || client.isImporting) return false;
+  if (!hasTransactions(node.topology) || (client.isImporting && !call!.isReplayed)) return false;
   if (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) return true;
   return becomesStep(node, { ...settings, isWrite: queued.some(({ row }) => row.isWrite) }, true);
 }

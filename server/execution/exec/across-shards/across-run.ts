@@ -52,6 +52,8 @@ export class AcrossRun {
       request.watches,
       request.offer?.source,
     );
+    // A followed import resends a transaction in doubt, and relies on the error of its bookmark.
+    if (request.settings.isReplayed) this.split.guardAll();
     this.onlyReads = !request.queued.some(mayWrite);
   }
 

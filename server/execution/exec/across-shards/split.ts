@@ -126,6 +126,12 @@ export class Split {
     return refuses;
   }
 
+  /** Guards all pieces, so that an error in any shard's trial keeps the whole transaction from running. */
+  guardAll(): void {
+    for (const [whole, pieces] of this.pieces.entries())
+      this.pieces[whole] = pieces.map((piece) => ({ ...piece, role: { ...piece.role, isGuarded: true } }));
+  }
+
   /** Takes note that a piece has used a key outside its slots. */
   strayed({ command, whole, role }: Piece, key: KeyRef): void {
     const declared = command.row.keysOf(command.argv, command.db);
