@@ -330,6 +330,7 @@ export class Frontend {
       {
         ...{ node, store, registers, leaderReads, clock },
         coordinator: node.coordinator,
+        moments: cluster.keyspace.moments,
         work: new LongWork(clock),
         commandBytes: () => commandBytes(settings.values),
         requestTimeout: () => settings.values.requestTimeout,

@@ -12,7 +12,7 @@ export type { BlockedOnKeys, DueClient } from './blocked/blocked-first.js';
 export { type ChainWorld, readChain } from './chain-read.js';
 export { CLOCK_QUERY } from './leader/expiry-horizon.js';
 export { isOfReplyLog } from './leader/internal-keys.js';
-export { LeaderReads } from './leader-reads/leader-reads.js';
+export { type LeaderRead, LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';
 export { LEADER_READ_QUERY, type ReadJob, ReadJobs, WALK } from './leader-reads/read-jobs.js';
 export { SlotRanges } from './leader-reads/slot-ranges.js';

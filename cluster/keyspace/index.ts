@@ -5,6 +5,7 @@ export { numbers, parse } from './keyspace-questions.js';
 export { hasLeaderWalks, type Walker } from './leader-walks.js';
 export type { ShownByPolicy } from './local-keyspace.js';
 export { LOAD_QUERY, Loads } from './member-loads.js';
+export type { ClusterMoments } from './moments/cluster-moments.js';
 export {
   cursorAt,
   KEYS_PER_SCAN,

@@ -1,15 +1,19 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
-import type { LeaderReads, Registers } from '../consensus/index.js';
+import { type LeaderReads, type ReadJob, type Registers, WALK } from '../consensus/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import type { Coordinator } from '../replication/index.js';
 import type { Peers } from '../rpc/index.js';
+import type { Transactions } from '../transactions/index.js';
 import { ExpiredKeys } from './expired-keys.js';
 import { guardedWalks } from './guarded-walks.js';
 import { Query } from './keyspace-questions.js';
 import { LeaderWalks, type LeaderWalksWorld, type Walker } from './leader-walks.js';
 import { type Counted, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
 import { MajorityWalks, type MajorityWorld } from './majority-walks.js';
+import { ClusterMoments } from './moments/cluster-moments.js';
+import { walksAtOneMoment } from './moments/moment-walks.js';
+import { AT_MOMENT, CHECK, ShareWatches } from './moments/share-watches.js';
 import { ReplicaWalks } from './replica-walks.js';
 import { ShareWalks } from './share-walks.js';
 import { type GossipOfReplicas, StaleReplicas } from './stale-replicas.js';
@@ -25,7 +29,9 @@ interface KeyspaceRecords {
 
 /** The other parts of the node that know how current its records are. */
 interface KeyspaceParts {
-  readonly registers: Pick<Registers, 'whenCurrent' | 'held'>;
+  readonly registers: Pick<Registers, 'whenCurrent' | 'held' | 'shardLeader'>;
+  readonly transactions: Transactions;
+  readonly shardingChange: { delays(resume: () => void): boolean };
   readonly leaderReads: LeaderReads;
   readonly gossip: GossipOfReplicas;
   readonly sweeper: { readonly unsweptFrom: number };
@@ -35,6 +41,7 @@ interface KeyspaceParts {
 export class ClusterKeyspace implements NodePart {
   readonly rests = true;
   readonly ofReplicas: ReplicaWalks;
+  readonly moments: ClusterMoments;
   private readonly stale: StaleReplicas;
   private readonly parts: KeyspaceParts;
   private readonly store: RecordStore;
@@ -49,27 +56,38 @@ export class ClusterKeyspace implements NodePart {
     byPolicy?: ShownByPolicy,
   ) {
     const { clock, random, topology } = context;
-    const { leaderReads } = parts;
+    const { leaderReads, registers, shardingChange } = parts;
+    const { sender } = parts.transactions;
     const expired = new ExpiredKeys(store, counts, () => parts.sweeper.unsweptFrom);
     const local = new LocalKeyspace(store, counts, recounter, expired, clock, byPolicy, unreadable);
-    const shares = new ShareWalks({ store, counts, local, clock, topology, holds: node.coordinator.holds });
-    leaderReads.jobs.walk = (job) => shares.run(job);
+    const own = { store, counts, local, clock, topology };
+    const newName = (): string => leaderReads.jobs.newName();
+    const watches = new ShareWatches({ ...own, registers, sender, newName });
+    const shares = new ShareWalks({ ...own, watches, holds: node.coordinator.holds });
+    const dispatch = (job: ReadJob): void => {
+      if (job.request.startsWith(AT_MOMENT)) dispatch(watches.begin(job));
+      else if (job.request.startsWith(CHECK)) watches.check(job);
+      else if (job.request.startsWith(WALK)) shares.run(job);
+      else leaderReads.jobs.run(job);
+    };
+    leaderReads.jobs.dispatch = dispatch;
     this.parts = parts;
     this.store = store;
     this.stale = new StaleReplicas(() => parts.gossip);
     this.ofReplicas = new ReplicaWalks(node, local, this.stale, context);
     const reads: MajorityWorld['reads'] = () => node.coordinator.reads;
-    const { registers } = parts;
     this.world = { node, store, local, registers, leaderReads, reads, topology, clock, random };
+    this.moments = new ClusterMoments({ store, leaderReads, reads, topology, clock, sender, shardingChange });
   }
 
   /** Use these only if the cluster `hasLeaderWalks`. */
   ofLeaders(walker: Walker): Walks {
-    if (!this.node.topology.alone)
-      return new LeaderWalks(
-        { ...this.world, withoutLeader: new MajorityWalks(this.world, walker.now) },
-        walker,
-      );
+    if (!this.node.topology.alone) {
+      const inCluster = { ...this.world, withoutLeader: new MajorityWalks(this.world, walker.now) };
+      return walker.mayHoldWriters && this.moments.areOffered
+        ? walksAtOneMoment(this.moments, inCluster, walker)
+        : new LeaderWalks(inCluster, walker);
+    }
     const { guard } = this.store;
     // The walk of a single node's own rows tells what is wrong with its disk.
     const world = { ...this.world, withoutLeader: this.ofReplicas };

@@ -2,16 +2,19 @@ import { HASHES } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 import { type LeaderReads, SlotRanges, WALK } from '../consensus/index.js';
 import type { Random } from '../environment.js';
-import { ClusterLevel, type Topology } from '../ring/index.js';
+import { ClusterLevel, hasTransactions, type Topology } from '../ring/index.js';
 import { lacksWriters, type Peers } from '../rpc/index.js';
 import { parse, parseFound } from './keyspace-questions.js';
 import type { ScanFilter } from './listed-scan.js';
+import type { MomentTry } from './moments/moment-try.js';
 import { pickKey } from './random-key.js';
-import { type ShareQuestion, UNREADABLE } from './share-walks.js';
+import { type ShareQuestion, STUCK, UNREADABLE } from './share-walks.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import type { KeyList, ListFilter, Walks } from './walks.js';
 
 const TOO_LONG = 'ERR the names of the keys are longer than a message between nodes may be';
+const PART_STUCK =
+  'NOQUORUM a transaction across shards cannot end, because the shard of slot 0 lacks a majority or its disks fail; nothing was read';
 
 type Done = (failure: string | null) => void;
 
@@ -21,6 +24,8 @@ export interface Walker {
   readonly isEnclosed: boolean;
   /** The time by which expiry is judged, in Unix ms. The default is the leader's clock. */
   readonly now?: number | undefined;
+  /** With shards, true if it may wait for transactions, and keep writers waiting. It must hold no key. */
+  readonly mayHoldWriters?: boolean;
   /** Returns false once the client has left. */
   isWanted(): boolean;
 }
@@ -31,6 +36,8 @@ export interface LeaderWalksWorld {
   /** Serves the slots whose leader has a failing disk. */
   readonly withoutLeader: Omit<Walks, 'randomKey'>;
   readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
+  /** Set if `leaderReads` is this try. */
+  readonly moment?: MomentTry;
 }
 
 /** One try of a leader's answer. */
@@ -65,9 +72,10 @@ export class LeaderWalks implements Walks {
   ) {}
 
   scan(db: number, cursor: number, count: number, done: Scanned, filter: ScanFilter = {}): void {
+    const isBehindParts = this.walker.mayHoldWriters && hasTransactions(this.world.node.topology);
     const scanRun = (from: number, end: number, left: number, scanned: Scanned): void =>
       this.scanRun(
-        { walk: 'scan', db, from, end, count: left, type: filter.type, texts: filter.texts },
+        { walk: 'scan', db, from, end, count: left, type: filter.type, texts: filter.texts, isBehindParts },
         scanned,
       );
     scanRuns(filter.slots ?? SlotRanges.ALL.marks, cursor, count, scanRun, done, (slot) =>
@@ -164,7 +172,11 @@ export class LeaderWalks implements Walks {
         this.ask(share, walk.question, walk.newPart, {
           done: ended,
           fallApart: () => askLeaders(share),
-          withoutLeader: () => walk.withoutLeader(share.marks, ended),
+          withoutLeader: () => {
+            const run = (then: Done): void => walk.withoutLeader(share.marks, then);
+            if (this.world.moment === undefined) run(ended);
+            else this.world.moment.withoutLeader(share, run, ended);
+          },
           isOver: () => isOver || walk.isFull(),
         });
       }
@@ -215,6 +227,7 @@ export class LeaderWalks implements Walks {
       },
       done: (failure, result) => {
         if (ends.isOver?.()) end(() => ends.done(null));
+        else if (result === STUCK) end(() => ends.done(PART_STUCK));
         else if (result === UNREADABLE || (failure !== null && isDiskless())) instead(ends.withoutLeader);
         else end(() => ends.done(failure ?? (part.take([result].flat().join('')) ? null : TOO_LONG)));
       },

@@ -21,7 +21,7 @@ import {
 const READS_AT_ONCE = 256;
 const NO_MAJORITY =
   'NOQUORUM too few replicas could list their keys: check for nodes that are down, or whose disks fail; nothing was read';
-const KEEPS_CHANGING =
+export const KEEPS_CHANGING =
   'NOQUORUM the keys keep changing, and a full or failing disk prevents a view of one moment: check the disks, and try again or use SCAN; nothing was read';
 /** A shard that changes under a `list` is listed again, at most this often in all. */
 const MOST_TRIES = 8;

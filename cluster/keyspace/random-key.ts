@@ -25,8 +25,17 @@ export function pickKey(
   const pick = (failure: string | null): void =>
     done(failure, found[Math.floor(random.next() * found.length)]);
   const list = {
-    // A key of a dropped part was there during the command too.
-    newPart: () => ({ add: take, drop: (): void => {} }),
+    newPart: () => {
+      let own = found;
+      const add = (keys: readonly string[]): void => {
+        if (found.length === 0) found = own = keys;
+      };
+      // A part may be dropped because it shows half of a transaction.
+      const drop = (): void => {
+        if (found === own) found = [];
+      };
+      return { add, drop };
+    },
     get isFull(): boolean {
       return found.length > 0;
     },

@@ -11,6 +11,7 @@ import { KeysOfMoment } from './keys-of-moment.js';
 import { foundText } from './keyspace-questions.js';
 import { containsAll } from './listed-scan.js';
 import type { LocalKeyspace } from './local-keyspace.js';
+import type { ShareWatches } from './moments/share-watches.js';
 import { type Scanned, scanRuns } from './slot-runs.js';
 import { KEYS_PER_SCAN } from './walks.js';
 
@@ -24,6 +25,8 @@ export interface ShareQuestion {
   readonly count?: number;
   readonly type?: VersionType | undefined;
   readonly texts?: readonly string[] | undefined;
+  /** True if a scan must wait for the queued parts of transactions, which other clients may have seen. */
+  readonly isBehindParts?: boolean | undefined;
   /** See `Walker`. */
   readonly isEnclosed?: boolean;
   readonly now?: number | undefined;
@@ -31,6 +34,8 @@ export interface ShareQuestion {
 
 /** The result of a leader that cannot read a record. Other results are a number or a `foundText`. */
 export const UNREADABLE = 'unreadable';
+/** The result of a scan that would wait for a part that cannot end. */
+export const STUCK = 'stuck';
 
 interface ShareWorld {
   readonly store: RecordStore;
@@ -39,6 +44,7 @@ interface ShareWorld {
   readonly clock: Pick<Clock, 'now' | 'defer'>;
   topology(): Topology;
   readonly holds: Pick<Holds, 'current'>;
+  readonly watches: Pick<ShareWatches, 'behindParts'>;
 }
 
 /** A job from the moment at which it begins to read. */
@@ -62,7 +68,8 @@ export class ShareWalks {
   run(job: ReadJob): void {
     const question = JSON.parse(job.request.slice(WALK.length)) as ShareQuestion;
     const begin = (): void => this.begin(job, question);
-    if (question.walk === 'scan') begin();
+    if (question.isBehindParts) this.world.watches.behindParts(job, begin, () => job.done(STUCK));
+    else if (question.walk === 'scan') begin();
     else if (question.walk === 'list') this.whenWhole(question, begin);
     else this.world.local.whenCounted(() => this.whenWhole(question, begin));
   }
@@ -124,6 +131,8 @@ export class ShareWalks {
         this.whenWhole(walk, () => this.count(walk, job.slots!.marks, (all) => this.end(walk, String(all))));
     };
     if (miscounted.length === 0) return local.size(db, job.slots!.list, add, now);
+    // Such a share can be opened only once, and an inexact count would need a second moment.
+    if (job.opened) return this.count(walk, job.slots!.marks, (all) => this.end(walk, String(all)));
     const marks = new Uint8Array(SLOTS);
     for (const slot of miscounted) marks[slot] = 1;
     const counted = job.slots!.list.filter((slot) => marks[slot] === 0);
@@ -171,7 +180,9 @@ export class ShareWalks {
       if (moment.isKnown) done(rest);
       else job.giveUp();
     };
-    scanRuns(marks, 0, KEYS_PER_SCAN, scanRun, scanned);
+    const begin = (): void => scanRuns(marks, 0, KEYS_PER_SCAN, scanRun, scanned);
+    if (job.opened) job.opened(begin);
+    else begin();
   }
 
   private sendRest(walk: Walk, keys: string[]): void {

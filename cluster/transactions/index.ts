@@ -1,6 +1,7 @@
 // Transactions across shards: their parts are stored, ordered by the first shard, and run in that order.
 
 export { type Claim, Claims, claimOf, claimOfShard, Use } from './claims.js';
+export { holdWriters, writingParts } from './holding.js';
 export { PartQueue } from './part-queue.js';
 export {
   answerKey,

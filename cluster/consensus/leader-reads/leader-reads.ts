@@ -22,7 +22,7 @@ interface Share {
   fallApart(): void;
 }
 
-interface LeaderRead {
+export interface LeaderRead {
   readonly request: string;
   /** Without it the read is of all slots, and needs an unsharded cluster. */
   readonly share?: Share;
@@ -166,10 +166,18 @@ export class LeaderReads implements NodePart {
     progress.made();
     // This node's own answers come at once, and would leave no time for other work.
     const goOn = (): void =>
-      clock.defer(() => (read.isWanted() ? this.ask(asking, member) : this.paused.push(asking)));
+      clock.defer(() => (read.isWanted() ? this.ask(asking, member) : this.abandon(asking, member)));
     if (read.share !== undefined) return read.share.take(piece, goOn);
     pieces.push(piece);
     goOn();
+  }
+
+  private abandon(asking: Asking, member: PeerId): void {
+    const { node } = this.world;
+    const question = Asked.ToStop + asking.fetching!.question;
+    if (member === node.topology.self) this.jobs.answer(question, () => {});
+    else node.query(member, LEADER_READ_QUERY, question, () => {});
+    this.paused.push(asking);
   }
 
   private takeResult(asking: Asking, result: string): void {

@@ -14,9 +14,11 @@ export const LEADER_READ_QUERY = 33;
  * the read at once, without a barrier. The question for a further piece has an empty request. The name of a
  * read of some slots begins with them and an `@`.
  *
+ * `ToStop` ends a read whose further pieces nobody wants.
+ *
  * A capital letter adds that the client may be gone. 0.34.0 and earlier take it for `ThroughPeer`.
  */
-export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f' } as const;
+export const Asked = { Directly: 'd', ThroughPeer: 'p', AsFormerLeader: 'f', ToStop: 's' } as const;
 /**
  * The first character of an answer. The result follows `Done`. `Piece` is followed by the name of the next
  * piece if there is one, a space and the piece. `Lost` means that the read may have run.
@@ -61,6 +63,11 @@ export interface ReadJob {
    * or the read is abandoned.
    */
   send(piece: string, goOn: () => void): void;
+  /**
+   * Set if the read is to see all shards at one moment (`keyspace/moments`). Call it once, before any piece,
+   * when no write can change the result any more.
+   */
+  readonly opened?: (goOn: () => void) => void;
   /** Ends the read without a result, so that its sender asks again. */
   giveUp(): void;
 }
@@ -87,8 +94,8 @@ interface Job extends ReadJob {
 export class ReadJobs {
   /** The server sets this callback. */
   run: (job: ReadJob) => void = (job) => job.done('');
-  /** The keyspace sets this one, which gets the requests that begin with `WALK`. */
-  walk: (job: ReadJob) => void = (job) => job.giveUp();
+  /** The keyspace sets this one, which gets each job first, and passes on those that are not its own. */
+  dispatch: (job: ReadJob) => void = (job) => this.run(job);
   private readonly jobs = new Map<string, Job>();
   private readonly waiting = new Set<Job>();
   /** By the text of its slots, when a barrier in progress is presumed to have lost a message. */
@@ -110,6 +117,10 @@ export class ReadJobs {
   answer(question: string, reply: (answer: string) => void): void {
     const name = question.slice(1, question.indexOf(' '));
     const known = this.jobs.get(name);
+    if (question[0] === Asked.ToStop) {
+      if (known !== undefined) this.forget(known);
+      return reply(Told.Lost);
+    }
     const { self } = this.world.node.topology;
     const hasBegun = known !== undefined && !this.waiting.has(known);
     const needsLead = question[0] !== Asked.AsFormerLeader;
@@ -212,8 +223,7 @@ export class ReadJobs {
     if (!this.waiting.delete(job)) return;
     job.now = Number.parseInt(job.name.split(ENCLOSED)[1], 10) || now;
     job.state = Told.Running;
-    if (job.request.startsWith(WALK)) this.walk(job);
-    else this.run(job);
+    this.dispatch(job);
   }
 
   private finish(job: Job, result: TextParts, freed?: () => void): void {

@@ -76,6 +76,11 @@ export class SlotRanges {
     return slots;
   }
 
+  /** Returns the shards that have any of these slots. */
+  shards(topology: Topology): number[] {
+    return [...new Set(this.samples(topology).map((slot) => topology.shardOf(slot)))];
+  }
+
   /** Splits the slots by the node that leads them. */
   byLeader(topology: Topology, leaderAt: (slot: number) => number): SlotRanges[] {
     const parts = new Map<number, number[]>();

@@ -27,6 +27,7 @@ export function listingPlan({ seed, nodes, minutes, growth, shards }: ListingOpt
       ? grownPlan(seed, false)
       : swarmPlan({ seed, nodes: Math.max(nodes, 3), minutes, steps: true });
   const isAlone = nodes === 1 && !isSharded;
+  const isAcrossSlots = !isSharded || seed % 3 !== 0;
   const isKept = (fault: string): boolean =>
     isSharded || !(MODE_CHANGES.has(fault) || (isAlone && RING_CHANGES.has(fault)));
   const { faults, first } = plan.troubles!;
@@ -39,7 +40,11 @@ export function listingPlan({ seed, nodes, minutes, growth, shards }: ListingOpt
     // A walk waits for every shard, so a short run with cuts would judge few.
     seconds: growth ? 2 * plan.seconds : plan.seconds,
     steps: undefined,
-    listings: { thinkMs: random.pick([40, 100, 300]) * (shards ? 5 : 1), isAcrossSlots: !isSharded },
+    listings: {
+      thinkMs: random.pick([40, 100, 300]) * (shards ? 5 : 1),
+      isAcrossSlots,
+      hasScripts: !(isSharded && isAcrossSlots),
+    },
     troubles: {
       ...plan.troubles!,
       faults: faults.filter(isKept),

@@ -1,8 +1,50 @@
 import { CatchUp } from '../../../cluster/consensus/leader/catch-up.js';
 import { KeysOfMoment } from '../../../cluster/keyspace/keys-of-moment.js';
 import { ClusterKeyspace } from '../../../cluster/keyspace/keyspace.js';
-import { around, inScene, type Mutant, replace } from '../mutants/mutant.js';
-import { judgedListings, keysBesideRenames, leaderBehind } from './scenes.js';
+import { LocalKeyspace } from '../../../cluster/keyspace/local-keyspace.js';
+import { ClusterMoments } from '../../../cluster/keyspace/moments/cluster-moments.js';
+import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
+import { ShareWatches } from '../../../cluster/keyspace/moments/share-watches.js';
+import { Claims, claimOfShard, Use } from '../../../cluster/transactions/index.js';
+import { type Transaction, TransactionSender } from '../../../cluster/transactions/sender.js';
+import { Draws } from '../../../server/services/scripts/index.js';
+import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import {
+  conditionAfterChance,
+  keylessScript,
+  movedLink,
+  writeBesideWalks,
+} from '../transactions/placed-reads.js';
+import {
+  expiryBetweenShares,
+  lapsedHold,
+  walksOfHalfRun,
+  writesBetweenShares,
+  writesUnderHold,
+} from './moment-scenes.js';
+import { judgedListings, judgedListingsOfShards, keysBesideRenames, leaderBehind } from './scenes.js';
+
+let draws = 1;
+
+/** Changes each transaction before its sender starts it. */
+const withTransactions = (change: (transaction: Transaction) => Transaction) => () =>
+  around<TransactionSender, [Transaction, unknown]>(
+    TransactionSender.prototype,
+    'start',
+    (_, start, one, done) => start(change(one), done),
+  );
+
+/** Leaves out the claims that `isDropped`. */
+const withoutClaims = (isDropped: (claim: number) => boolean) =>
+  withTransactions((transaction) => ({
+    ...transaction,
+    parts: transaction.parts.map((part) => ({
+      ...part,
+      claims: part.claims.filter((claim) => !isDropped(claim)),
+    })),
+  }));
+
+const withoutShardClaims = withoutClaims((claim) => claim === claimOfShard(Use.Reads));
 
 /** Deliberate bugs in the walks of the keyspace. */
 export const walkMutants: readonly Mutant[] = [
@@ -14,5 +56,66 @@ export const walkMutants: readonly Mutant[] = [
   ),
   inScene('walks: no moment', 'KEYS takes each page as it finds it', keysBesideRenames, () =>
     replace(KeysOfMoment.prototype, 'pass', () => (_: number, keys: readonly string[]) => keys),
+  ),
+  inScene('walks: many moments', 'each shard is listed at its own moment', judgedListingsOfShards, () =>
+    replaceGetter(ClusterMoments.prototype, 'areOffered', () => false),
+  ),
+  inScene('walks: one look', 'a walk trusts its first look', writesBetweenShares('KEYS *new'), () =>
+    replace(
+      MomentTry.prototype,
+      'check',
+      () => (_: unknown, __: string, done: (is: boolean) => void) => done(true),
+    ),
+  ),
+  inScene('walks: queued parts', 'a walk ignores the queued parts', walksOfHalfRun, () =>
+    replace(
+      ShareWatches.prototype,
+      'writingParts',
+      () => (_: unknown, done: (ids: string[]) => void) => done([]),
+    ),
+  ),
+  inScene('walks: early scan', 'a scan does not wait for queued parts', walksOfHalfRun, () =>
+    replace(ShareWatches.prototype, 'behindParts', () => (_: unknown, run: () => void) => run()),
+  ),
+  inScene('walks: unseen expiry', 'an expiry is no change', expiryBetweenShares, () =>
+    around<LocalKeyspace, unknown[]>(LocalKeyspace.prototype, 'size', (_, size, ...args) =>
+      size(...args.with(3, 0)),
+    ),
+  ),
+  inScene('walks: open hold', 'a hold lets writers pass', writesUnderHold, withoutShardClaims),
+  inScene('walks: lapsed hold', 'a hold counts although the shards have ended it', lapsedHold, () =>
+    replace(
+      TransactionSender.prototype,
+      'again',
+      () => (attempt: { done(answers: string[]): void }) => attempt.done([]),
+    ),
+  ),
+  inScene('walks: unclaimed', "a transaction's walk claims no key", writeBesideWalks, withoutShardClaims),
+  inScene(
+    'walks: unapproved',
+    'a script gets no copies beyond its first stray key',
+    movedLink,
+    withTransactions(({ approve, ...rest }) => rest),
+  ),
+  inScene('walks: unguarded', "a script's keys may change after its trial", movedLink, () =>
+    around<Claims, [number]>(Claims.prototype, 'add', (_, add, claim) =>
+      add(claim % 4 >= Use.Guards ? claim - Use.Guards : claim),
+    ),
+  ),
+  inScene(
+    'walks: no slot',
+    'a script without keys claims no slot',
+    keylessScript,
+    withoutClaims((claim) => claim % 2 ** 22 < 4),
+  ),
+  ...(['math.random', 'SPOP'] as const).map((by) =>
+    inScene(`walks: new ${by}`, 'a part draws anew after its trial', conditionAfterChance(by), () =>
+      around<object, [number[], number]>(Draws, 'fixed', (_, fixed, seed, time) =>
+        fixed(
+          seed.map((part) => (part * ++draws) % 2 ** 24),
+          time,
+        ),
+      ),
+    ),
   ),
 ];

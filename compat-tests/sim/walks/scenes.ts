@@ -10,6 +10,10 @@ export type Scene = (seed: number) => readonly string[];
 export const judgedListings: Scene = (seed) =>
   simulate(listingPlan({ seed, nodes: 3, minutes: 0.1 })).violations;
 
+/** The same on a cluster that grows into shards, with keys of transactions across them. */
+export const judgedListingsOfShards: Scene = (seed) =>
+  simulate(listingPlan({ seed, nodes: 3, minutes: 0.1, growth: true })).violations;
+
 /** A node misses a write and a delete, and then takes the lead from a dead leader. */
 export const leaderBehind =
   (sharding: SimSettings['sharding']): Scene =>

@@ -19,7 +19,7 @@ describe('walks see every acknowledged write', () => {
     ['on three nodes', { nodes: 3 }],
     ['with shards', { nodes: 3, growth: true }],
   ] as const)('%s, under faults', (_, kind) => {
-    const { violations, walked } = simulate(listingPlan({ seed: 1, minutes: 0.1, ...kind }));
+    const { violations, walked } = simulate(listingPlan({ seed: 1, minutes: 0.2, ...kind }));
     expect(violations).toEqual([]);
     expect(walked).toBeGreaterThan(20);
   });

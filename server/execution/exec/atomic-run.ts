@@ -125,6 +125,11 @@ export abstract class AtomicRun extends Routable implements Whole {
     return undefined;
   }
 
+  /** The keys of a trial on copies are guarded (`across-shards/copies.ts`). */
+  get holdsKeys(): boolean {
+    return (this.operation?.suspension ?? null) !== null || this.input.settings.stage === 'trial';
+  }
+
   /** The time and chance of the running command, if it must be able to repeat them. */
   get draws(): Draws | undefined {
     return this.needs.draws;

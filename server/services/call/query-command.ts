@@ -54,6 +54,7 @@ function runAlone(call: ServerCall, query: Query): void {
     argv: call.argv.with(0, call.row.name),
     resp: call.reply.resp,
     db: call.physical[call.db],
+    kind: query.kind,
     denialOf: (key: string) => denialOf(rights, query, key),
     // A client that has only closed its sending side still reads its replies.
     isWanted: () => !client.hasLeft || server.clients.has(client.id),

@@ -72,6 +72,8 @@ export interface WholeRequest {
   readonly mayRestartLarge?: boolean;
   /** Waits for the memory of a large request, and keeps it until the reply. */
   makeRoom?(done: () => void): void;
+  /** True while it holds keys, so that it must wait for no transaction. */
+  readonly holdsKeys?: boolean;
   /** In a part of a transaction across shards: the slots that the running walk or query answers for. */
   readonly share?: SlotRanges | undefined;
   /** Returns the keys of a stored database that may match. Throws `NotAtHand` until they are looked up. */

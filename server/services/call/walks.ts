@@ -38,7 +38,14 @@ function leaderWalks({ server, client, isInner, now, whole }: ServerCall): Walks
   const isWanted = (): boolean => !client.hasLeft || server.clients.has(client.id);
   // No key expires while a script or transaction holds all keys.
   const holdsAll = isInner && (server.topology()!.allowsCrossSlot || whole.share !== undefined);
-  return server.keyspace.walks({ isEnclosed: isInner, now: holdsAll ? now : undefined, isWanted });
+  // The masters of a Redis Cluster answer each for itself.
+  const mayHoldWriters = !whole.holdsKeys && !client.isOnClusterPort;
+  return server.keyspace.walks({
+    isEnclosed: isInner,
+    now: holdsAll ? now : undefined,
+    mayHoldWriters,
+    isWanted,
+  });
 }
 
 /**

@@ -69,7 +69,7 @@ export function* lookUp(world: QueryWorld, lookup: Lookup, isAbandoned: () => bo
 }
 
 /** A set needs a fill after a flush or damage. */
-function* filledSet(
+export function* filledSet(
   { store, clock }: QueryWorld,
   { kind, db }: Lookup,
   isAbandoned: () => boolean,

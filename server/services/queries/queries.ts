@@ -27,6 +27,7 @@ interface Asked extends Pick<Gathered, 'denialOf' | 'isWanted'> {
   readonly resp: RespVersion;
   /** The stored database. */
   readonly db: number;
+  readonly kind: number;
   /** Whether the client has closed its sending side. It may be gone, or still wait for the reply. */
   hasLeft(): boolean;
 }
@@ -83,17 +84,20 @@ export class Queries {
   }
 
   private gatherWith(asked: Asked, mostBytes: number, done: (result: Gathering | string) => void): void {
-    const { argv, resp, db, denialOf, isWanted } = asked;
+    const { argv, resp, db, kind, denialOf, isWanted } = asked;
     const request = packStrings([String(resp), String(db), String(mostBytes), ...argv]);
     if (request === undefined) return done('ERR the arguments of the query are too long');
-    const gathering: Gathering = new Gathering(this.world, this.memory, {
-      request,
-      mostBytes,
-      denialOf,
-      isWanted,
-      done: (failure) => done(failure ?? gathering),
-    });
-    gathering.start();
+    const { world, memory } = this;
+    let gathering: Gathering;
+    const start = (leaderReads: QueryWorld['leaderReads'], ended: Gathered['done']): (() => void) => {
+      const query = { request, mostBytes, denialOf, isWanted, done: ended };
+      gathering = new Gathering({ ...world, leaderReads }, memory, query);
+      gathering.start();
+      return gathering.close;
+    };
+    const end: Gathered['done'] = (failure) => done(failure ?? gathering);
+    if (world.moments.areOffered) world.moments.read({ db, kind, start, isWanted, done: end });
+    else start(world.leaderReads, end);
   }
 
   /** Runs this node's share of a query, as the leader of the job's slots. */

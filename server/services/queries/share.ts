@@ -12,7 +12,7 @@ import {
   visible,
 } from '../../../storage/values/index.js';
 import { CommandError } from '../../protocol/resp/index.js';
-import { type Lookup, lookUp } from './lookup.js';
+import { Candidates, filledSet, type Lookup, lookUp } from './lookup.js';
 import { candidatesOfMajority, refresh } from './majority.js';
 import { Moment } from './moment.js';
 import type { Query } from './query.js';
@@ -85,14 +85,20 @@ export class Share {
   }
 
   private *sendParts(): Task<void> {
-    const { world, query, lookup } = this;
-    const left = (yield* lookUp(world, lookup, () => this.job.isAbandoned)).now();
-    const set = world.store.derived.ofKinds.setOf(lookup.kind, lookup.db);
+    const { world, job, query, lookup } = this;
+    const isAbandoned = (): boolean => job.isAbandoned;
+    const set = yield* filledSet(world, lookup, isAbandoned);
     if (set === undefined) return;
-    const isNeeded = (key: string): boolean => query.linkOf !== undefined || left.has(key);
+    // The moment precedes the lookup, because writers may have to wait until all leaders have theirs.
+    let left: Set<string> | undefined;
+    const isNeeded = (key: string): boolean =>
+      left === undefined ? lookup.slots.has(slotOf(key)) : query.linkOf !== undefined || left.has(key);
     const moment = new Moment(world.store, set, Math.min(SHARE.oldBytes, lookup.mostBytes), isNeeded);
+    const changes = world.store.derived.ofKinds.changesFromNow();
     this.moment = moment;
     this.now = world.clock.now();
+    if (job.opened) yield* wait(job.opened);
+    left = new Candidates(lookup, (yield* lookUp(world, lookup, isAbandoned)).now(), changes).now();
     const keys = [...left].sort();
     for (let at = 0; at < keys.length; )
       for (const record of yield* moment.read(keys.slice(at, at + KEYS_AT_ONCE))) {

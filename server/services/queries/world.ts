@@ -1,5 +1,6 @@
 import type { LeaderReads, Registers } from '../../../cluster/consensus/index.js';
 import type { Clock } from '../../../cluster/environment.js';
+import type { ClusterMoments } from '../../../cluster/keyspace/index.js';
 import type { LongWork } from '../../../cluster/long-work.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
 import type { Peers } from '../../../cluster/rpc/index.js';
@@ -12,6 +13,7 @@ export interface QueryWorld {
   readonly coordinator: Pick<Coordinator, 'reads' | 'ledger'>;
   readonly registers: Pick<Registers, 'held' | 'isCaughtUp' | 'shardLeader'>;
   readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
+  readonly moments: Pick<ClusterMoments, 'areOffered' | 'read'>;
   readonly clock: Clock;
   readonly work: LongWork;
   /** `max-command-memory`, in bytes. */

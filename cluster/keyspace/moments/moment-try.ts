@@ -1,0 +1,175 @@
+import type { KeyRecord } from '../../../storage/values/index.js';
+import {
+  type ChainWorld,
+  type LeaderRead,
+  type LeaderReads,
+  readChain,
+  type SlotRanges,
+} from '../../consensus/index.js';
+import { QUORUM } from '../../ring/index.js';
+import { all, queueKey, writingParts } from '../../transactions/index.js';
+import { sameRecord } from '../../versions/index.js';
+import { AT_MOMENT, CHECK, type Subject, UNCHANGED } from './share-watches.js';
+
+export type Done = (failure: string | null) => void;
+type Check = (done: (isUnchanged: boolean) => void) => void;
+
+export interface TryWorld extends ChainWorld {
+  readonly leaderReads: Pick<LeaderReads, 'start' | 'sharesOf'>;
+}
+
+interface TryOwner {
+  /** Called once every share has fixed its moment, and those that are not held have been checked. */
+  sealed(isUnchanged: boolean): void;
+  /** A share has lost its moment after that. `needsWhole` asks for a try that is sealed only at its end. */
+  broke(needsWhole: boolean): void;
+}
+
+/**
+ * One try of a read of all shards. It stands in for `LeaderReads`, and learns when each leader has *opened*
+ * its share: from then on no write changes what that leader answers. Once all have, the try is *sealed*.
+ */
+export class MomentTry implements Pick<LeaderReads, 'start' | 'sharesOf'> {
+  isDropped = false;
+  private isSealed = false;
+  /** The shares that are not open, and one more until `begun`. */
+  private opening = 1;
+  private readonly checks = new Set<Check>();
+  /** The shares that fetch their next piece once the try is kept or dropped. */
+  private paused: (() => void)[] | undefined = [];
+
+  constructor(
+    private readonly world: TryWorld,
+    private readonly subject: Subject,
+    /** The shards in which no write can run. */
+    private readonly held: ReadonlySet<number>,
+    /** True if a share counts as open only when it has ended. */
+    private readonly isWhole: boolean,
+    private readonly owner: TryOwner,
+  ) {}
+
+  sharesOf(slots: SlotRanges): SlotRanges[] {
+    return this.world.leaderReads.sharesOf(slots);
+  }
+
+  /** Call it once the read has started its shares. */
+  begun(): void {
+    this.opened();
+  }
+
+  keep(): void {
+    const { paused = [] } = this;
+    this.paused = undefined;
+    for (const goOn of paused) goOn();
+  }
+
+  /** The read hears no more of its shares, and their leaders stop. */
+  drop(): void {
+    this.isDropped = true;
+    this.keep();
+  }
+
+  start(read: LeaderRead): void {
+    const share = read.share!;
+    const isHeld = share.slots.shards(this.world.topology()).every((shard) => this.held.has(shard));
+    let check: Check | undefined;
+    let isOpen = false;
+    const strip = (text: string): string => {
+      const end = text.indexOf('\n');
+      check = (done) => (isHeld ? done(true) : this.check(share.slots, text.slice(0, end), done));
+      this.checks.add(check);
+      return text.slice(end + 1);
+    };
+    const open = (): void => {
+      if (isOpen) return;
+      isOpen = true;
+      this.opened();
+    };
+    this.opening++;
+    this.world.leaderReads.start({
+      ...read,
+      request: `${AT_MOMENT}${JSON.stringify({ ...this.subject, isHeld })}\n${read.request}`,
+      isWanted: () => !this.isDropped && read.isWanted(),
+      share: {
+        slots: share.slots,
+        take: (piece, goOn) => {
+          if (this.isDropped) return goOn();
+          if (check !== undefined) return share.take(piece, goOn);
+          strip(piece);
+          if (this.isWhole) return goOn();
+          this.paused!.push(goOn);
+          open();
+        },
+        restart: () => {
+          if (isOpen && !this.isDropped) this.owner.broke(false);
+          if (this.isDropped) return;
+          this.checks.delete(check!);
+          check = undefined;
+          share.restart();
+        },
+        fallApart: () => {
+          if (!this.isDropped) share.fallApart();
+          open();
+        },
+      },
+      done: (failure, result) => {
+        if (this.isDropped) return;
+        read.done(failure, failure === null && check === undefined ? strip(String(result)) : result);
+        open();
+      },
+    });
+  }
+
+  /** Reads slots by `run`, which asks no leader. No step of their shards may take effect until the seal. */
+  withoutLeader(slots: SlotRanges, run: (done: Done) => void, done: Done): void {
+    if (this.isSealed) return this.owner.broke(true);
+    const shards = slots.shards(this.world.topology()).filter((shard) => !this.held.has(shard));
+    const note = (shard: number, _: number, noted: Done): void =>
+      readChain(this.world, shard, (failure, chain) => {
+        this.checks.add((checked) => this.checkChain(shard, chain, checked));
+        noted(failure);
+      });
+    const end: Done = (failure) => {
+      if (!this.isDropped) done(failure);
+      this.opened();
+    };
+    this.opening++;
+    all(shards, note, (failures) => {
+      const failure = failures.find((one) => one !== null);
+      if (failure === undefined) run(end);
+      else end(failure);
+    });
+  }
+
+  private opened(): void {
+    if (--this.opening > 0 || this.isDropped) return;
+    this.isSealed = true;
+    all<Check, boolean>(
+      [...this.checks],
+      (check, _, done) => check(done),
+      (results) => this.owner.sealed(results.every(Boolean)),
+    );
+  }
+
+  private check(slots: SlotRanges, watch: string, done: (isUnchanged: boolean) => void): void {
+    this.world.leaderReads.start({
+      request: CHECK + watch,
+      isRepeatable: true,
+      isEnclosed: false,
+      isWanted: () => !this.isDropped,
+      share: { slots, take: () => {}, restart: () => {}, fallApart: () => done(false) },
+      done: (_, result) => done(result === UNCHANGED),
+    });
+  }
+
+  private checkChain(shard: number, before: KeyRecord | null, done: (isUnchanged: boolean) => void): void {
+    const { world } = this;
+    const topology = world.topology();
+    const { db, slot, key } = queueKey(shard, topology.shards);
+    const readDone = (_: unknown, queue: KeyRecord | null, unread: string | null): void => {
+      if (unread !== null || writingParts(queue, world.store.writers).length > 0) done(false);
+      else readChain(world, shard, (failure, after) => done(failure === null && sameRecord(before, after)));
+    };
+    world.reads().start({ readDone }, 0, db, slot, key, topology.majorityOf(slot), topology, false, QUORUM);
+  }
+}

@@ -1,0 +1,159 @@
+// The leader's side of `ClusterMoments`.
+
+import type { KeyWatcher, LiveCounts } from '../../../storage/indexes/index.js';
+import { hasKind, loadAll, type RecordStore } from '../../../storage/records/index.js';
+import { type KeyRecord, UNKNOWN } from '../../../storage/values/index.js';
+import type { ReadJob, Registers, SlotRanges } from '../../consensus/index.js';
+import type { Clock } from '../../environment.js';
+import { ONLY_SHARD, type Topology } from '../../ring/index.js';
+import { lacksWriters } from '../../rpc/index.js';
+import { all, queueKey, type TransactionSender, writingParts } from '../../transactions/index.js';
+import type { LocalKeyspace } from '../local-keyspace.js';
+
+/** The request of a read that is to see one moment of the cluster begins with this, a `Subject` and a line end. */
+export const AT_MOMENT = 'moment ';
+/** The request that asks whether a share is unchanged begins with this. The name of its watch follows. */
+export const CHECK = 'check ';
+export const UNCHANGED = 'unchanged';
+/** A watch that nobody has checked for this many ms is dropped, and then counts as changed. */
+const WATCH_MS = 10_000;
+/** How often a scan looks whether the parts that it waits for are gone, in ms. */
+const LOOK_MS = 2;
+
+/** What a read depends on: which keys a stored database has, or with a `kind` all values of that kind. */
+export interface Subject {
+  readonly db: number;
+  readonly kind?: number | undefined;
+  /** True if no write can run, so that the share needs no watch. */
+  readonly isHeld?: boolean;
+}
+
+interface Watch extends Subject {
+  readonly slots: SlotRanges;
+  /** The time by which the read judges expiry, in Unix ms. */
+  readonly now: number;
+  readonly untilMs: number;
+  readonly state: string;
+}
+
+export interface WatchesWorld {
+  readonly store: RecordStore;
+  readonly counts: LiveCounts;
+  readonly local: LocalKeyspace;
+  readonly clock: Clock;
+  readonly registers: Pick<Registers, 'shardLeader'>;
+  readonly sender: Pick<TransactionSender, 'obstacle'>;
+  topology(): Topology;
+  /** A name without spaces that no other read of the cluster has. */
+  newName(): string;
+}
+
+/**
+ * Watches shares from the start of a read until its check.
+ *
+ * Promise: a share is called unchanged only if nothing that the read depends on has changed since the read
+ * began, and no queued part may write. So it has every transaction that was ordered before the check began.
+ */
+export class ShareWatches {
+  /** A watch that sees a change is deleted. */
+  private readonly watches = new Map<string, Watch>();
+
+  constructor(private readonly world: WatchesWorld) {}
+
+  /** Returns the job without its `AT_MOMENT`. The name of its watch precedes the first text that it sends. */
+  begin(job: ReadJob): ReadJob {
+    const end = job.request.indexOf('\n');
+    const subject = JSON.parse(job.request.slice(AT_MOMENT.length, end)) as Subject;
+    const heads = [`${subject.isHeld ? '' : this.watch(subject, job)}\n`];
+    return Object.assign(Object.create(job) as ReadJob, {
+      request: job.request.slice(end + 1),
+      opened: (goOn: () => void) => job.send(heads.pop()!, goOn),
+      done: (result: string) => job.done(heads.splice(0).concat(result)),
+    });
+  }
+
+  private watch(subject: Subject, { slots, now }: ReadJob): string {
+    const { counts, clock, newName } = this.world;
+    const name = newName();
+    for (const [old, { untilMs }] of this.watches) {
+      if (untilMs > clock.elapsed()) break;
+      this.watches.delete(old);
+    }
+    const state = this.stateOf(subject.db, slots!);
+    this.watches.set(name, { ...subject, slots: slots!, now, untilMs: clock.elapsed() + WATCH_MS, state });
+    counts.watchers.add(this.changed);
+    return name;
+  }
+
+  private readonly changed: KeyWatcher = ({ db, slot, key }, before, after) => {
+    const { local, clock, counts } = this.world;
+    const differ = (now: number): boolean => {
+      const isThere = local.thereIn(db, undefined, now);
+      return isThere(key, before) !== isThere(key, after);
+    };
+    const concerns = ({ kind, now }: Watch): boolean =>
+      kind === undefined ? differ(now) || differ(clock.now()) : hasKind(before, kind) || hasKind(after, kind);
+    for (const [name, watch] of this.watches) {
+      const isChanged = watch.db === db && watch.slots.has(slot) && (before === UNKNOWN || concerns(watch));
+      if (isChanged || watch.untilMs <= clock.elapsed()) this.watches.delete(name);
+    }
+    if (this.watches.size === 0) counts.watchers.delete(this.changed);
+  };
+
+  /** Another leader, a flush and a failed commit change records without telling of each. */
+  private stateOf(db: number, slots: SlotRanges): string {
+    const { store, topology } = this.world;
+    return [topology().shards, store.flushedUpTo(db), store.counters.failedPuts, this.termsOf(slots)].join();
+  }
+
+  private termsOf(slots: SlotRanges): string {
+    const { registers, topology } = this.world;
+    return String(slots.shards(topology()).map((shard) => registers.shardLeader(shard).term));
+  }
+
+  check(job: ReadJob): void {
+    const name = job.request.slice(CHECK.length);
+    const watch = this.watches.get(name);
+    if (watch === undefined) return job.done('');
+    const { db, slots } = watch;
+    const count = (now: number, _: number, done: (keys: number) => void): void =>
+      this.world.local.size(db, slots.list, (keys, isExact) => done(isExact ? keys : Number.NaN), now);
+    // A part leaves the stored queue together with its writes, so the watch must be asked after the queue.
+    this.writingParts(slots, (parts) =>
+      all([watch.now, job.now], count, ([before, after]) => {
+        const isIntact = this.watches.delete(name) && watch.state === this.stateOf(db, slots);
+        // The counts differ if a key has expired meanwhile.
+        job.done(isIntact && parts?.length === 0 && before === after ? UNCHANGED : '');
+      }),
+    );
+  }
+
+  /** Calls `run` once the parts that may write the job's slots have run, or `stuck` if they cannot end. */
+  behindParts(job: ReadJob, run: () => void, stuck: () => void): void {
+    const { clock, topology, sender } = this.world;
+    const slots = job.slots!;
+    const terms = this.termsOf(slots);
+    const look = (earlier?: readonly string[]): void =>
+      this.writingParts(slots, (parts) => {
+        if (parts === undefined || job.isAbandoned || this.termsOf(slots) !== terms) return job.giveUp();
+        const left = earlier?.filter((id) => parts.includes(id)) ?? parts;
+        if (left.length === 0) run();
+        else if (sender.obstacle([]) !== null || lacksWriters(topology(), ONLY_SHARD)) stuck();
+        else clock.setTimer(LOOK_MS, () => look(left));
+      });
+    look();
+  }
+
+  /** Goes by the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable. */
+  private writingParts(slots: SlotRanges, done: (ids: readonly string[] | undefined) => void): void {
+    const { store, topology } = this.world;
+    const keys = slots.shards(topology()).map((shard) => queueKey(shard, topology().shards));
+    const entries = keys.map(({ db, slot, key }) => store.pin(db, slot, key));
+    loadAll(store, entries, () => {
+      const records = entries.map(({ record }) => record);
+      for (const entry of entries) store.unpin(entry);
+      const areRead = records.every((record): record is KeyRecord | null => record !== undefined);
+      done(areRead ? records.flatMap((record) => writingParts(record, store.writers)) : undefined);
+    });
+  }
+}

@@ -1,0 +1,35 @@
+// What a read of all shards needs of the transactions (`cluster/keyspace/moments`).
+
+import { type KeyRecord, visible, type WriterTable } from '../../storage/values/index.js';
+import { Failure } from '../rpc/index.js';
+import { claimOfShard, conflict, Use } from './claims.js';
+import { decodeQueue } from './parts.js';
+import type { TransactionSender } from './sender.js';
+
+/** How long shards wait for a live node that holds their writers, beyond that node's own limit, in ms. */
+const HOLD_PATIENCE_MS = 750;
+const ALL_KEYS = claimOfShard(Use.Reads);
+
+/**
+ * Calls `work` at a time when no transaction is half done in these shards, and keeps their writers waiting
+ * until `ended`, which is due within `mostMs`. If that takes too long, `work` is called again. `done` says
+ * whether the last call counts.
+ */
+export function holdWriters(
+  sender: TransactionSender,
+  shards: readonly number[],
+  mostMs: number,
+  work: (ended: () => void) => void,
+  done: (failure: Failure | null) => void,
+): void {
+  const parts = shards.map((shard) => ({ shard, claims: [ALL_KEYS], body: '' }));
+  sender.start({ parts, atTurn: work, patienceMs: mostMs + HOLD_PATIENCE_MS }, (outcome) =>
+    done(outcome instanceof Failure ? outcome : null),
+  );
+}
+
+/** Returns the ids of the parts that may write, from the record of a shard's queue. */
+export function writingParts(queue: KeyRecord | null, writers: WriterTable): string[] {
+  const { parts } = decodeQueue(visible(queue, 0, writers)?.payload);
+  return parts.filter(({ claims }) => claims.some((claim) => conflict(ALL_KEYS, claim))).map(({ id }) => id);
+}
