@@ -144,7 +144,8 @@ function obstacleAcrossSlots(run: ExecRun): Failure | null {
 
 /** Whether an EXEC across slots runs as one transaction. An import of a file batches only for speed. */
 function joinsShards(node: Node, { call, client, queued, watches, settings }: RunInput): boolean {
-  if (!hasTransactions(node.topology) || (client.isImporting && !call!.isReplayed)) return false;
+  const isBatch = client.isImporting && !call!.isReplayed && call!.command.row.name === 'exec';
+  if (!hasTransactions(node.topology) || isBatch) return false;
   if (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) return true;
   return becomesStep(node, { ...settings, isWrite: queued.some(({ row }) => row.isWrite) }, true);
 }
