@@ -11,7 +11,7 @@ const MOST_USES = 16;
  * them, because it may hide a refused command.
  */
 const SERVED =
-  /\(not atomic\)$|^(WATCH|MSET(NX|EX)?|MGET|DEL|UNLINK|EXISTS|TOUCH|JSON\.M[GS]ET|XREAD|B?[LZ]MPOP|B[LR]POP|BZPOP(MIN|MAX))$/;
+  /\(not atomic\)$|^(WATCH|MSET(NX|EX)?|MGET|DEL|UNLINK|EXISTS|TOUCH|JSON\.M[GS]ET|XREAD(GROUP)?|B?[LZ]MPOP|B[LR]POP|BZPOP(MIN|MAX))$/;
 
 const isRefused = ({ command }: CrossSlotUse): boolean => !SERVED.test(command);
 

@@ -7,6 +7,6 @@ describe.each([
   ['a node without the shard', true],
 ])('each blocking pop through %s gets its element once', (_, isOutsider) => {
   it.each(Object.keys(POP_FAULTS) as PopFault[])('if %s', (fault) => {
-    expect(popsInDoubt(1, [...POP_NAMES, 'XREADGROUP across slots'], fault, isOutsider)).toEqual([]);
+    expect(popsInDoubt(1, POP_NAMES, fault, isOutsider)).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ const named = (name: string): string => `transactions: ${name}`;
 
 export const popMutants: readonly Mutant[] = [
   inScene(named('unguarded pop'), 'a blocking pop trusts its look at earlier keys', passedOverElement, () =>
-    replace(BlockingAttempt.prototype, 'followsOtherSlot', () => () => false),
+    replace(BlockingAttempt.prototype, 'needsOtherSlot', () => () => false),
   ),
   inScene(named('unserved push'), 'a part that pushes waits for no blocked client', pushInTransaction, () =>
     around<ServingBatch, [Task, unknown]>(

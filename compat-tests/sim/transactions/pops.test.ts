@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { tagOf } from '../../../cluster/ring/index.js';
 import { ClientLink } from '../commands/client-link.js';
 import { POP_FAULTS, type PopFault } from '../shards/pop-scenes.js';
-import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import { NOTICED_MS, ThreeNodes, textOf } from '../unsharded/three-nodes.js';
 import { passedOverElement, popInDoubt, pushInTransaction } from './pop-scenes.js';
 import { A, Across, B, ROUNDS_MS } from './scenes.js';
 
@@ -55,6 +55,52 @@ describe.each([
       expect([worker(), ...new Set(reads.map((read) => read()))]).toEqual([`[${B} job]`, '0', 'nil']);
     }
   });
+});
+
+it('XREADGROUP answers on shards as on three nodes', () => {
+  const streams = [A, B, `${A}2`, C];
+  const read = (options: string, ids: string): string =>
+    `XREADGROUP GROUP g me ${options} STREAMS ${streams.join(' ')} ${ids}`;
+  const add = (id: number): string[] => streams.slice(1).map((key) => `XADD ${key} ${id}-1 f v`);
+  const lines = [
+    ...streams.slice(0, -1).map((key) => `XGROUP CREATE ${key} g 0 MKSTREAM`),
+    ...[1, 2, 3].flatMap(add),
+    ...[read('COUNT 1', '> > > >'), read('BLOCK 10', '> > > >'), `XPENDING ${B} g`],
+    `XGROUP CREATE ${C} g 0`,
+    ...[read('COUNT 1', '> > > >'), read('COUNT 1 BLOCK 10', '> > > >'), read('BLOCK 10', '0 1-1 > 0')],
+    ...[read('COUNT 1', '> > $ >'), read('COUNT many', '> > > >'), read('COUNT 1', '> > >')],
+    ...['MULTI', ...add(4), read('NOACK', '> > > >'), 'EXEC'],
+    ...['MULTI', ...add(5), `XGROUP DESTROY ${C} g`, read('NOACK', '> > > >'), 'EXEC'],
+    ...[`XGROUP CREATE ${C} g $`, 'HELLO 3', read('NOACK', '> > > >'), read('NOACK', '> > > >')],
+    read('BLOCK 10', '> > > >'),
+  ];
+  const [unsharded, sharded] = [new ThreeNodes(1), new Across(1)].map((scene) =>
+    scene.ask(scene.second, ...lines).replace(/\[server .*?modules .*?\]\]\]/, ''),
+  );
+  expect(sharded).toBe(unsharded);
+  expect(sharded).toContain(`[[${B} [[2-1 [f v]]]] [${A}2 [[2-1 [f v]]]] [${C} [[2-1 [f v]]]]]`);
+});
+
+it('twenty consumers of two streams in different shards get each entry once', () => {
+  const scene = new Across(1);
+  const { world } = scene;
+  const ids = Array.from({ length: 100 }, (_, i) => `${i + 1}-1`);
+  for (const key of [A, B])
+    scene.ask(scene.first, ...ids.map((id) => `XADD ${key} ${id} f v`), `XGROUP CREATE ${key} g 0`);
+  const replies: string[] = [];
+  for (let i = 0; i < 20; i++) {
+    const link = new ClientLink(world.nodes[i % world.nodes.length]);
+    const read = (): void =>
+      link.send([`XREADGROUP GROUP g c${i} COUNT 1 BLOCK 0 STREAMS ${A} ${B} > >`.split(' ')], ([reply]) => {
+        replies.push(textOf(reply));
+        world.queue.defer(read);
+      });
+    read();
+  }
+  const t = world.queue.now;
+  world.runUntil(() => replies.length >= ids.length);
+  console.log(world.queue.now - t);
+  expect(replies.sort()).toEqual(ids.map((id) => `[[${A} [[${id} [f v]]]] [${B} [[${id} [f v]]]]]`).sort());
 });
 
 it('workers store nothing while all their queues are empty', () => {

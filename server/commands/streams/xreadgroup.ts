@@ -209,11 +209,12 @@ export const xreadgroupCommand: ServerCommandSpec = readingRow(
     keys: { first: 0, last: 0, step: 0 },
     returnsValues: true,
     keysOf: streamKeys,
+    splits: 'streams',
     since: '5.0.0',
     group: 'stream',
     summary:
       'Delivers new entries to a consumer of a group, and can wait for them; or reads its pending ones again',
-    note: 'With BLOCK and only `>` IDs, the streams may be in any slots. A client that waits with CLAIM gets idle or released entries up to a second late',
+    note: 'In Dynamo mode, streams of several slots need BLOCK and only `>` IDs. A client that waits with CLAIM gets idle or released entries up to a second late',
     complexity: 'O(K+N) for K streams and N entries in the reply',
     syntax:
       'XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]',

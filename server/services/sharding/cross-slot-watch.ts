@@ -38,7 +38,7 @@ export class CrossSlotWatch {
   command(call: QueuedCommand): void {
     const { row } = call;
     if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
-    if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call)) this.judge(call);
+    if (row.alone ? ALONE_IN_ONE_SLOT.has(row.spec.name) : keepsToOneSlot(call)) this.judge(call);
   }
 
   step({ input, keys: touched, hasErased }: RanStep): void {
@@ -122,15 +122,6 @@ function writesKeys({ queued }: Transaction): boolean {
 /** Whether shards need all keys of this command in one slot, because it writes one by what another holds. */
 export function keepsToOneSlot({ row, argv }: QueuedCommand): boolean {
   return row.isWrite && !row.isSplittable && row.spec.readsAs?.(argv) === undefined;
-}
-
-function keepsToOneSlotAlone(call: QueuedCommand): boolean {
-  const { argv, row } = call;
-  if (row.spec.name !== 'xreadgroup') return ALONE_IN_ONE_SLOT.has(row.spec.name);
-  // An XREADGROUP that blocks for new entries reads one stream at a time, so its keys may be in several
-  // slots.
-  const ids = argv.slice(-keysOf(call).length);
-  return !argv.some((word) => /^block$/i.test(word)) || ids.some((id) => id !== '>');
 }
 
 function keysOf({ row, argv, db }: QueuedCommand): string[] {

@@ -292,9 +292,9 @@ export interface CommandSpec<C extends Call = Call> {
   readonly gathers?: 'sum' | 'list';
   /**
    * Marks another command that shards may run key by key, in one transaction. The replies form one list, or
-   * are all the same. `first` marks a pop from the first key that exists.
+   * are all the same. `first` marks a pop from the first key that exists, and `streams` an XREADGROUP.
    */
-  readonly splits?: 'list' | 'same' | 'first';
+  readonly splits?: 'list' | 'same' | 'first' | 'streams';
   /** For such a command, the reply that each shard's share must give, or else no share may write. */
   readonly succeedsWith?: (argv: readonly string[]) => string | undefined;
   /**

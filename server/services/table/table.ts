@@ -166,7 +166,8 @@ export class CommandRow {
 
   /** Whether the command writes some of its keys only if others hold the right thing. */
   isConditional(argv: readonly string[]): boolean {
-    return this.spec.splits === 'first' || this.spec.succeedsWith?.(argv) !== undefined;
+    const { splits, succeedsWith } = this.spec;
+    return splits === 'first' || splits === 'streams' || succeedsWith?.(argv) !== undefined;
   }
 
   /** See `CommandSpec.followsLinks`. */

@@ -37,6 +37,7 @@ import { printsOf } from './fingerprints.js';
 import { beginStage, inStages } from './flush-stages.js';
 import { addInternalKeys, endPart, endStage, hasRun, storePart } from './queue-changes.js';
 import type { Body, LookStep, Role } from './shard-steps.js';
+import { meets } from './split.js';
 import { readsAllShards } from './shares.js';
 
 /** The replies of a whole part fit into any memory if its values are no longer than this. */
@@ -268,7 +269,7 @@ export class StorePart extends CommandsStep {
   override replied(command: QueuedCommand, reply: ReplyBytes): void {
     const role = this.roles.get(command);
     if (role?.isCopy && role.isGuarded) this.copies.push(joined(reply));
-    if (!this.expects.has(command) || this.expects.get(command) === reply) return;
+    if (!this.expects.has(command) || meets(reply, this.expects.get(command)!)) return;
     this.surprise ??= `${this.input.queued.indexOf(command)} ${joined(reply)}`;
   }
 }

@@ -25,8 +25,8 @@ import { withPagesExplained } from '../working-set.js';
  */
 export const WAITS = '@';
 /**
- * Prefix of the internal answer that a key has an element for the client, but keys of other slots come before
- * it. The key's index follows. The client's node then pops with a transaction (`pop-across.ts`).
+ * Prefix of the internal answer that a key has an element for the client, but keys of other slots count
+ * too. The key's index follows. The client's node then pops with a transaction (`pop-across.ts`).
  */
 export const OFFERS = '^';
 
@@ -53,8 +53,8 @@ export class BlockingAttempt extends CommandCall {
   private readonly keysHere: readonly AwaitedKey[];
   /** The keys that it may take from, in the command's order. */
   private readonly sources: readonly AwaitedKey[];
-  /** True if a transaction must check the earlier keys of other slots. */
-  private readonly guardsEarlier: boolean;
+  /** True if a transaction must check the keys of other slots. */
+  private readonly guardsOthers: boolean;
 
   constructor(
     { server, coordinator, node }: ExecHost,
@@ -79,7 +79,7 @@ export class BlockingAttempt extends CommandCall {
     const isSpread = visit.takes && names.length < keys.length;
     const others =
       isSpread && seesAllSlots(node, this, awaited) ? keys.filter((key) => slotOf(key) !== visit.slot) : [];
-    this.guardsEarlier = isSpread && isStep && type !== STREAM && hasTransactions(node.topology);
+    this.guardsOthers = isSpread && isStep && hasTransactions(node.topology);
     // An attempt that only joins the wait queues is not a write.
     this.isWrite = visit.takes;
     this.serial &&= visit.takes;
@@ -108,7 +108,7 @@ export class BlockingAttempt extends CommandCall {
     command.operation = operation;
     const source = visit.takes ? this.sources.find((key) => this.mayTake(key) || this.isDue(key)) : undefined;
     command.chosen = source?.key;
-    if (source !== undefined && this.followsOtherSlot(source)) {
+    if (source !== undefined && this.needsOtherSlot(source)) {
       queues.offer(source, waiter);
       return this.tell(`${OFFERS}${awaited.keys.indexOf(source.key)}`);
     }
@@ -129,9 +129,12 @@ export class BlockingAttempt extends CommandCall {
     this.command.reply.raw(answer);
   }
 
-  private followsOtherSlot({ key, slot }: AwaitedKey): boolean {
+  /** A reader of streams gets the entries of all, unless one of them has ended its wait. */
+  private needsOtherSlot({ key, slot, type }: AwaitedKey): boolean {
+    if (!this.guardsOthers) return false;
+    if (type === STREAM) return this.visit.ticket === 0;
     const { keys } = this.awaited;
-    return this.guardsEarlier && keys.slice(0, keys.indexOf(key)).some((earlier) => slotOf(earlier) !== slot);
+    return keys.slice(0, keys.indexOf(key)).some((earlier) => slotOf(earlier) !== slot);
   }
 
   override encode(): Payload {

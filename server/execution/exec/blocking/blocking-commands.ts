@@ -5,6 +5,7 @@ import { refuseByRights } from '../../../commands/index.js';
 import { Errors, isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
 import { type Awaited, awaitedBy, type BlockingCalls, type Reading } from '../../../services/call/index.js';
 import type { CommandRow, Levels } from '../../../services/table/index.js';
+import { NOTHING_FOUND } from '../across-shards/stream-pieces.js';
 import { type CommandCall, callOf, type ReplyDone, replyingTo } from '../command-call.js';
 import type { CommandRun } from '../command-run.js';
 import type { Executor } from '../executor.js';
@@ -12,7 +13,7 @@ import { becomesStep, promoteIfJoint } from '../promotion.js';
 import { Forwarded, route, shareRegister } from '../router.js';
 import { track } from '../tracked-calls.js';
 import { BlockingAttempt, OFFERS, seesAllSlots, WAITS } from './blocking-attempt.js';
-import { NOTHING_FOUND, popAcross } from './pop-across.js';
+import { popAcross } from './pop-across.js';
 
 const DEFAULT_LEVELS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 /**
@@ -51,7 +52,9 @@ export class BlockingCommands implements BlockingCalls {
       isRestless: isDue !== undefined,
       isGone: () => client.closeIfGone(),
       seesAllSlots: () => seesAllSlots(node, call, awaited),
-      visit: (visit, done, isWanted) => {
+      visit: (asked, done, isWanted) => {
+        // A client that has not begun to wait is a newcomer in every slot.
+        const visit = asked.takes && !blocked.isBlocked ? { ...asked, ticket: 0 } : asked;
         const popped = (reply: ReplyBytes, failure: string | null): void => {
           lastReply = reply;
           // No coordinator has taken the client out of its queues.
@@ -153,9 +156,8 @@ export class BlockingCommands implements BlockingCalls {
     const { node } = this.executor;
     if (!node.ready) return call.answered(`-${this.executor.formingText}\r\n`);
     const awaited = awaitedBy(command.row.spec, command.argv)!;
-    // XREADGROUP is a write, so it cannot run atomically on streams whose slots do not share a register. With
-    // such streams, or with only one, it skips the first read and takes from the first stream that has
-    // entries.
+    // An XREADGROUP of streams in several registers skips the first read, which would be a transaction even
+    // while they are all empty. So does one of a single stream.
     const readsFirst = awaited.keys.length > 1 && (shareRegister(node.topology, awaited.keys) || neverWaits);
     if (command.row.isWrite && !readsFirst) return this.start(command, awaited);
     const read = this.readOf(call, (reply) => {

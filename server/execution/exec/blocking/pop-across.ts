@@ -5,18 +5,16 @@ import { isError, joined, type ReplyBytes } from '../../../protocol/resp/index.j
 import { withUses } from '../../../services/tracking/index.js';
 import { AcrossRun, type Offer } from '../across-shards/across-run.js';
 import { withKeysAt } from '../across-shards/split.js';
+import { NOTHING_FOUND } from '../across-shards/stream-pieces.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { track } from '../tracked-calls.js';
-
-/** The replies of a pop or a read of streams that has found nothing. */
-export const NOTHING_FOUND: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
 
 const REPLY_LOST = 'ERR the transaction was run';
 
 /**
  * Pops for a blocking command from the first key that has elements, up to the offered one. A transaction
- * guards the keys that it passes over. `failure` is as in `VisitDone`.
+ * guards the keys that it passes over. An XREADGROUP reads all its streams. `failure` is as in `VisitDone`.
  */
 export function popAcross(
   host: ExecHost,
@@ -27,8 +25,9 @@ export function popAcross(
 ): void {
   if (!hasTransactions(host.node.topology)) return done('', VISIT_AGAIN);
   const { argv, row, db, client } = call.command;
-  const tried = keys.slice(0, offer.source + 1);
-  const command = withKeysAt({ argv, row, db }, keys.length, [...tried.keys()])!;
+  const whole = { argv, row, db };
+  const tried = row.spec.splits === 'first' ? keys.slice(0, offer.source + 1) : keys;
+  const command = tried === keys ? whole : withKeysAt(whole, keys.length, [...tried.keys()])!;
   let outcome: string | null = null;
   // The call tells CLIENT TRACKING and WAIT of the write.
   const pop = host.partOf(call, command.argv, (reply) => done(reply, outcome));

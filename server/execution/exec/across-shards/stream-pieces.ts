@@ -1,0 +1,22 @@
+// Cuts an XREADGROUP into one command for each stream, and joins their replies.
+
+import { joined, type ReplyBytes } from '../../../protocol/resp/index.js';
+import type { QueuedCommand } from '../../../services/client/index.js';
+
+/** The replies of a pop or a read of streams that has found nothing. */
+export const NOTHING_FOUND: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
+
+/** The arguments end with the `count` keys, and then as many IDs. */
+export function withEachStream(command: QueuedCommand, count: number): QueuedCommand[] {
+  const { argv } = command;
+  const head = argv.slice(0, -2 * count);
+  const ids = argv.slice(-count);
+  return argv.slice(-2 * count, -count).map((key, i) => ({ ...command, argv: [...head, key, ids[i]] }));
+}
+
+/** Each reply is nil, or an array or map of one stream. */
+export function joinStreams(replies: readonly ReplyBytes[]): ReplyBytes {
+  const found = replies.map(joined).filter((reply) => !NOTHING_FOUND.has(reply));
+  if (found.length === 0) return replies[0];
+  return [`${found[0][0]}${found.length}\r\n`, ...found.map((reply) => reply.slice(reply.indexOf('\n') + 1))];
+}
