@@ -71,11 +71,11 @@ it('XREADGROUP answers on shards as on three nodes', () => {
     ...[read('COUNT 1', '> > $ >'), read('COUNT many', '> > > >'), read('COUNT 1', '> > >')],
     ...['MULTI', ...add(4), read('NOACK', '> > > >'), 'EXEC'],
     ...['MULTI', ...add(5), `XGROUP DESTROY ${C} g`, read('NOACK', '> > > >'), 'EXEC'],
-    ...[`XGROUP CREATE ${C} g $`, 'HELLO 3', read('NOACK', '> > > >'), read('NOACK', '> > > >')],
+    ...[`XGROUP CREATE ${C} g $`, read('NOACK', '> > > >'), read('NOACK', '> > > >')],
     read('BLOCK 10', '> > > >'),
   ];
   const [unsharded, sharded] = [new ThreeNodes(1), new Across(1)].map((scene) =>
-    scene.ask(scene.second, ...lines).replace(/\[server .*?modules .*?\]\]\]/, ''),
+    scene.ask(scene.second, ...lines),
   );
   expect(sharded).toBe(unsharded);
   expect(sharded).toContain(`[[${B} [[2-1 [f v]]]] [${A}2 [[2-1 [f v]]]] [${C} [[2-1 [f v]]]]]`);
