@@ -46,6 +46,8 @@ export class RingJoining {
   readonly beforeRing = true;
   /** Returns the reason why this node currently refuses all join requests, or null if it accepts them. */
   objection: () => string | null = () => null;
+  /** Finds out whether the data forbids a join. That may take a while. */
+  checkData: (done: (objection: string | null) => void) => void = (done) => done(null);
   /** The latest reason why this node could not join, or an empty string. */
   private answer = '';
   private askedMs = Number.NEGATIVE_INFINITY;
@@ -91,10 +93,19 @@ export class RingJoining {
   }
 
   private onAsk(peer: number, replaces: string): void {
+    const { control, memberAt } = this.world;
+    if (memberAt(peer) === undefined || control.ring() === undefined || this.underWay.has(peer)) return;
+    this.underWay.add(peer);
+    this.checkData((ofData) => {
+      this.underWay.delete(peer);
+      this.admit(peer, replaces, this.objection() ?? ofData);
+    });
+  }
+
+  private admit(peer: number, replaces: string, objection: string | null): void {
     const { control, memberAt, tell } = this.world;
     const member = memberAt(peer);
-    if (member === undefined || control.ring() === undefined || this.underWay.has(peer)) return;
-    const objection = this.objection();
+    if (member === undefined) return;
     if (objection !== null) {
       this.world.log.warn(
         { node: member.name, reason: objection },

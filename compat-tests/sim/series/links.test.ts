@@ -231,6 +231,19 @@ describe('a rule across slots', () => {
     scene.expectSound();
   });
 
+  it.each(['consensus', 'dynamo'])('keeps a second node from a single one with sharding %s', (sharding) => {
+    const scene = new SeriesScene(ONE_NODE, { sharding: sharding as 'consensus' | 'dynamo' });
+    const { world } = scene;
+    const [first] = world.nodes;
+    scene.ask(...RULE);
+    const second = world.addNode({ seeds: world.someMembers() });
+    second.start();
+    world.runFor(3000);
+    expect(scene.askAt(second, 'GET key')).toContain("('a:raw' to 'b:sums' in database 1)");
+    scene.askAt(first, 'TS.DELETERULE a:raw b:sums');
+    expect(world.runUntil(() => world.settled && second.instance!.node.ready, 60_000)).toBe(true);
+  });
+
   it('is found among many keys and in any database, but not once its destination is gone', () => {
     const scene = new SeriesScene(THREE_NODES);
     scene.ask('SELECT 0', ...Array.from({ length: 2500 }, (_, i) => `TS.CREATE other${i}`), ...RULE);

@@ -14,18 +14,15 @@ import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.j
 import { Errors, type ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import {
   type LateReply,
-  quoted,
+  findStoppedRules,
   type ServerCall,
   type ServerCommandSpec,
   type ServerContext,
   walksOf,
 } from '../../services/call/index.js';
-import { type FarLink, findFarLinks } from '../../services/queries/index.js';
 import { prefixesFor } from '../../services/sharding/index.js';
 import { NO_KEYS } from '../../services/table/index.js';
 
-/** A refusal to shard names at most so many compaction rules. */
-const NAMED_RULES = 10;
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 
 /**
@@ -181,20 +178,11 @@ function afterRuleSearch(call: ServerCall, then: (late: LateReply, objection: st
   const { server } = call;
   const late = call.later();
   if (server.topology()?.unsharded !== true) return then(late, null);
-  const search = { walks: walksOf(call), databases: server.physicalDatabases(), most: NAMED_RULES + 1 };
-  findFarLinks(server.queries.world, search, (result) => {
-    if (typeof result !== 'string') return then(late, result.length === 0 ? null : objectionTo(result));
-    late.reply.error(result);
+  findStoppedRules(server, walksOf(call), (error, objection) => {
+    if (error === null) return then(late, objection);
+    late.reply.error(error);
     late.done();
   });
-}
-
-function objectionTo(rules: readonly FarLink[]): string {
-  const named = rules
-    .slice(0, NAMED_RULES)
-    .map(({ db, from, to }) => `${quoted(from)} to ${quoted(to)}${db === 0 ? '' : ` in database ${db}`}`);
-  const more = rules.length > NAMED_RULES ? '; and more' : '';
-  return `sharding would stop the compaction rules between time series of different slots (${named.join('; ')}${more}): RENAME each destination to a name with its source as {hash tag}, or use TS.DELETERULE`;
 }
 
 /** Programs parse the plain reply, so only `withAdvice` adds fields to it. */

@@ -25,7 +25,7 @@ export {
 export type { Keyspace } from './keyspace.js';
 export { expectKind } from './kind-level.js';
 export { okLater, valueLater } from './late-replies.js';
-export { admitLinks, inSlotOf, linksOf, withoutLinks } from './links.js';
+export { admitLinks, checkFirstJoin, findStoppedRules, inSlotOf, linksOf, withoutLinks } from './links.js';
 export { slotsToFlush } from './master-walks.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';

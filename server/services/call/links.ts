@@ -1,12 +1,17 @@
 // What general commands do for values that name other keys (`DataType.links`).
 
+import type { Walks } from '../../../cluster/keyspace/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { isKind, NamedElements, type VersionType } from '../../../storage/values/index.js';
 import { Refusal } from '../../protocol/resp/index.js';
 import { type DataType, typeOfKind } from '../data-types/index.js';
+import { type FarLink, findFarLinks } from '../queries/index.js';
 import type { CommandRow, Value } from '../table/index.js';
 import { quoted } from './collection-bounds.js';
 import type { ServerContext } from './server-call.js';
+
+/** A refusal to shard names at most so many compaction rules. */
+const NAMED_RULES = 10;
 
 export function linksOf(type: VersionType): DataType['links'] {
   return isKind(type) ? typeOfKind(type).links : undefined;
@@ -47,4 +52,32 @@ export function admitLinks(
   throw new Refusal(
     `CROSSSLOT the value of ${quoted(key)} is linked to ${quoted(far)}, which is in another slot: give both keys the same {hash tag}, or use an unsharded cluster`,
   );
+}
+
+/** Searches a node that has all keys. `objection` names the compaction rules that sharding would stop. */
+export function findStoppedRules(
+  server: ServerContext,
+  walks: Walks,
+  done: (error: string | null, objection: string | null) => void,
+): void {
+  const search = { walks, databases: server.physicalDatabases(), most: NAMED_RULES + 1 };
+  findFarLinks(server.queries.world, search, (result) => {
+    if (typeof result === 'string') done(result, null);
+    else done(null, result.length === 0 ? null : objectionTo(result));
+  });
+}
+
+/** A single node follows all links, even if it is set to be sharded. So its first join is what shards it. */
+export function checkFirstJoin(server: ServerContext, done: (objection: string | null) => void): void {
+  const { alone, unsharded } = server.topology()!;
+  if (!alone || unsharded) return done(null);
+  findStoppedRules(server, server.keyspace.walks(), (error, objection) => done(error ?? objection));
+}
+
+function objectionTo(rules: readonly FarLink[]): string {
+  const named = rules
+    .slice(0, NAMED_RULES)
+    .map(({ db, from, to }) => `${quoted(from)} to ${quoted(to)}${db === 0 ? '' : ` in database ${db}`}`);
+  const more = rules.length > NAMED_RULES ? '; and more' : '';
+  return `sharding would stop the compaction rules between time series of different slots (${named.join('; ')}${more}): RENAME each destination to a name with its source as {hash tag}, or use TS.DELETERULE`;
 }
