@@ -24,6 +24,7 @@ import {
 import { ReplicaLinks } from './execution/psync/index.js';
 import { DenialLog, usersOf } from './services/acl/index.js';
 import {
+  checkFirstJoin,
   FollowedImport,
   Origin,
   parserOf,
@@ -106,6 +107,7 @@ export class Frontend {
     this.sleep = new Pause(clock, resume);
     this.keyspace = this.makeKeyspace();
     joining.objection = () => this.keyspace.joinObjection;
+    joining.checkData = (done) => checkFirstJoin(this.server, done);
     cluster.snapshots.databases = () => this.keyspace.physical;
     this.tracking = this.makeTracking();
     this.subscribers = Subscribers.of(node, host, turn, clock);

@@ -97,9 +97,9 @@ it('twenty consumers of two streams in different shards get each entry once', ()
       });
     read();
   }
-  const t = world.queue.now;
+  const begunMs = world.queue.now;
   world.runUntil(() => replies.length >= ids.length);
-  console.log(world.queue.now - t);
+  expect(world.queue.now - begunMs).toBeLessThan(3 * ROUNDS_MS);
   expect(replies.sort()).toEqual(ids.map((id) => `[[${A} [[${id} [f v]]]] [${B} [[${id} [f v]]]]]`).sort());
 });
 

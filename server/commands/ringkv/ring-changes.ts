@@ -13,8 +13,8 @@ import {
 import { modeName, replicasToBe, shardsFor } from '../../../cluster/ring/index.js';
 import { Errors, type ReplyWriter, toWire } from '../../protocol/resp/index.js';
 import {
-  type LateReply,
   findStoppedRules,
+  type LateReply,
   type ServerCall,
   type ServerCommandSpec,
   type ServerContext,

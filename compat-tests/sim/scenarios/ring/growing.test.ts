@@ -17,6 +17,7 @@ const USES: readonly string[] = [
   ...['MSET a 1 b 2', 'MGET a b', 'DEL a b', 'EXISTS a b', 'MSETNX a 1 b 2', 'MSETNX {t}a 1 {t}b 2'],
   ...['SET a 1; RENAME a b', 'COPY a b', 'SUNION s t', 'SUNIONSTORE s t u', 'PFMERGE h i', 'PFCOUNT h i'],
   ...['LMPOP 2 l m LEFT', 'BLPOP l m 0.01', 'BLMOVE l m LEFT LEFT 0.01', 'BRPOPLPUSH l m 0.01'],
+  ...['LMOVE l m LEFT LEFT', 'SMOVE s t member', 'ZUNIONSTORE z 2 p q'],
   ...['XREAD STREAMS x y 0 0', 'XGROUP CREATE x g 0 MKSTREAM; XGROUP CREATE y g 0 MKSTREAM'],
   ...['XREADGROUP GROUP g c STREAMS x y > >', 'KV.AT SERIAL MGET a b', 'KV.AT SERIAL MSET a 1 b 2'],
   ...['XREADGROUP GROUP g c BLOCK 10 STREAMS x y > >', 'XREADGROUP GROUP g c BLOCK 10 STREAMS x y 0 >'],

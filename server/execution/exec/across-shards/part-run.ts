@@ -37,8 +37,8 @@ import { printsOf } from './fingerprints.js';
 import { beginStage, inStages } from './flush-stages.js';
 import { addInternalKeys, endPart, endStage, hasRun, storePart } from './queue-changes.js';
 import type { Body, LookStep, Role } from './shard-steps.js';
-import { meets } from './split.js';
 import { readsAllShards } from './shares.js';
+import { meets } from './split.js';
 
 /** The replies of a whole part fit into any memory if its values are no longer than this. */
 const SHORT_VALUE_BYTES = 2048;

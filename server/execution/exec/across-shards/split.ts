@@ -12,6 +12,7 @@ import type { Queue } from '../call-codec.js';
 import { erases } from '../flush.js';
 import type { Role } from './shard-steps.js';
 import { joinShares, readsAllShards, withoutArrayHead } from './shares.js';
+import { joinStreams, withEachStream } from './stream-pieces.js';
 
 /** A command, or its share of one shard. */
 export interface Piece {
@@ -34,6 +35,11 @@ export interface ShardPart {
 
 const EXISTS = ':1\r\n';
 const IS_MISSING = ':0\r\n';
+/** A piece that expects this may give any reply but an error. */
+const NO_ERROR = '';
+
+export const meets = (reply: ReplyBytes, expects: string): boolean =>
+  expects === NO_ERROR ? !isError(reply) : expects === joined(reply);
 
 const UNREPEATED =
   '-ERR this command may have been applied in part, because an earlier script of the transaction did not do the same when it ran again\r\n';
@@ -120,7 +126,8 @@ export class Split {
   revise(piece: Piece, reply: string): boolean {
     const { command, whole } = piece;
     const uncut = this.queued[whole];
-    const refuses = uncut.row.spec.splits !== 'first' && reply !== uncut.row.spec.succeedsWith!(uncut.argv);
+    const { splits, succeedsWith } = uncut.row.spec;
+    const refuses = splits !== 'first' && !meets(reply, succeedsWith?.(uncut.argv) ?? NO_ERROR);
     const guess = reply === IS_MISSING ? keysOf(uncut).length - 1 : this.pieces[whole].indexOf(piece);
     this.pieces[whole] = refuses ? [{ command, whole, expects: reply }] : this.cut(uncut, whole, guess);
     return refuses;
@@ -169,6 +176,7 @@ export class Split {
       const replies = pieces.map(({ reply }) => reply!);
       const how = replies.length > 1 ? (row.joinsBy ?? row.spec.splits) : undefined;
       const error = replies.find(isError);
+      if (how === 'streams') return joinStreams(replies);
       if (error !== undefined || (how !== 'sum' && how !== 'list')) return error ?? replies.at(-1)!;
       if (how === 'list') return [`*${replies.length}\r\n`, ...replies.flatMap(withoutArrayHead)];
       return `:${replies.reduce((sum, reply) => sum + Number(joined(reply).slice(1, -2)), 0)}\r\n`;
@@ -193,6 +201,8 @@ export class Split {
     const keys = row.isSplittable ? keysOf(command) : [];
     if (keys.every((key) => this.shardOf(key) === this.shardOf(keys[0]))) return [{ command, whole }];
     const how = row.joinsBy ?? row.spec.splits;
+    if (how === 'streams')
+      return withEachStream(command, keys.length).map((one) => ({ command: one, whole, expects: NO_ERROR }));
     // The handler refuses a command that lacks arguments before it uses a key, so any one key will do.
     if (withKeysAt(command, keys.length, [0]) === undefined) {
       const same = argv.map((word, i) => (i > 0 && keys.includes(word) ? keys[0] : word));
@@ -265,7 +275,7 @@ function firstKeyOf(command: QueuedCommand): string | undefined {
 }
 
 function hasSurprised({ expects, reply }: Piece): boolean {
-  return expects !== undefined && !isError(reply!) && expects !== joined(reply!);
+  return expects !== undefined && !isError(reply!) && !meets(reply!, expects);
 }
 
 /** Whether the part's run must repeat its trial. */
@@ -275,7 +285,7 @@ export function isGuarded({ pieces }: ShardPart): boolean {
 
 /**
  * What the trial shows of a piece may rest on any key of its part, so all of them are guarded. A lone pop
- * guards only the keys that it checks, so that many workers can take from one queue at once.
+ * guards only the keys that it passes over, so that many workers can take from one queue at once.
  */
 export function claimsOf(part: ShardPart, isLonePop = false): number[] {
   const { pieces, watches } = part;
@@ -284,7 +294,8 @@ export function claimsOf(part: ShardPart, isLonePop = false): number[] {
   for (const { command, role, expects } of pieces) {
     const { row, argv } = command;
     const use =
-      (isLonePop && expects === undefined ? 0 : guards) | (mayWrite(command) ? Use.Writes : Use.Reads);
+      (isLonePop && (expects ?? NO_ERROR) === NO_ERROR ? 0 : guards) |
+      (mayWrite(command) ? Use.Writes : Use.Reads);
     const isWide = row.reaches || row.followsLinks(argv);
     if (readsAllShards(command)) claims.add(claimOfShard(Use.Reads));
     if (erases(command)) claims.add(claimOfShard(Use.Writes));

@@ -1,6 +1,6 @@
 // Cuts an XREADGROUP into one command for each stream, and joins their replies.
 
-import { joined, type ReplyBytes } from '../../../protocol/resp/index.js';
+import { isError, joined, type ReplyBytes } from '../../../protocol/resp/index.js';
 import type { QueuedCommand } from '../../../services/client/index.js';
 
 /** The replies of a pop or a read of streams that has found nothing. */
@@ -14,9 +14,12 @@ export function withEachStream(command: QueuedCommand, count: number): QueuedCom
   return argv.slice(-2 * count, -count).map((key, i) => ({ ...command, argv: [...head, key, ids[i]] }));
 }
 
-/** Each reply is nil, or an array or map of one stream. */
+/**
+ * Each reply is nil, or an array or map of one stream. It is an error only if a group was destroyed after the
+ * trial. The entries of the other streams are delivered by then, and must not be lost.
+ */
 export function joinStreams(replies: readonly ReplyBytes[]): ReplyBytes {
-  const found = replies.map(joined).filter((reply) => !NOTHING_FOUND.has(reply));
-  if (found.length === 0) return replies[0];
+  const found = replies.map(joined).filter((reply) => !NOTHING_FOUND.has(reply) && !isError(reply));
+  if (found.length === 0) return replies.find(isError) ?? replies[0];
   return [`${found[0][0]}${found.length}\r\n`, ...found.map((reply) => reply.slice(reply.indexOf('\n') + 1))];
 }
