@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { slotOf } from '../../cluster/ring/slot.js';
-import { LAYOUTS, refusesCrossSlot, startAs } from '../harness/layouts.js';
+import { LAYOUTS, startAs } from '../harness/layouts.js';
 import { freePorts } from '../harness/ports.js';
 import { RedisServer, type RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
@@ -67,7 +67,7 @@ const IN_ONE_SLOT: Record<string, string> = {
   'INFO before the writes': multi('GET {t}a; INFO keyspace; SET {t}a 1; EVAL BODY 1 {t}b'),
   'a library between slots': multi('SET a 1; FUNCTION LOAD LIB1; FCALL f 1 a; FCALL f 1 b'),
 };
-const UNSHARDED: Record<string, string> = {
+const IN_ONE_ORDER: Record<string, string> = {
   'a flush between keys': multi('SET a 1; DBSIZE; FLUSHDB; DBSIZE; SET b 1; KEYS *; FLUSHALL; SET c 1'),
 };
 const ON_ONE_NODE: Record<string, string> = {
@@ -96,7 +96,7 @@ describe.each(LAYOUTS)('%s', (layout) => {
 
   const cases = {
     ...IN_ONE_SLOT,
-    ...(!refusesCrossSlot(layout) && UNSHARDED),
+    ...(layout !== 'three Dynamo nodes' && IN_ONE_ORDER),
     ...(layout === 'one node' && ON_ONE_NODE),
   };
   // At least one of two nodes has to forward the transaction.

@@ -373,18 +373,18 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     what: 'a flush and keys in one transaction',
-    reason: 'a flush runs on all nodes, the keys commands on one: nothing could hold their order',
+    reason: 'a flush runs on all nodes, the commands with keys on one: nothing could hold their order',
     script: 'MULTI\nFLUSHALL\nSET a 1\nEXEC',
     redis: /^\*2/,
-    ringkv: /^-ERR FLUSHALL and FLUSHDB can run with other commands only/,
-    only: 'shards and Dynamo mode',
+    ringkv: /^-ERR FLUSHALL and FLUSHDB cannot run with other commands/,
+    only: 'Dynamo mode',
   },
   {
     what: 'a flush in a script',
-    reason: 'as above',
+    reason: 'a script keeps to one slot, and a flush concerns all',
     script: 'EVAL "return redis.call(\'flushall\')" 0',
     redis: /^\+OK/,
-    ringkv: /^-ERR FLUSHALL and FLUSHDB can run with other commands only/,
+    ringkv: /^-ERR (a script cannot flush a sharded cluster|FLUSHALL and FLUSHDB cannot run with)/,
     only: 'shards and Dynamo mode',
   },
   {

@@ -1,5 +1,6 @@
 // Directed runs of a flush with shards: see cluster/flush/README.md. Each returns its violations.
 import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
+import { openBetweenTransactions } from '../../../server/execution/backup/whole-transactions.js';
 import type { AddressedStep } from '../../../server/execution/exec/across-shards/shard-steps.js';
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
@@ -60,6 +61,8 @@ export const lateStage = (stage: number) => (seed: number) => {
     [`KV.AT SERIAL GET ${B}early`]: 'nil',
     [`INCRBY ${B} 0`]: '1',
     [ALL_KEYS]: REFILLED,
+    DBSIZE: '2',
+    [`KEYS ${B}*`]: `[${B}]`,
   });
   const replies = world.nodes.flatMap((node) => reads.map(([read]) => scene.send(node, read)));
   world.runFor(ROUNDS_MS);
@@ -215,6 +218,47 @@ export function fetchBetweenStages(seed: number): readonly string[] {
   world.runFor(ROUNDS_MS);
   release();
   scene.expect('the read', read(), '12');
+  return scene.violations;
+}
+
+/** A backup begins between the stages of a flush. */
+export function backupBetweenStages(seed: number): readonly string[] {
+  const scene = new Filled(seed);
+  const release = scene.holdStage(scene.bystander, 1, B);
+  scene.begin(scene.bystander, ...REFILL);
+  const keys: string[] = [];
+  let isRead = false;
+  openBetweenTransactions(scene.otherThan(scene.bystander).instance!.assembly, false, (snapshot) => {
+    if (typeof snapshot === 'string') throw new Error(snapshot);
+    const next = (): void =>
+      snapshot.next((_, some, isLast) => {
+        keys.push(...some.map(({ key }) => key));
+        isRead = isLast;
+        if (!isLast) next();
+      });
+    next();
+  });
+  scene.world.runFor(ROUNDS_MS);
+  release();
+  scene.world.runUntil(() => isRead);
+  scene.expect('the keys', keys.sort().join(' '), [A, B].sort().join(' '));
+  return scene.violations;
+}
+
+/** Blocked clients get what is pushed behind a flush, and nothing of what it erases. */
+export function blockedClients(seed: number): readonly string[] {
+  const scene = new Filled(seed);
+  const { first, bystander } = scene;
+  scene.ask(first, `XGROUP CREATE ${A}log group $ MKSTREAM`);
+  const popped = [`${B}jobs`, `${A}jobs ${B}jobs`].map((keys) => scene.begin(first, `BLPOP ${keys} 0`));
+  const read = scene.begin(first, `XREADGROUP GROUP group me BLOCK 0 STREAMS ${A}log >`);
+  const release = scene.holdStage(bystander, 1);
+  const pushes = multi(`RPUSH ${B}jobs erased`, 'FLUSHALL', `RPUSH ${B}jobs one two`);
+  const pushed = scene.begin(bystander, ...pushes);
+  release();
+  scene.expect('the transaction', lastOf(pushed()), '[1 OK 2]');
+  scene.expect('the pops', popped.map((reply) => reply()).join(' '), `[${B}jobs one] [${B}jobs two]`);
+  scene.expect('the group', String(/^(NOGROUP|UNBLOCKED)/.test(read())), 'true');
   return scene.violations;
 }
 

@@ -37,6 +37,8 @@ it.each([
   ['a long script carries nothing past a flush', scenes.earlierScript],
   ['no shard shows a key once another has shown the flush', scenes.readBesideLastRound],
   ['a quorum read shows no value from between the stages', scenes.fetchBetweenStages],
+  ['a backup has the whole transaction of a flush', scenes.backupBetweenStages],
+  ['blocked clients see the transaction of a flush as a whole', scenes.blockedClients],
   ['a flush goes on after the cluster has got shards', scenes.flushAcrossSharding],
 ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
 
@@ -55,6 +57,12 @@ it('a script cannot flush, and nothing of its transaction is applied', () => {
   for (const commands of [[script], [['MULTI'], ['FLUSHALL'], script, ['EXEC']]])
     expect(scene.sendCommands(scene.first, commands)()).toContain('a script cannot flush a sharded cluster');
   expect(scene.ask(scene.first, `MGET ${A}warm ${B}warm`)).toBe('[1 1]');
+});
+
+it('an import flushes, writes and deletes across shards', () => {
+  const scene = new Across(1);
+  const lines = ['FLUSHALL', `MSET ${A} 1 ${B} 1`, `DEL ${A} ${B} ${A}warm`];
+  expect(scene.ask(scene.first, 'KV.IMPORT', ...lines)).toMatch(/ OK OK 2$/);
 });
 
 it('a flush without the majority of one shard erases nothing, and leaves the other shards free', () => {
