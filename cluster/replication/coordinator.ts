@@ -293,6 +293,8 @@ export class Coordinator extends Versioning {
   private isBeingChecked(operation: Operation): boolean {
     if (operation.check === undefined) operation.check = this.readCheckFor(operation) ?? null;
     if (operation.check === null) return false;
+    // The run has finished. Its check may wait for a part that needs to be a long run on this node.
+    if (operation.suspension !== null) this.holds.releaseSoon(operation.suspension);
     const pass = (failure: string | null): void => {
       Object.assign(operation, { check: null, pending: 1, failure });
       this.fetched(operation);

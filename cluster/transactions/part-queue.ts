@@ -1,5 +1,5 @@
 import { INTERNAL_DB } from '../../storage/records/index.js';
-import { type Claim, ClaimIndex, Claims, claimOf, conflict, isGuard, Use } from './claims.js';
+import { type Claim, ClaimIndex, Claims, claimOf, claimOfShard, conflict, isGuard, Use } from './claims.js';
 import {
   decodeQueue,
   encodePart,
@@ -35,9 +35,12 @@ interface QueuedPart extends Place {
   encoded: string;
 }
 
-const isHeldGuard = (own: Claim, held: Claim): boolean => isGuard(held) && conflict(own, held);
+/** A walk changes no guarded key. If it met every guard, frequent walks and conditions would starve each other. */
+const WALKS = claimOfShard(Use.Reads);
+
 const isEitherGuard = (own: Claim, held: Claim): boolean =>
-  (isGuard(own) || isGuard(held)) && conflict(own, held);
+  (isGuard(own) || isGuard(held)) && own !== WALKS && held !== WALKS && conflict(own, held);
+const isHeldGuard = (own: Claim, held: Claim): boolean => isGuard(held) && isEitherGuard(own, held);
 
 /**
  * The queue of one shard, in its leader's memory: the stored parts, and the requests that wait for them. The
@@ -199,8 +202,16 @@ export class PartQueue {
 
   /** Gives a place to a request whose run goes on between the rounds, so that no later one overtakes it. */
   stand(request: Claimant): void {
-    if (!this.waiting.has(request) && request.partStep?.kind !== 'run')
+    if (request.partStep?.kind === 'run') this.putFirst(this.parts.get(request.partStep.id));
+    else if (!this.waiting.has(request))
       this.occupy(request, { claims: claimsOf(request), earlier: [], isGone: false });
+  }
+
+  /** A request that came before this part and still waits must not run in the middle of the part's walks. */
+  private putFirst(part: Place | undefined): void {
+    if (part === undefined) return;
+    for (const { earlier } of this.index.find(part.claims))
+      if (earlier.length > 0 && !earlier.includes(part)) earlier.push(part);
   }
 
   leave(request: Claimant): void {

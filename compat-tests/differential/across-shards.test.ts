@@ -45,7 +45,7 @@ function commandOf(random: Random): string[] {
     () => ['EVAL_RO', GET_ALL, '0', ...keys('w')],
     () => ['EVAL_RO', CARDS, '2', key('s'), key('s')],
     () => ['EVAL_RO', FOLLOW, '1', key('w')],
-    () => ['DBSIZE'],
+    () => [random.chance(20) ? 'FLUSHDB' : 'DBSIZE'],
     () => ['KEYS', random.pick(['*', 's*', '?1'])],
     () => ['SCAN', '0', 'COUNT', '1000', 'MATCH', random.pick(['*', 'z*'])],
     () => ['SELECT', String(random.int(8) === 0 ? 1 : 0)],

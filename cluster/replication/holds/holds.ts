@@ -47,10 +47,14 @@ export class Holds {
     if (this.current !== null) return null;
     const hold = this.lock(new Hold(operation.request.now, false, operation.isWrite));
     const suspension = new Suspension(operation, hold, this.store);
-    const soon = (run: () => void): void => this.clock.defer(run);
-    // A suspension can end in the middle of a register's batch, during which no plain write may run.
-    suspension.onEnd.push(() => soon(() => this.release(hold, soon)));
+    suspension.onEnd.push(() => this.releaseSoon(suspension));
     return suspension;
+  }
+
+  /** A suspension can end in the middle of a register's batch, during which no plain write may run. */
+  releaseSoon({ hold }: Suspension): void {
+    const soon = (run: () => void): void => this.clock.defer(run);
+    soon(() => this.current === hold && this.release(hold, soon));
   }
 
   /** Fails the operations that need the keys of `hold` with this error line, or with null ends that. */

@@ -1,5 +1,6 @@
 // Directed runs of transactions whose reads need several shards. Each returns its violations.
-import { steady } from '../walks/moment-scenes.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import { holdReads, steady } from '../walks/moment-scenes.js';
 import type { Scene } from '../walks/scenes.js';
 import { A, Across, B, ROUNDS_MS } from './scenes.js';
 
@@ -68,5 +69,43 @@ export const keylessScript: Scene = (seed) => {
   const read = scene.begin(reader, `GET ${B}`);
   release();
   scene.expect('the replies', `${exec(replies())} ${read()}`, '[1 nil 1] 1');
+  return scene.violations;
+};
+
+/** A write has waited for a part that is dropped in the middle of a later transaction's walks. */
+export const waiterAmongWalks: Scene = (seed) => {
+  const scene = steady(seed);
+  const { world, bystander } = scene;
+  const other = scene.otherThan(bystander);
+  scene.hold(bystander, 'order');
+  scene.begin(bystander, `MSET ${A}new 1 ${B}new 1`);
+  const write = scene.begin(other, `SET ${B}new 2`);
+  const release = holdReads(world.replicasOf(B)[0]);
+  const replies = scene.begin(other, 'MULTI', 'DBSIZE', 'KEYS *new', 'EXEC');
+  release(1);
+  world.runUntil(() => world.replicasOf(B)[0].instance!.assembly.transactions.recovery.counters.dropped > 0);
+  world.runFor(ROUNDS_MS);
+  release();
+  scene.expect('the replies', `${exec(replies())} ${write()}`, '[3 []] OK');
+  return scene.violations;
+};
+
+/** A long read-only script ends while a part with its key waits to walk on the same node. */
+export const longReaderBesideWalk: Scene = (seed) => {
+  const scene = steady(seed);
+  const { world, bystander } = scene;
+  const leader = world.replicasOf(B)[0];
+  const counts = Array.from({ length: 6 }, (_, i) => `redis.call('keys','${i}');`).join('');
+  const release = holdReads(leader);
+  const read = scene.begin(leader, `EVAL_RO ${counts}return(redis.call('get',KEYS[1])) 1 ${B}`);
+  for (let i = 0; i < 20 && leader.instance!.node.coordinator.holds.current === null; i++) {
+    release(1);
+    world.runFor(ROUNDS_MS);
+  }
+  const replies = scene.begin(bystander, 'MULTI', `SET ${B} 1`, 'DBSIZE', 'EXEC');
+  const sentMs = world.queue.now;
+  release();
+  scene.expect('the replies', `${exec(replies())} ${read()}`, '[OK 4] 1');
+  scene.expect('in time', String(world.queue.now - sentMs < NOTICED_MS), 'true');
   return scene.violations;
 };

@@ -19,7 +19,7 @@ export function steady(seed: number): Across {
 }
 
 /** Keeps the node's reads of the share with B from leaving it. The returned function sends them. */
-function holdReads(node: SimNode): (count?: number) => void {
+export function holdReads(node: SimNode): (count?: number) => void {
   const { leaderReads } = node.instance!.assembly;
   const start = leaderReads.start.bind(leaderReads);
   const held: LeaderRead[] = [];
@@ -129,5 +129,15 @@ export const lapsedHold: Scene = (seed) => {
   scene.ask(scene.otherThan(bystander), `SET ${A}new 1`, 'UNWATCH', `SET ${B}new 1`);
   release();
   scene.expect('the keys', sorted(reply()), both('new'));
+  return scene.violations;
+};
+
+/** A condition across shards is checked and ordered while a walk holds the writers. */
+export const conditionUnderHold: Scene = (seed) => {
+  const { scene, release, reply, writer } = holding(seed);
+  const write = scene.begin(writer, `MSETNX ${A}new 1 ${B}new 1`);
+  release();
+  const { yielded } = writer.instance!.assembly.transactions.sender.counters;
+  scene.expect('the keys, the write and its retries', `${reply()} ${write()} ${yielded}`, '[] 1 0');
   return scene.violations;
 };

@@ -2,11 +2,14 @@ import { describe, expect, it } from 'vitest';
 import {
   conditionAfterChance,
   keylessScript,
+  longReaderBesideWalk,
   movedLink,
+  waiterAmongWalks,
   writeBesideWalks,
 } from '../transactions/placed-reads.js';
 import { A, B, ROUNDS_MS } from '../transactions/scenes.js';
 import {
+  conditionUnderHold,
   expiryBetweenShares,
   lapsedHold,
   slowHold,
@@ -26,7 +29,10 @@ describe('with shards', () => {
     ['writers wait until all leaders have their moment', writesUnderHold],
     ['but not for a slow leader', slowHold],
     ['a hold that the shards have ended does not count', lapsedHold],
+    ['a condition does not yield to a hold', conditionUnderHold],
     ["other clients' writes do not affect the walks of a transaction", writeBesideWalks],
+    ['nor does a write that has waited since earlier', waiterAmongWalks],
+    ['a long script and a walk on one node do not wait for each other', longReaderBesideWalk],
     ["a transaction's script may follow a link into another shard", movedLink],
     ['a script without keys claims the slot that it writes', keylessScript],
     ['a condition may follow math.random', conditionAfterChance('math.random')],
@@ -57,6 +63,24 @@ describe('with shards', () => {
     expect(sizes.filter((size) => size % 2 !== 1)).toEqual([]);
     expect(sizes.filter((size) => size > 3 && size < 483).length).toBeGreaterThan(3);
     for (const replies of writers) expect(replies()).toMatch(/^(OK ?){40}$/);
+  });
+
+  it('walks see one moment while all disks are full, and keys are deleted', () => {
+    const scene = steady(1);
+    const { world, first, third } = scene;
+    const pairs = Array.from({ length: 30 }, (_, i) => [`${A}${i}`, `${B}${i}`]);
+    scene.ask(first, `MSET ${pairs.flat().join(' 1 ')} 1`);
+    for (const { instance } of world.nodes) instance!.assembly.fullDisks.setOwn('spent');
+    world.runFor(20 * ROUNDS_MS);
+    const deletes = scene.send(third, ...pairs.flatMap((pair) => [`DEL ${pair.join(' ')}`, 'UNWATCH']));
+    const sizes = scene
+      .ask(first, ...Array<string>(5).fill('DBSIZE'))
+      .split(' ')
+      .map(Number);
+    expect(sizes.filter((size) => size % 2 !== 1)).toEqual([]);
+    expect(new Set(sizes).size).toBeGreaterThan(1);
+    expect(deletes()).toMatch(/^(2 OK ?){30}$/);
+    expect(scene.ask(first, 'MULTI', 'DBSIZE', 'KEYS b*', 'EXEC', 'SET a 1')).toMatch(/\[3 \[begun\]\] OOM/);
   });
 
   it('the keys are free soon after the death of a node that holds the writers', () => {

@@ -19,9 +19,10 @@ describe('walks see every acknowledged write', () => {
     ['on three nodes', { nodes: 3 }],
     ['with shards', { nodes: 3, growth: true }],
   ] as const)('%s, under faults', (_, kind) => {
-    const { violations, walked } = simulate(listingPlan({ seed: 1, minutes: 0.2, ...kind }));
-    expect(violations).toEqual([]);
-    expect(walked).toBeGreaterThan(20);
+    // The faults of one seed may leave little time for service.
+    const runs = [1, 2].map((seed) => simulate(listingPlan({ seed, minutes: 0.1, ...kind })));
+    expect(runs.flatMap(({ violations }) => violations)).toEqual([]);
+    expect(runs[0].walked + runs[1].walked).toBeGreaterThan(40);
   });
 
   it.each(['auto', 'consensus'] as const)('while all disks are full, with sharding %s', (sharding) => {

@@ -125,9 +125,13 @@ export abstract class AtomicRun extends Routable implements Whole {
     return undefined;
   }
 
-  /** The keys of a trial on copies are guarded (`across-shards/copies.ts`). */
+  /**
+   * A run that has lacked something may become a long one while it waits. The keys of a trial on copies are
+   * guarded (`across-shards/copies.ts`).
+   */
   get holdsKeys(): boolean {
-    return (this.operation?.suspension ?? null) !== null || this.input.settings.stage === 'trial';
+    const isLong = (this.operation?.suspension ?? null) !== null;
+    return isLong || this.needs.misses > 0 || this.input.settings.stage === 'trial';
   }
 
   /** The time and chance of the running command, if it must be able to repeat them. */
