@@ -23,5 +23,6 @@ export { TOO_LARGE } from './refusals.js';
 export { Registers } from './registers.js';
 export { replyLogLifeMs } from './reply-log.js';
 export { SerialNames } from './serial-names.js';
+export { BorrowedReads } from './short-reads/borrowed-reads.js';
 export { CachedReads, type ReadKind } from './short-reads/cached-reads.js';
 export { type FoundRecord, ReadChecks } from './short-reads/read-checks.js';

@@ -1,4 +1,5 @@
 import {
+  BorrowedReads,
   CachedReads,
   LeaderReads,
   LeasedReads,
@@ -20,6 +21,7 @@ export class ReadParts {
   readonly leased: LeasedReads;
   readonly cached: CachedReads;
   readonly checks: ReadChecks;
+  readonly borrowed: BorrowedReads;
 
   constructor(
     { nodeId, startNumber, settings, turn }: NodeInputs,
@@ -34,6 +36,7 @@ export class ReadParts {
     this.cached = new CachedReads(context, this.leased, coordinator, settings, traffic);
     const plan = turn.addOnDemand('disk', () => this.checks.flush());
     this.checks = new ReadChecks(context, this.cached, replica.counters, plan);
+    this.borrowed = new BorrowedReads(context, this.cached, this.checks, node.watched);
     for (const part of [leases, this.leased, this.checks]) node.addPart(part);
   }
 }

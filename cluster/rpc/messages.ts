@@ -378,4 +378,11 @@ export const Message = {
   SlowdownAsk: 125,
   /** times:f64 -- The latency of the sender's clients as a multiple of the usual one; 0 if it is unknown. */
   Slowdown: 126,
+  /** request:u32 epoch:u32 (db:u8 key)... -- Asks a leader for its cached records (`consensus/short-reads/`). */
+  RecordsAsk: 130,
+  /**
+   * request:u32 mark:f64 (length:u32 record)... -- Answers with the highest flush mark and each record. The
+   * length is 0 for a missing key, and 2^32 - 1 for a record that is not at hand.
+   */
+  RecordsLent: 131,
 } as const;

@@ -12,6 +12,9 @@ import { DEFAULT, hasTransactions, type Level, NOBODY, QUORUM } from '../../ring
 import { type PeerId, SELF } from '../../rpc/index.js';
 import type { LeasedReads } from '../read-lease/leased-reads.js';
 
+/** A longer record is not lent, because the memory of borrowed records is not measured. */
+const LENT_RECORD_BYTES_MAX = 16 * 1024;
+
 interface Traffic {
   count(slot: number): void;
   countRead(): void;
@@ -77,7 +80,10 @@ export class CachedReads {
   /** Whether the entry's record is final and small, and a reply from it rests on no merge and no expiry. */
   isAtHand(entry: RecordEntry, now: number): boolean {
     const { record } = entry;
-    if (record === undefined || !this.leased.isFinal(entry)) return false;
+    return record !== undefined && this.leased.isFinal(entry) && this.isPlain(record, now);
+  }
+
+  isPlain(record: KeyRecord | null, now: number): boolean {
     if (record === null) return true;
     const version = onlyVersionOf(record);
     // A step that began before an expiry may still extend the key's life, and only its leader knows.
@@ -96,6 +102,20 @@ export class CachedReads {
     if (this.isAtHand(entry, now + this.settings.maxClockDrift())) return true;
     const lease = this.leased.leaseAt(shard, QUORUM);
     return lease?.isHeld() === true && this.isAtHand(entry, lease.horizonAt(now));
+  }
+
+  /** Whether a record that is at hand may be shown by a node that has no copy of it. */
+  mayLend({ record, bytes }: RecordEntry): boolean {
+    if (record == null) return true;
+    return bytes <= LENT_RECORD_BYTES_MAX && !hasLargeValue(record) && !this.leased.needsWriteBack(record);
+  }
+
+  /**
+   * The highest flush mark. With transactions a check compares it too: a missing key may have been written
+   * and flushed since it was found, while another shard confirmed the rest of that write.
+   */
+  get mark(): number {
+    return hasTransactions(this.context.topology()) ? this.coordinator.marks!.own.highest : 0;
   }
 
   /** Whether a follower may show a record of this shard, if this node has the same one at hand. */

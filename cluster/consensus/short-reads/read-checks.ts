@@ -1,8 +1,16 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { type KeyRecord, TOMBSTONE } from '../../../storage/values/index.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  encodedBytes,
+  encodeRecord,
+  fnv1a,
+  type KeyRecord,
+  TOMBSTONE,
+} from '../../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../../node-part.js';
 import { slotOf } from '../../ring/index.js';
-import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
+import { type FrameReader, type FrameWriter, Message, type PeerId } from '../../rpc/index.js';
 import { digestA, digestB } from '../../versions/index.js';
 import { type CachedReads, onlyVersionOf } from './cached-reads.js';
 
@@ -15,13 +23,18 @@ const LATE_TICKS = 2;
 const AVOID_MS = 1000;
 /** While the keys and records that wait for answers take this many bytes, reads take the usual way. */
 const MOST_WAITING_BYTES = 4 << 20;
+/** A leader lends no further records in one answer once they take this many bytes. */
+const LENT_BYTES_MAX = 1 << 20;
+const NOT_LENT = 0xffff_ffff;
 
-/** A record that a read has found in this node's cache. */
+/** A record that a read has found in this node's cache, or has borrowed. */
 export interface FoundRecord {
   readonly db: number;
   readonly key: string;
-  readonly record: KeyRecord | null;
-  readonly bytes: number;
+  record: KeyRecord | null;
+  /** `CachedReads.mark` of the node on which it was found. */
+  mark: number;
+  bytes: number;
   readonly leader: PeerId;
   /** The number of the read among those that wait together. */
   readonly read: number;
@@ -34,8 +47,17 @@ interface Waiter {
   readonly done: (confirmed: number) => void;
 }
 
+type QuestionType = typeof Message.ReadCheck | typeof Message.RecordsAsk;
+
+interface AskedKey {
+  readonly db: number;
+  readonly key: string;
+}
+
 interface Question {
+  readonly type: QuestionType;
   readonly leader: PeerId;
+  bytes: number;
   readonly found: FoundRecord[];
   /** The waiter of each record. */
   readonly waiters: Waiter[];
@@ -50,8 +72,8 @@ interface Question {
  * ask and its answer. So the follower need not know which rounds, flushes or plain writes it has missed.
  */
 export class ReadChecks implements NodePart {
-  readonly messages = [Message.ReadCheck, Message.ReadChecked];
-  private readonly unsent = new Map<PeerId, Question>();
+  readonly messages = [Message.ReadCheck, Message.ReadChecked, Message.RecordsAsk, Message.RecordsLent];
+  private readonly unsent = new Map<number, Question>();
   private readonly sent = new Map<number, Question>();
   /** The leaders that are late, each with the time until which it is left alone. */
   private readonly avoided = new Map<PeerId, number>();
@@ -71,21 +93,44 @@ export class ReadChecks implements NodePart {
 
   /** `done` gets the number of reads before the first whose record was not confirmed. It is called later. */
   ask(all: readonly FoundRecord[], reads: number, done: Waiter['done']): void {
+    this.enqueue(Message.ReadCheck, all, reads, done);
+  }
+
+  /** Like `ask`, for the records of one read. */
+  confirm(all: readonly FoundRecord[], done: (areSame: boolean) => void): void {
+    this.enqueue(Message.ReadCheck, all, 1, (confirmed) => done(confirmed === 1));
+  }
+
+  /** Fills in the records of one read from their leaders' caches. */
+  borrow(all: readonly FoundRecord[], done: (areLent: boolean) => void): void {
+    this.enqueue(Message.RecordsAsk, all, 1, (lent) => done(lent === 1));
+  }
+
+  private enqueue(
+    type: QuestionType,
+    all: readonly FoundRecord[],
+    reads: number,
+    done: Waiter['done'],
+  ): void {
+    if (all.length === 0) return done(reads);
     const waiter = { unanswered: all.length, confirmed: reads, done };
     for (const found of all) {
       const { leader } = found;
-      if (!this.unsent.has(leader)) this.unsent.set(leader, { leader, found: [], waiters: [], ticks: 0 });
-      const question = this.unsent.get(leader)!;
+      const name = 2 * leader + (type === Message.ReadCheck ? 0 : 1);
+      if (!this.unsent.has(name))
+        this.unsent.set(name, { type, leader, bytes: 0, found: [], waiters: [], ticks: 0 });
+      const question = this.unsent.get(name)!;
       question.found.push(found);
       question.waiters.push(waiter);
+      question.bytes += found.bytes;
       this.waitingBytes += found.bytes;
     }
     this.plan();
   }
 
   flush(): void {
-    for (const question of this.unsent.values()) {
-      this.unsent.delete(question.leader);
+    for (const [name, question] of this.unsent) {
+      this.unsent.delete(name);
       if (!this.send(question)) this.end(question, question.found.keys());
     }
   }
@@ -96,14 +141,15 @@ export class ReadChecks implements NodePart {
     if (out === undefined) return false;
     const request = requests.next();
     out.begin();
-    out.u8(Message.ReadCheck);
+    out.u8(question.type);
     out.u32(request);
     out.u32(topology().epoch);
-    for (const { db, key, record } of question.found) {
+    for (const { db, key, record, mark } of question.found) {
       out.u8(db);
       out.latin1(key);
+      if (question.type === Message.RecordsAsk) continue;
       out.u32(digestA(record, store.writers));
-      out.u32(digestB(record, store.writers));
+      out.u32(withMark(digestB(record, store.writers), mark));
       out.u8(liveness(record));
     }
     if (!out.end()) return false;
@@ -114,14 +160,29 @@ export class ReadChecks implements NodePart {
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const request = body.u32();
     if (type === Message.ReadCheck) return this.answer(peer, request, body);
-    const refused: number[] = [];
-    while (body.ok && body.left > 0) refused.push(body.u32());
+    if (type === Message.RecordsAsk) return this.lend(peer, request, body);
     const question = this.sent.get(request);
-    if (!body.finished || question?.leader !== peer) return body.finished;
-    if (refused.some((index) => index >= question.found.length)) return false;
+    if (question?.leader !== peer) return body.ok;
+    const refused = question.type === Message.ReadCheck ? indexesIn(body) : this.takeLent(question, body);
+    if (!body.finished || refused.some((index) => index >= question.found.length)) return false;
     this.sent.delete(request);
     this.end(question, refused);
     return true;
+  }
+
+  /** Returns the indexes of the records that were not lent. */
+  private takeLent({ found }: Question, body: FrameReader): number[] {
+    const { writers } = this.context.store;
+    const mark = body.f64();
+    const refused: number[] = [];
+    for (const [i, one] of found.entries()) {
+      const length = body.u32();
+      const bytes = length === 0 || length === NOT_LENT ? null : body.bytes(length);
+      const record = bytes && decodeRecord(fnv1a(one.key), writers, bytes, 0, bytes.length);
+      if (record === CORRUPT || length === NOT_LENT) refused.push(i);
+      else Object.assign(one, { record, mark, bytes: one.bytes + length });
+    }
+    return refused;
   }
 
   tick(_: number, elapsedMs: number): void {
@@ -134,50 +195,94 @@ export class ReadChecks implements NodePart {
     }
   }
 
-  private end({ found, waiters }: Question, refused: Iterable<number>): void {
+  private end({ found, waiters, bytes }: Question, refused: Iterable<number>): void {
     // The reads behind a refused one run again too. Otherwise they could show an older state than it does.
     for (const i of refused) waiters[i].confirmed = Math.min(waiters[i].confirmed, found[i].read);
-    for (const { bytes } of found) this.waitingBytes -= bytes;
+    this.waitingBytes -= bytes;
     for (const waiter of waiters) if (--waiter.unanswered === 0) waiter.done(waiter.confirmed);
   }
 
   private answer(peer: PeerId, request: number, body: FrameReader): boolean {
-    const { transport, store, clock } = this.context;
-    const topology = this.context.topology();
-    const isSameRing = body.u32() === topology.epoch;
-    const now = clock.now();
-    const refused: number[] = [];
-    const asked: { db: number; key: string; a: number; b: number; isLive: number }[] = [];
+    const epoch = body.u32();
+    const asked: (AskedKey & { a: number; b: number; isLive: number })[] = [];
     while (body.ok && body.left > 0)
       asked.push({ db: body.u8(), key: body.latin1(), a: body.u32(), b: body.u32(), isLive: body.u8() });
     if (!body.finished) return false;
-    store.prefetch(asked.map(({ key }) => key));
-    let [shard, vouches] = [-1, false];
-    for (let index = 0; index < asked.length; index++) {
-      const { db, key, a, b, isLive } = asked[index];
-      const slot = slotOf(key);
-      if (topology.shardOf(slot) !== shard)
-        vouches = isSameRing && this.cached.vouchesFor(topology.shardOf(slot));
-      shard = topology.shardOf(slot);
-      const entry = vouches ? store.pinForRead(db, slot, key) : undefined;
-      const mayConfirm = entry !== undefined && this.cached.mayConfirm(entry, shard, now);
-      if (!mayConfirm || !this.isSame(entry, a, b, isLive)) refused.push(index);
-      if (entry !== undefined) this.release(entry);
-      this.counters.readsServed++;
-    }
-    const out = transport.writer(peer, true);
-    if (out === undefined) return true;
-    out.begin();
-    out.u8(Message.ReadChecked);
-    out.u32(request);
-    for (const index of refused) out.u32(index);
-    out.end();
+    const { writers } = this.context.store;
+    const { mark } = this.cached;
+    const refused: number[] = [];
+    this.lookUp(epoch, asked, (index, entry) => {
+      const { a, b, isLive } = asked[index];
+      const record = entry?.record ?? null;
+      const isSame = digestA(record, writers) === a && withMark(digestB(record, writers), mark) === b;
+      if (entry === undefined || !isSame || liveness(record) !== isLive) refused.push(index);
+    });
+    this.reply(peer, Message.ReadChecked, request, (out) => {
+      for (const index of refused) out.u32(index);
+    });
     return true;
   }
 
-  private isSame({ record = null }: RecordEntry, a: number, b: number, isLive: number): boolean {
-    const { writers } = this.context.store;
-    return digestA(record, writers) === a && digestB(record, writers) === b && liveness(record) === isLive;
+  private lend(peer: PeerId, request: number, body: FrameReader): boolean {
+    const epoch = body.u32();
+    const asked: AskedKey[] = [];
+    while (body.ok && body.left > 0) asked.push({ db: body.u8(), key: body.latin1() });
+    if (!body.finished) return false;
+    const lent: (Buffer | null | undefined)[] = [];
+    let bytes = 0;
+    this.lookUp(epoch, asked, (_, entry) => {
+      const mayLend = entry !== undefined && bytes < LENT_BYTES_MAX && this.cached.mayLend(entry);
+      lent.push(mayLend ? this.encode(entry) : undefined);
+      bytes += lent.at(-1)?.length ?? 0;
+    });
+    this.reply(peer, Message.RecordsLent, request, (out) => {
+      out.f64(this.cached.mark);
+      for (const record of lent) {
+        out.u32(record === undefined ? NOT_LENT : (record?.length ?? 0));
+        if (record) out.bytes(record);
+      }
+    });
+    return true;
+  }
+
+  private encode({ record, hash }: RecordEntry): Buffer | null {
+    if (record == null) return null;
+    const bytes = Buffer.allocUnsafe(encodedBytes(record));
+    encodeRecord(record, hash, this.context.store.writers, bytes);
+    return bytes;
+  }
+
+  /** Shows `visit` the entry of each key, or undefined if this node cannot vouch for its record. */
+  private lookUp(
+    epoch: number,
+    asked: readonly AskedKey[],
+    visit: (index: number, entry: RecordEntry | undefined) => void,
+  ): void {
+    const { store, clock } = this.context;
+    const topology = this.context.topology();
+    const now = clock.now();
+    store.prefetch(asked.map(({ key }) => key));
+    const vouches = new Map<number, boolean>();
+    for (let index = 0; index < asked.length; index++) {
+      const { db, key } = asked[index];
+      const slot = slotOf(key);
+      const shard = topology.shardOf(slot);
+      if (!vouches.has(shard)) vouches.set(shard, epoch === topology.epoch && this.cached.vouchesFor(shard));
+      const entry = vouches.get(shard) ? store.pinForRead(db, slot, key) : undefined;
+      visit(index, entry !== undefined && this.cached.mayConfirm(entry, shard, now) ? entry : undefined);
+      if (entry !== undefined) this.release(entry);
+      this.counters.readsServed++;
+    }
+  }
+
+  private reply(peer: PeerId, type: number, request: number, write: (out: FrameWriter) => void): void {
+    const out = this.context.transport.writer(peer, true);
+    if (out === undefined) return;
+    out.begin();
+    out.u8(type);
+    out.u32(request);
+    write(out);
+    out.end();
   }
 
   /** Loads an uncached key for its next reader. This one's quorum read may ask only the other replicas. */
@@ -186,6 +291,14 @@ export class ReadChecks implements NodePart {
     if (entry.record !== undefined || entry.corrupt || entry.waiters !== null) store.unpin(entry);
     else store.load(entry, { loaded: () => store.unpin(entry) });
   }
+}
+
+const withMark = (digest: number, mark: number): number => (digest ^ mark) >>> 0;
+
+function indexesIn(body: FrameReader): number[] {
+  const indexes: number[] = [];
+  while (body.ok && body.left > 0) indexes.push(body.u32());
+  return indexes;
 }
 
 /** Digests do not show this: an expired value keeps them when one replica turns it into a tombstone. */

@@ -199,7 +199,7 @@ export class ShortWay implements CallOwner {
       if (allBytes > LONG_RECORD_BYTES) return false;
       if (leader === SELF) continue;
       if (!checks.mayAsk(leader)) return false;
-      this.unconfirmed.push({ db, key, record, bytes, leader, read: this.waiting.length });
+      this.unconfirmed.push({ db, key, record, mark: cached.mark, bytes, leader, read: this.waiting.length });
     }
     if (this.unconfirmed.length > 0) this.waitingBytes += allBytes;
     return true;

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
-import type { Node } from '../../../cluster/node/index.js';
+import type { Assembly, Node } from '../../../cluster/node/index.js';
 import type { Coordinator } from '../../../cluster/replication/index.js';
 import type { StepDone, TransactionSender } from '../../../cluster/transactions/index.js';
 import { LOADING_FILES, type ServerContext } from '../../services/call/index.js';
@@ -15,8 +15,9 @@ import { CommandRun } from './command-run.js';
 export abstract class ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
-  /** Both are set while the server is assembled. */
+  /** These three are set while the server is assembled. */
   transactions!: TransactionSender;
+  reads!: Assembly['reads'];
   sendStep!: (shard: number, step: ShardStep, done: StepDone) => void;
   /** A pool of *frames*: the runs in which transactions and scripts execute their commands with keys. */
   readonly frames: CommandRun[] = [];

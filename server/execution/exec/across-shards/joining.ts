@@ -7,6 +7,7 @@ import { sendStep } from './step-sending.js';
 /** Connects the executor with the cluster's transactions. `standIn` is the client of local steps. */
 export function joinShards(host: ExecHost, cluster: Assembly, standIn: () => ClientState): void {
   host.transactions = cluster.transactions.sender;
+  host.reads = cluster.reads;
   host.sendStep = (shard, step, done) => sendStep(host, standIn(), shard, step, done);
   cluster.transactions.send = host.sendStep;
   host.coordinator.readCheckFor = (operation) => readCheckFor(host, operation);

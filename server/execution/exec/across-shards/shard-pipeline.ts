@@ -7,6 +7,7 @@ import { argumentBytes } from '../request-memory.js';
 import { callerOf, withScriptReports } from '../scripts/script-caller.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { AcrossRun } from './across-run.js';
+import { readBorrowed } from './borrowed-run.js';
 
 /** A transaction takes no further commands of a pipeline once it has so many, or so many bytes. */
 const BATCH_COMMANDS_MAX = 2048;
@@ -80,10 +81,14 @@ export class ShardPipeline {
       running.add(call);
       call.now = this.host.server.nowMs();
     }
-    this.host.node.calls.unread.begin(this.unreadMs, () => {
-      if (joinable > alike) this.startTogether(calls);
-      else for (const call of calls) this.host.start(call);
-    });
+    const { host, unreadMs } = this;
+    const start = (): void =>
+      host.node.calls.unread.begin(unreadMs, () => {
+        if (joinable > alike) this.startTogether(calls);
+        else for (const call of calls) host.start(call);
+      });
+    if (this.shard === SEVERAL) readBorrowed(host, calls, start);
+    else start();
     return true;
   }
 
