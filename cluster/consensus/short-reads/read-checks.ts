@@ -54,6 +54,12 @@ interface AskedKey {
   readonly key: string;
 }
 
+interface CheckedKey extends AskedKey {
+  readonly a: number;
+  readonly b: number;
+  readonly isLive: number;
+}
+
 interface Question {
   readonly type: QuestionType;
   readonly leader: PeerId;
@@ -204,23 +210,25 @@ export class ReadChecks implements NodePart {
 
   private answer(peer: PeerId, request: number, body: FrameReader): boolean {
     const epoch = body.u32();
-    const asked: (AskedKey & { a: number; b: number; isLive: number })[] = [];
+    const asked: CheckedKey[] = [];
     while (body.ok && body.left > 0)
       asked.push({ db: body.u8(), key: body.latin1(), a: body.u32(), b: body.u32(), isLive: body.u8() });
     if (!body.finished) return false;
-    const { writers } = this.context.store;
     const { mark } = this.cached;
     const refused: number[] = [];
     this.lookUp(epoch, asked, (index, entry) => {
-      const { a, b, isLive } = asked[index];
-      const record = entry?.record ?? null;
-      const isSame = digestA(record, writers) === a && withMark(digestB(record, writers), mark) === b;
-      if (entry === undefined || !isSame || liveness(record) !== isLive) refused.push(index);
+      if (entry === undefined || !this.isSame(entry, mark, asked[index])) refused.push(index);
     });
     this.reply(peer, Message.ReadChecked, request, (out) => {
       for (const index of refused) out.u32(index);
     });
     return true;
+  }
+
+  private isSame({ record = null }: RecordEntry, mark: number, { a, b, isLive }: CheckedKey): boolean {
+    const { writers } = this.context.store;
+    if (digestA(record, writers) !== a || liveness(record) !== isLive) return false;
+    return withMark(digestB(record, writers), mark) === b;
   }
 
   private lend(peer: PeerId, request: number, body: FrameReader): boolean {

@@ -1,4 +1,6 @@
 import { Registers } from '../../../cluster/consensus/registers.js';
+import { CachedReads } from '../../../cluster/consensus/short-reads/cached-reads.js';
+import { ReadChecks } from '../../../cluster/consensus/short-reads/read-checks.js';
 import { Coordinator } from '../../../cluster/replication/index.js';
 import { Answer, PartQueue, type SendStep, Sequence } from '../../../cluster/transactions/index.js';
 import type { Claimant } from '../../../cluster/transactions/part-queue.js';
@@ -9,6 +11,7 @@ import { RunPart } from '../../../server/execution/exec/across-shards/part-run.j
 import { ShardPipeline } from '../../../server/execution/exec/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
 import {
+  borrowedAroundTransfer,
   DEATHS,
   expiringWatch,
   halfRun,
@@ -63,6 +66,15 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   inScene(named('one look'), 'a read of several shards trusts its first look', readAroundTransfer, () =>
     replace(AcrossRun.prototype, 'areUnchanged', () => () => true),
+  ),
+  inScene(named('unconfirmed loan'), 'borrowed records are not confirmed', borrowedAroundTransfer, () =>
+    replace(ReadChecks.prototype, 'isSame', () => () => true),
+  ),
+  inScene(
+    named('loan without mark'),
+    'a flush goes unnoticed between a loan and its confirmation',
+    (seed) => borrowedAroundTransfer(seed, true),
+    () => replaceGetter(CachedReads.prototype, 'mark', () => 0),
   ),
   inScene(
     named('no recovery'),

@@ -1,6 +1,6 @@
 // Directed runs of transactions across shards. Each returns its violations.
 import { tagOf } from '../../../cluster/ring/index.js';
-import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
+import { type ForwardedRequest, Message } from '../../../cluster/rpc/index.js';
 import type { AddressedStep } from '../../../server/execution/exec/across-shards/shard-steps.js';
 import { ClientLink } from '../commands/client-link.js';
 import { Shards, topologyOf } from '../shards/scenes.js';
@@ -47,6 +47,11 @@ export class Across extends Shards {
     const replies = this.send(node, ...lines);
     this.world.runFor(ROUNDS_MS);
     return replies;
+  }
+
+  /** Reads the keys for a while, so that their leaders hold leases. */
+  warm(node: SimNode, ...keys: string[]): void {
+    for (let i = 0; i < 5; i++) for (const key of keys) this.read(node, key, 1);
   }
 
   /** A node that leads neither of the two shards. */
@@ -176,10 +181,42 @@ export function waitingRead(seed: number): readonly string[] {
 export function readAroundTransfer(seed: number): readonly string[] {
   const scene = new Across(seed);
   const release = scene.hold(scene.bystander, 'look', B);
-  const read = scene.begin(scene.bystander, `MGET ${A} ${B}`);
+  const read = scene.begin(scene.bystander, `KV.AT SERIAL MGET ${A} ${B}`);
   scene.ask(scene.otherThan(scene.bystander), ...TRANSFER);
   release();
   scene.expect('the read', read(), '[1 1]');
+  return scene.violations;
+}
+
+/**
+ * A transaction runs between the loans of two records. With `isFlushed`, a flush then runs between their
+ * confirmations, so that the first key is missing again.
+ */
+export function borrowedAroundTransfer(seed: number, isFlushed = false): readonly string[] {
+  const scene = new Across(seed, 6);
+  const { world } = scene;
+  const [leaderOfB] = world.replicasOf(B);
+  const bystander = world.nodes.find((node) => node !== leaderOfB && !world.replicasOf(A).includes(node))!;
+  const writer = scene.otherThan(bystander);
+  scene.warm(writer, A, B);
+  const { checks } = bystander.instance!.assembly.reads;
+  const send = checks['send'].bind(checks);
+  const held: Parameters<typeof send>[0][] = [];
+  checks['send'] = (question) => {
+    const [{ key }] = question.found;
+    const isLate = question.type === Message.RecordsAsk ? key === B : isFlushed && key === A;
+    return isLate ? held.push(question) > 0 : send(question);
+  };
+  const sendLate = (...lines: string[]): void => {
+    scene.warm(writer, A, B);
+    scene.ask(writer, ...lines);
+    scene.warm(writer, A, B);
+    for (const question of held.splice(0)) send(question);
+  };
+  const read = scene.send(bystander, `MGET ${A} ${B}`);
+  sendLate(...TRANSFER);
+  if (isFlushed) sendLate('FLUSHALL');
+  scene.expect('the read', read(), isFlushed ? '[nil nil]' : '[1 1]');
   return scene.violations;
 }
 

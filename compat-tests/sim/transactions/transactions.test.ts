@@ -11,6 +11,7 @@ import {
   A,
   Across,
   B,
+  borrowedAroundTransfer,
   DEATHS,
   expiringWatch,
   halfRun,
@@ -51,6 +52,8 @@ it.each([
   ['all shards run their parts in one order', overtakingRun],
   ['no command overtakes one that waits for a part', waitingRead],
   ['a read of two shards sees one moment', readAroundTransfer],
+  ['so does one from borrowed records', borrowedAroundTransfer],
+  ['also if a flush follows', (seed: number) => borrowedAroundTransfer(seed, true)],
   ['a watched key does not change between its check and the run', writeSkew],
   ['a watched key does not expire between its check and the run', expiringWatch],
   ['a pipeline takes effect in its order', queuedBeforeStored],
@@ -75,6 +78,19 @@ it('reads of several shards store nothing while nobody writes their keys', () =>
   ];
   expect(scene.ask(scene.third, ...reads)).toBe('[2 nil 1] 3 1 2 0');
   expect(rounds(scene)).toBe(before);
+});
+
+it('pipelines of small reads, and MGET, take no step', () => {
+  const scene = new Across(1);
+  const { bystander } = scene;
+  const own = tagOf(topologyOf(bystander).firstLive.indexOf(topologyOf(bystander).self));
+  scene.ask(bystander, `MSET ${A} 1 ${own} 2`, `HSET ${B} f 3`, `SET ${B}long ${'x'.repeat(20_000)}`);
+  const reads = [`GET ${A}`, `HGETALL ${B}`, `GET ${B}`, `MGET ${own} ${B}none ${A} ${own}`];
+  scene.warm(bystander, A, own, `${B}none`);
+  const start = vi.spyOn(bystander.instance!.node.forwarder, 'start');
+  expect(scene.ask(bystander, ...reads)).toMatch(/^1 \[f 3\] WRONGTYPE .* \[2 nil 1 2\]$/);
+  expect(start).not.toHaveBeenCalled();
+  expect(scene.ask(bystander, `GET ${A}`, `STRLEN ${B}long`)).toBe('1 20000');
 });
 
 it('fifty clients on the same keys all finish, and every reader sees equal counters', () => {
