@@ -20,6 +20,10 @@ export const SEEDS = Array.from({ length: Number(process.env['PSYNC_SEEDS'] ?? 3
 class Replica {
   /** Each of these prefixes has its own counter. */
   tags: readonly string[] = [''];
+  /** The sum of these keys is always 0. */
+  accounts: readonly string[] = [];
+  /** The most commands that one transaction has had. */
+  longestTransaction = 0;
   isOnClusterPort = false;
   readonly data = new Map<string, string>();
   readonly wrongs: string[] = [];
@@ -102,7 +106,7 @@ class Replica {
   }
 
   private apply(text: string): void {
-    let [isInMulti, before] = [false, this.counters];
+    let [isInMulti, before, length] = [false, this.counters, 0];
     const run = ([name, key, ...values]: string[]): void => {
       if (name === 'SET') this.data.set(key, values[0]);
       else if (name === 'RPUSH') this.data.set(key, [this.data.get(key) ?? [], ...values].flat().join(' '));
@@ -114,6 +118,8 @@ class Replica {
       } else if (name === 'MULTI' || name === 'EXEC') isInMulti = name === 'MULTI';
       else if (name === 'PING' && key !== undefined) this.stamp(Math.floor(Number(key) / 1000), isInMulti);
       else if (name !== 'PING' && name !== 'SELECT') this.wrongs.push(`got ${name}`);
+      length = isInMulti ? length + 1 : 0;
+      this.longestTransaction = Math.max(this.longestTransaction, length - 1);
       if (isInMulti) return;
       this.judge(before);
       before = this.counters;
@@ -132,6 +138,8 @@ class Replica {
 
   private judge(before: readonly number[]): void {
     const { data, tags } = this;
+    const sum = this.accounts.reduce((total, key) => total + Number(data.get(key) ?? 0), 0);
+    if (sum !== 0) this.wrongs.push(`the accounts have the sum ${sum}`);
     for (const [i, steps] of this.counters.entries()) {
       if (steps < before[i]) this.wrongs.push(`went back from step ${before[i]} to ${steps}`);
       for (let n = steps; n > steps - PAIRS; n--)

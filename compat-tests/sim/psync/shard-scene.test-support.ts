@@ -20,6 +20,8 @@ export class ShardScene extends Scene {
   private readonly beganMs = this.first.clock!.now() - this.world.queue.now;
   /** The counters begin anew in this second. */
   private flushedIn = Infinity;
+  /** A second may lack the steps that were acknowledged in so many seconds at its end. */
+  protected readonly openSeconds: number = 0;
 
   constructor(seed: number, settings: Partial<SimSettings> = {}) {
     super(seed, { sharding: 'consensus', sloppy: 'default', ...settings });
@@ -72,9 +74,9 @@ export class ShardScene extends Scene {
     await this.busyUntil(() => this.world.settled && this.shards === count);
   }
 
-  flush(): void {
+  flush(lines = ['FLUSHALL']): void {
     this.flushedIn = Math.min(this.flushedIn, this.unixSecond);
-    this.send(this.anybody(), 'FLUSHALL');
+    this.send(this.anybody(), ...lines);
   }
 
   /** Returns how the replica has differed, or differs from the cluster once all is calm. */
@@ -115,7 +117,7 @@ export class ShardScene extends Scene {
         ? counters.entries()
         : []) {
         const sent = this.steps.filter(({ tag, sent }) => tag === i && sent <= second);
-        const least = sent.filter(({ acknowledged }) => acknowledged <= second).length;
+        const least = sent.filter(({ acknowledged }) => acknowledged <= second - this.openSeconds).length;
         if (count < least || count > sent.length)
           yield `${TAGS[i]} has ${count} steps in second ${second}, instead of ${least} to ${sent.length}`;
       }

@@ -17,6 +17,8 @@ import { commandBytes, type Feature, USUAL_DATABASES } from '../../settings/conf
 import { resolveSiblings } from '../backup/index.js';
 import type { EncodingMemory } from './encoding-memory.js';
 import { Neighbours } from './neighbours.js';
+import { progressBetween, progressCommand, QUEUE_DB, queueKeyOf } from './progress.js';
+import type { Scope } from './scope.js';
 import type { StreamFacts } from './stream-state.js';
 
 /** The encoder can pause after so many small changes. */
@@ -112,7 +114,7 @@ export class ChangeSetEncoder implements CommandSink {
     private readonly server: Pick<ServerContext, 'policies' | 'settings' | 'writers'>,
     private readonly grew: (bytes: number) => void,
     private readonly memory: EncodingMemory,
-    private readonly isOfShard = false,
+    private readonly scope: Scope,
   ) {}
 
   *encode(set: ChangeSet): Generator<void> {
@@ -125,6 +127,7 @@ export class ChangeSetEncoder implements CommandSink {
     for (const change of set.changes) {
       this.db = change.db;
       if ('argv' in change) this.writeCommand(change);
+      else if (change.db === QUEUE_DB) this.writeProgress(change);
       else for (const steps = this.writeRecord(change); steps?.next().done === false; ) yield;
       if (++this.place % CHANGES_AT_ONCE === 0) yield;
     }
@@ -163,7 +166,7 @@ export class ChangeSetEncoder implements CommandSink {
   }
 
   get canReach(): CommandSink['canReach'] {
-    return this.isOfShard ? inSlotOf(this.name) : undefined;
+    return this.scope.isShard ? inSlotOf(this.name) : undefined;
   }
 
   get hasSameBytes(): boolean {
@@ -199,7 +202,15 @@ export class ChangeSetEncoder implements CommandSink {
     this.name = isSearch ? argv[1] : '';
     if (isSearch) this.needs('search');
     if (argv[0] === 'SWAPDB' && Number(argv[2]) >= USUAL_DATABASES) this.needs('databases');
-    this.command(this.isOfShard && marks ? [...argv, JSON.stringify(marks)] : argv);
+    this.command(this.scope.isShard && marks ? [...argv, JSON.stringify(marks)] : argv);
+  }
+
+  private writeProgress({ key, before, after }: RecordChange): void {
+    const { scope } = this;
+    // A half of a shard may inherit changes of the old queue.
+    const progress = key === queueKeyOf(scope) && progressBetween(before, after, this.server.writers);
+    this.db = Math.max(0, this.selected);
+    if (progress) this.command(progressCommand({ ...progress, width: scope.end - scope.first }));
   }
 
   private writeRecord({ key, before, after }: RecordChange): Iterator<void> | undefined {

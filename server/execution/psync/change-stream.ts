@@ -1,5 +1,6 @@
 import type { TimerHandle } from '../../../cluster/environment.js';
 import { LongWork } from '../../../cluster/long-work.js';
+import { hasTransactions } from '../../../cluster/ring/index.js';
 import { CommandBuffer } from '../../protocol/formats/index.js';
 import { type ChangeSet, ChangeSetEncoder, joinSets } from './change-set.js';
 import { EncodingMemory } from './encoding-memory.js';
@@ -8,6 +9,7 @@ import type { Inheritance } from './mirror/backlog-mirror.js';
 import { areOwnSteps } from './mirror/bridge.js';
 import { digestOf } from './mirror/frames.js';
 import { copyOwnRows } from './own-copy.js';
+import { progressCommand } from './progress.js';
 import { Recorder } from './recorder.js';
 import { mayLead, type Scope } from './scope.js';
 import { type Copied, Stream } from './stream.js';
@@ -63,11 +65,12 @@ export class ChangeStream extends Stream {
       this.setBytes += bytes;
     };
     this.memory = new EncodingMemory(host.cluster.node.coordinator.ledger);
-    this.encoder = new ChangeSetEncoder(host.server(), grew, this.memory, scope.isShard);
+    this.encoder = new ChangeSetEncoder(host.server(), grew, this.memory, scope);
     this.work = new LongWork(host.clock);
     this.failedCommits = host.cluster.store.counters.failedCommits;
-    const { marks, definitions } = inheritance?.state ?? this.recordedFacts;
-    this.facts = { marks, definitions };
+    const { marks, definitions, width } = inheritance?.state ?? this.recordedFacts;
+    this.facts = { marks, definitions, width };
+    if (width! > this.width && hasTransactions(host.cluster.node.topology)) this.markSplit(inheritance!.sets);
     for (const set of inheritance?.sets ?? []) this.take(set);
   }
 
@@ -86,6 +89,8 @@ export class ChangeStream extends Stream {
     this.sets.push(set);
     this.lastSetSecond = Math.floor(set.beganMs / 1000);
     this.setBytes += set.bytes;
+    // Transactions across shards wait until the snapshot has its offset.
+    if (set.isSnapshot) this.stopGathering();
     this.confirmSoon();
   }
 
@@ -119,8 +124,7 @@ export class ChangeStream extends Stream {
   /** Sends all changes so far, and then nothing in this epoch. So all mirrors meet a split at one offset. */
   seal(): void {
     this.sealingIn = this.host.cluster.node.topology.epoch;
-    this.host.clock.clearTimer(this.gathering);
-    this.gathering = undefined;
+    this.stopGathering();
     this.recorder.addEmpty();
   }
 
@@ -145,7 +149,26 @@ export class ChangeStream extends Stream {
 
   private get recordedFacts(): StreamFacts {
     const { marks, definitions } = this.recorder;
-    return { marks, definitions: digestOf(definitions), sealedIn: this.sealingIn };
+    return { marks, definitions: digestOf(definitions), sealedIn: this.sealingIn, width: this.width };
+  }
+
+  private get width(): number {
+    return this.scope.end - this.scope.first;
+  }
+
+  /**
+   * The old stream's unsent steps and parts are now spread over the new streams. So each sends its share as
+   * one transaction, which the joined stream passes on together with all the others.
+   */
+  private markSplit(sets: readonly ChangeSet[]): void {
+    joinSets(sets);
+    sets.at(-1)!.endsCatchUp = sets.some(({ changes }) => changes.length > 0);
+    sets[0].changes.unshift({ db: 0, argv: progressCommand({ width: this.width, ran: 0, partners: [] }) });
+  }
+
+  private stopGathering(): void {
+    this.host.clock.clearTimer(this.gathering);
+    this.gathering = undefined;
   }
 
   /** A joined stream holds the writes of a second back until each shard has begun it. */
@@ -163,7 +186,10 @@ export class ChangeStream extends Stream {
     if (this.isConfirming || this.gathering !== undefined || this.confirmed === this.sets.length) return;
     const { clock, cluster } = this.host;
     // Clients wait for a split. And a second that ends among unsent writes is a gap if the lead moves.
-    const isUrgent = cluster.node.topology.ring.regrouping || this.unconfirmedSince !== undefined;
+    const isUrgent =
+      cluster.node.topology.ring.regrouping ||
+      this.unconfirmedSince !== undefined ||
+      this.sets.some(({ isSnapshot }) => isSnapshot);
     const ms =
       this.scope.isShard && !isUrgent ? SHARD_GATHER_MS + 1 - (clock.now() % SHARD_GATHER_MS) : GATHER_MS;
     this.gathering = clock.setTimer(ms, () => {

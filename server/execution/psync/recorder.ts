@@ -1,13 +1,14 @@
 import type { Ballot } from '../../../cluster/paxos/index.js';
 import type { Hold } from '../../../cluster/replication/index.js';
-import { largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
+import { INTERNAL_DB, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, UNKNOWN } from '../../../storage/values/index.js';
 import { type Definitions, definitionsOf, type GivenMoment } from '../backup/index.js';
 import { ChangeSet } from './change-set.js';
 import { indexChanges, libraryChanges, swaps } from './definitions.js';
 import type { PsyncHost } from './host.js';
 import { marksByNumber, signatureOf } from './mirror/frames.js';
-import { hasSlot, type SlotRange } from './scope.js';
+import { QUEUE_DB, queueKeyOf } from './progress.js';
+import { hasSlot, type Scope } from './scope.js';
 import { type Tap, Taps } from './taps.js';
 
 /** The memory of a recorded change, beyond its key and value. */
@@ -45,16 +46,19 @@ export class Recorder implements Tap {
   definitions: Definitions;
   private databases: readonly number[];
   marks: readonly number[];
+  /** Its changes are recorded like those of a client's key, so that a successor continues them alike. */
+  private readonly queueKey: string | undefined;
   private readonly untap: () => void;
 
   constructor(
     private readonly host: PsyncHost,
-    private readonly slots: SlotRange,
+    private readonly slots: Scope,
     private readonly output: RecorderOutput,
   ) {
     this.definitions = definitionsOf(host.server());
     this.databases = [...host.server().physicalDatabases()];
     this.marks = [...host.cluster.records.marks.all];
+    this.queueKey = slots.isShard && queueKeyOf(slots);
     this.untap = Taps.add(host.cluster.store, this);
   }
 
@@ -67,8 +71,9 @@ export class Recorder implements Tap {
     if (!hasSlot(this.slots, slot)) return;
     const ballot = this.host.cluster.registers.held.merging?.ballot;
     if (ballot !== undefined && ballot !== this.ballot) this.beginRound(ballot);
-    const db = this.databases.indexOf(stored);
-    if (db < 0 || before === after) return;
+    const isQueue = stored === INTERNAL_DB && key === this.queueKey;
+    const db = isQueue ? QUEUE_DB : this.databases.indexOf(stored);
+    if ((db < 0 && !isQueue) || before === after) return;
     const set = this.setOfStep();
     set.changes.push({ db, key, before, after, isOfProposal: ballot !== undefined });
     set.followsMiss ||= this.mayHaveMissed;

@@ -7,6 +7,10 @@ export interface ShardPlace extends StreamPlace, SlotRange {
   readonly db: number;
   /** The shard's flush marks, if they are not those of the joined stream. */
   readonly marks?: readonly number[];
+  /** The last second that the shard has begun, and its last `Progress`. Releases before 0.38 lack them. */
+  readonly second?: number;
+  readonly width?: number;
+  readonly ran?: number;
 }
 
 export interface StreamFacts {
@@ -15,6 +19,8 @@ export interface StreamFacts {
   readonly definitions: string;
   /** An epoch before a split. The stream has all steps up to it, and does not grow while it lasts. */
   readonly sealedIn?: number | undefined;
+  /** The number of slots of the stream that wrote the last bytes. It is larger just after a split. */
+  readonly width?: number | undefined;
   /** Only a joined stream has these two. */
   readonly shards?: readonly ShardPlace[];
   readonly doubtedUntil?: number;

@@ -93,7 +93,7 @@ export class Streams {
     const { host } = this;
     const mirror =
       stream instanceof ChangeStream ? Mirror.of(host, scope, stream.bequeath()) : mirroring.mirror;
-    // Only steps of an unsharded cluster can span the new shards, so only they must all have been sent.
+    // Below level 28 nothing joins the halves of an unsent step, and only an unsharded cluster has any.
     const isWhole = scope.isShard || mirror?.state?.sealedIn === epoch;
     if (mirror instanceof Mirror && mirror.isReady && isWhole) {
       for (const shard of shardsIn(scope, width)) this.open(shard.name)?.mirroring.adopt(mirror.part(shard));

@@ -1,3 +1,4 @@
+import { SLOTS } from '../../../cluster/ring/index.js';
 import { Unreachable } from '../../protocol/link/index.js';
 import { isRefusal, reasonOf } from '../../protocol/resp/index.js';
 import { type Argv, type Limits, memoryShortage, passes, weightOf } from '../import/index.js';
@@ -22,29 +23,31 @@ export interface ApplierWorld {
   readonly shard: number;
   readonly shards: number;
   /**
-   * Whether a transaction that exceeds the target's memory is applied in parts. A RingKV sends new values,
-   * so one short command of its clients can make a transaction of any size.
+   * Whether the source is a RingKV. It sends new values, so one short command of its clients can make a
+   * transaction of any size. One that exceeds the target's memory is applied in parts.
    */
-  readonly splitsTransactions: boolean;
+  readonly isFromRing: boolean;
 }
 
 /**
  * Applies the replication stream of one source shard to the target, each write exactly once. Progress is
  * stored in bookmarks, which are internal keys of the target.
  *
- * - On a single node and in an unsharded cluster, one transaction writes a batch and advances the position.
- * - In a sharded cluster, each slot's part of a batch advances a bookmark in that slot, and the position
- *   advances when all parts are done. After a restart, a slot's bookmark shows which writes after the
- *   position the slot already has. A transaction of the source stays atomic within each slot.
+ * - One transaction writes a batch and advances the position. With shards that holds for a RingKV's stream.
+ * - Otherwise, in a sharded cluster, each slot's part of a batch advances a bookmark in that slot, and the
+ *   position advances when all parts are done. After a restart, a slot's bookmark shows which writes after
+ *   the position the slot already has. A transaction of the source stays atomic within each slot.
  * - A large command outside a transaction goes in parts, each of which records how much of it is applied.
- * - Commands without keys, and in a cluster transactions with more than `MOST_KEYS` keys, run while the
- *   position is flagged as in doubt.
+ * - Other commands without keys than the flushes in a RingKV's transaction, and in a cluster transactions
+ *   with more than `MOST_KEYS` keys, run while the position is flagged as in doubt.
  * - If the target has too little memory for a command or transaction, the position stays before it, but see
- *   `splitsTransactions`.
+ *   `isFromRing`.
  */
 export class Applier {
   /** Last known value of each slot's bookmark in the target, as `<offset> <replication id>`. */
   private readonly slotBookmarks = new Map<number, string>();
+  /** The offset from which no slot is ahead of the position, if the target takes whole batches. */
+  private wholeFrom = Infinity;
   private id: string;
 
   constructor(
@@ -57,12 +60,15 @@ export class Applier {
 
   /**
    * Must be called first. Resolves with the mode that decides how writes are split: `sharded` if the target
-   * is sharded or has been since the full copy, else the target's mode.
+   * is sharded or has slots that may be ahead, else the target's mode.
    */
   async prepare(id: string): Promise<Limits['mode']> {
     this.continueWith(id);
     const { mode } = this.progress.target.limits;
-    if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
+    if (mode === 'sharded') {
+      if (this.world.isFromRing) this.wholeFrom = await this.furthestSlot();
+      if (this.wholeFrom === Infinity && !this.position.bySlot) await this.moveTo({ bySlot: true });
+    }
     return this.position.bySlot ? 'sharded' : mode;
   }
 
@@ -71,13 +77,16 @@ export class Applier {
    */
   async apply(units: readonly Unit[], id: string): Promise<void> {
     this.continueWith(id);
+    if (this.position.bySlot && this.position.offset >= this.wholeFrom)
+      await this.moveTo({ bySlot: undefined });
     const most = this.progress.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
     let first = 0;
     for (const [i, unit] of units.entries()) {
       const size = sizeOf(unit.writes);
       const hasKeys = unit.writes.every((write) => write.keys > 0);
       const isWhole = unit.isTransaction ? size.keys <= most : isSmall(size);
-      if (hasKeys && isWhole && this.position.partial === undefined) continue;
+      const fitsBatch = isWhole && (hasKeys || (await this.flushesInside(unit)));
+      if (fitsBatch && this.position.partial === undefined) continue;
       await this.inBatches(units.slice(first, i));
       await (hasKeys && !unit.isTransaction ? this.inParts(unit) : this.inDoubt(unit));
       first = i + 1;
@@ -92,6 +101,25 @@ export class Applier {
   /** Flags the stored position as in doubt, so that the importer's next start takes a new full copy. */
   async giveUp(): Promise<void> {
     await this.moveTo({ doubt: 0, partial: undefined });
+  }
+
+  /** Returns the highest offset of a slot's bookmark, or infinity if no transaction may span slots. */
+  private async furthestSlot(): Promise<number> {
+    const { bySlot, copy } = this.position;
+    const names = Array.from({ length: bySlot ? SLOTS : 2 }, (_, slot) =>
+      slotBookmark(slot, copy, this.world.shard),
+    );
+    const found = await this.progress.readTogether(names);
+    return found?.reduce((most, one) => Math.max(most, Number(one.split(' ')[0])), 0) ?? Infinity;
+  }
+
+  /** Whether the unit is a transaction of a RingKV that the target can run together with its flushes. */
+  private async flushesInside({ isTransaction, writes }: Unit): Promise<boolean> {
+    if (!isTransaction || !this.world.isFromRing || this.position.bySlot) return false;
+    const names = new Set(writes.filter(({ keys }) => keys === 0).map(({ argv }) => argv[0]));
+    for (const name of names)
+      if (!name.startsWith('FLUSH') || !(await this.progress.target.has(name))) return false;
+    return true;
   }
 
   private continueWith(id: string): void {
@@ -111,7 +139,7 @@ export class Applier {
     } catch (error) {
       if (memoryShortage(error as Error) === undefined) throw error;
       if (units.length === 1) {
-        if (!this.world.splitsTransactions || isSmall(sizeOf(writes))) throw error;
+        if (!this.world.isFromRing || isSmall(sizeOf(writes))) throw error;
         return this.inDoubt(units[0]);
       }
       // Short commands can need much memory together, for the values that they load.

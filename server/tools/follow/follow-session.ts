@@ -193,7 +193,7 @@ export class FollowSession {
       bookmark: positionBookmark(replica.shard),
       shard,
       shards: this.shards.length,
-      splitsTransactions: Boolean(this.world.source.ring),
+      isFromRing: Boolean(this.world.source.ring),
     });
     const log = new LogWrites({ ...progress.target.limits, mode: await applier.prepare(replica.id) });
     log.db = position.db;

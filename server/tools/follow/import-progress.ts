@@ -23,10 +23,10 @@ export interface Position extends StreamPlace {
   /** The database that the stream has selected at this position. */
   readonly db: number;
   /**
-   * Set if the target is or was sharded. Each slot then has its own bookmark, which may be ahead of
-   * this position.
+   * Set while the writes are applied slot by slot. Each slot then has its own bookmark, which may be ahead
+   * of this position.
    */
-  readonly bySlot?: true;
+  readonly bySlot?: true | undefined;
   /**
    * Defined while writes run that cannot safely be resumed, and after a write could not be applied. An
    * importer that finds it defined must take a new full copy, unless `partial` is defined too.
@@ -98,9 +98,20 @@ export class ImportProgress {
 
   /** Returns the bookmark's value, or the empty string if the bookmark does not exist. */
   async read(name: string): Promise<string> {
-    const outcome = await this.run([name], []);
+    const outcome = await this.run([[name]], []);
     if (outcome instanceof Error) throw outcome;
     return String(outcome[0]);
+  }
+
+  /** Reads the bookmarks in one transaction. Returns undefined if the target refuses one across slots. */
+  async readTogether(names: readonly string[]): Promise<string[] | undefined> {
+    const outcome = await this.run(
+      names.map((name) => [name]),
+      [],
+    );
+    if (!(outcome instanceof Error)) return outcome.map(String);
+    if (outcome.message.startsWith('CROSSSLOT')) return undefined;
+    throw outcome;
   }
 
   /**
@@ -108,7 +119,7 @@ export class ImportProgress {
    * once, however often the transaction has to be resent.
    */
   async move(name: string, from: string, to: string, writes: readonly Write[] = []): Promise<void> {
-    const outcome = await this.run([name, from, to], writes);
+    const outcome = await this.run([[name, from, to]], writes);
     if (!(outcome instanceof Error)) return;
     const found = await this.read(name);
     if (found !== to) throw found === from ? outcome : new BookmarkMoved(found);
@@ -134,9 +145,12 @@ export class ImportProgress {
     return positions;
   }
 
-  private async run(bookmark: Argv, writes: readonly Write[]): Promise<readonly Answer[] | Error> {
+  private async run(
+    bookmarks: readonly Argv[],
+    writes: readonly Write[],
+  ): Promise<readonly Answer[] | Error> {
     const first = writes[0]?.db ?? 0;
-    const commands: Argv[] = [['MULTI'], ['KV.FOLLOW', 'MARK', ...bookmark]];
+    const commands: Argv[] = [['MULTI'], ...bookmarks.map((one) => ['KV.FOLLOW', 'MARK', ...one])];
     let selected = first;
     for (const { db, argv } of writes) {
       if (db !== selected) commands.push(['SELECT', String(db)]);

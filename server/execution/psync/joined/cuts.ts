@@ -1,3 +1,4 @@
+import { hasTransactions } from '../../../../cluster/ring/index.js';
 import { ALL_SHARDS } from '../scope.js';
 import type { Copied } from '../stream.js';
 import { type FeedRequest, passingFailure } from '../wire.js';
@@ -11,6 +12,8 @@ const LATEST_MS = 600;
 /** From this attempt on, snapshots may be of different seconds, which a continuous backup then refuses. */
 const FORCED_ATTEMPT = 3;
 const LAST_ATTEMPT = 6;
+/** Transactions across shards wait for the first attempt at most so long, and longer for each later one. */
+const PAUSE_MS = 1000;
 /** A replica has given up after so long. */
 const WANTED_MS = 30_000;
 
@@ -27,12 +30,17 @@ interface Order {
 
 /**
  * Finds the joined stream's offset that belongs to the snapshots of all its shards. The stream stands still
- * while they are taken, and then goes exactly up to each.
+ * while they are taken, and then goes exactly up to each. No transaction across shards runs meanwhile, so
+ * that the snapshots have no half of one.
  */
 export class Cuts {
   private readonly orders: Order[] = [];
   /** The present attempt at the first order. */
   private copy: JoinedCopy | undefined;
+  /** True from the start of an attempt until it is known that no transaction has run during it. */
+  private isPausing = false;
+  /** Lets the transactions go on. */
+  private pause: { readonly end: () => void; readonly untilMs: number } | undefined;
 
   constructor(private readonly host: ReaderHost) {}
 
@@ -44,16 +52,20 @@ export class Cuts {
     const { host } = this;
     const [order] = this.orders;
     if (order === undefined) return;
+    if (host.clock.elapsed() > (this.pause?.untilMs ?? Infinity)) this.retry();
     if (host.clock.elapsed() - order.madeMs > WANTED_MS) return this.fail(new Error(RESTLESS));
     const ms = host.clock.now() % 1000;
     const isTime = host.joiner !== ALL_SHARDS || (EARLIEST_MS <= ms && ms <= LATEST_MS);
-    if (this.copy !== undefined || !isTime || !readers.every(({ isOpen }) => isOpen)) return;
+    if (this.copy !== undefined || this.isPausing || host.cluster.node.topology.ring.regrouping) return;
+    if (!isTime || !readers.every(({ isOpen }) => isOpen)) return;
     if (order.attempts++ === LAST_ATTEMPT) return this.fail(new Error(RESTLESS));
-    this.copy = new JoinedCopy(
-      host,
-      readers.map(({ scope }) => scope),
-      order.request,
-    );
+    const scopes = readers.map(({ scope }) => scope);
+    const take = (): void => {
+      this.copy = new JoinedCopy(host, scopes, order.request);
+    };
+    if (host.joiner === ALL_SHARDS && hasTransactions(host.cluster.node.topology))
+      this.betweenTransactions(order, take);
+    else take();
   }
 
   /** Returns how far the shards may go, or undefined if no attempt holds them. */
@@ -62,6 +74,7 @@ export class Cuts {
     // Behind a change of the leader, an offset may mean other bytes.
     if (this.copy?.places?.some(({ id }, i) => id !== readers[i].id)) this.retry();
     if (this.copy === undefined) return undefined;
+    if (this.copy.places !== undefined) this.endPause();
     return {
       offsets: (this.copy.places ?? readers).map(({ offset }) => offset),
       isForced: this.host.joiner !== ALL_SHARDS || this.orders[0].attempts >= FORCED_ATTEMPT,
@@ -75,9 +88,9 @@ export class Cuts {
   reached(readers: readonly ShardReader[], marks: readonly number[]): ((offset: number) => void) | undefined {
     const { copy: file } = this;
     const places = file?.places;
-    if (file === undefined || places === undefined) return undefined;
+    if (file === undefined || places === undefined || this.isPausing) return undefined;
     const short = readers.filter(({ offset }, i) => offset < places[i].offset);
-    if (short.some(({ next }) => next === undefined)) return undefined;
+    if (short.some(({ next, isAwaited }) => next === undefined || isAwaited)) return undefined;
     if (short.length > 0 || !this.haveFlushes(readers, marks)) return void this.retry();
     this.copy = undefined;
     const { done } = this.orders.shift()!;
@@ -87,11 +100,34 @@ export class Cuts {
   retry(): void {
     this.copy?.cancel(new Error(RESTLESS));
     this.copy = undefined;
+    this.endPause();
     this.host.onUnits();
   }
 
   close(error: Error): void {
     while (this.orders.length > 0) this.fail(error);
+  }
+
+  private betweenTransactions(order: Order, take: () => void): void {
+    const { host } = this;
+    const work = (end: () => void): void => {
+      this.retry();
+      if (this.orders[0] !== order) return end();
+      this.pause = { end, untilMs: host.clock.elapsed() + order.attempts * PAUSE_MS };
+      take();
+    };
+    this.isPausing = true;
+    host.cluster.transactions.between(work, (failure) => {
+      this.isPausing = false;
+      if (failure === null) host.onUnits();
+      else this.retry();
+    });
+  }
+
+  private endPause(): void {
+    const { pause } = this;
+    this.pause = undefined;
+    pause?.end();
   }
 
   /** The keys of a shard that has yet to bring a flush would stay, since that flush is not sent again. */

@@ -9,6 +9,7 @@ import type { Ask, FeedRequest, FeedState } from '../wire.js';
 import { Cuts } from './cuts.js';
 import { CannotJoin, Merge } from './merge.js';
 import { type ReaderHost, ShardReader } from './shard-reader.js';
+import { Stall } from './stall.js';
 
 /** The shards' units gather for so long, and then share one write to each mirror and replica. */
 const GATHER_MS = 20;
@@ -41,6 +42,7 @@ export class JoinedStream extends Stream {
   /** Undefined until every reader has a place. */
   private merge: Merge | undefined;
   private readonly cuts: Cuts;
+  private readonly stall = new Stall(this.host);
   private readonly questions = new Set<OffsetQuestion>();
   private isGathering = false;
   private ledMs: number;
@@ -58,7 +60,7 @@ export class JoinedStream extends Stream {
     this.readers = shardsOf(host, scope).map((shard) => new ShardReader(this.readerHost, shard));
     if (inheritance === undefined) return;
     const { marks, shards, stampedSecond, doubtedUntil = 0 } = inheritance.state;
-    this.merge = new Merge(marks, stampedSecond, doubtedUntil);
+    this.merge = new Merge(marks, stampedSecond, doubtedUntil, true);
     this.readers = shards!.map((one) => new ShardReader(this.readerHost, shardScope(one), { marks, ...one }));
   }
 
@@ -89,6 +91,7 @@ export class JoinedStream extends Stream {
       reader.readOn();
     }
     this.cuts.tick(this.readers);
+    if (scope === ALL_SHARDS && this.ledMs === now) this.stall.tick(this.readers);
     this.answerQuestions();
     if (this.mirrors.hasLate(now) && now - this.confirmedMs > CONFIRM_MS) this.passLateMirrors(now);
     if (this.isPingDue) this.ping();
@@ -118,6 +121,13 @@ export class JoinedStream extends Stream {
   private get hasLedShards(): boolean {
     const names = shardsOf(this.host, this.scope).map(({ name }) => name);
     return names.length > 0 && String(names) === String(this.readers.map(({ scope }) => scope.name));
+  }
+
+  private get isOverfull(): boolean {
+    const { readers } = this;
+    const most = this.host.settings.values.clientOutputBufferLimit.slave.hard || Infinity;
+    const bytes = readers.reduce((sum, { excessBytes }) => sum + excessBytes, 0);
+    return bytes > most && readers.some(({ isAwaited }) => isAwaited);
   }
 
   /** The parts of a shard all go on from its place. */
@@ -166,11 +176,15 @@ export class JoinedStream extends Stream {
   private join(): void {
     const { readers, cuts, backlog } = this;
     const newest = (_: number, db: number): number => Math.max(...readers.map(({ marks }) => marks[db]));
-    this.merge ??= new Merge(readers[0].marks.map(newest), 0, 0);
+    this.merge ??= new Merge(readers[0].marks.map(newest), 0, 0, false);
     const { merge } = this;
     const needs = readers.flatMap(({ needs = [], offset }) => needs.filter(([, one]) => one.offset > offset));
     const out = new CommandBuffer();
     merge.run(readers, out, cuts.limit(readers));
+    if (this.isOverfull)
+      throw new CannotJoin(
+        'the changes that wait for a transaction to end exceed client-output-buffer-limit',
+      );
     this.stampedSecond = merge.second;
     const offset = backlog.end + out.bytes;
     for (const [feature, { name }] of needs) this.needs.set(feature, { offset, name });
@@ -179,6 +193,7 @@ export class JoinedStream extends Stream {
     const handOut = cuts.reached(readers, merge.marks);
     if (handOut !== undefined) {
       merge.begin(out);
+      merge.joinsTransactions = this.scope === ALL_SHARDS;
       this.joinSoon();
     }
     if (out.bytes > 0) this.send(out);

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import { CommandBuffer } from '../../../protocol/formats/index.js';
+import { reachBehind } from './groups.js';
 import { CannotJoin, type Cut, Merge } from './merge.js';
 import { type Unit, UnitReader } from './units.js';
 
 /** Commands are separated by commas, and `@n` begins second n. The bytes arrive one by one. */
-function shard(commands: string, clockSecond = 100) {
+function shard(commands: string, clockSecond = 100, first = 0) {
   const out = new CommandBuffer();
   for (const line of commands.split(', '))
     out.add(line.replace(/@(\d+)/, (_, second) => `PING ${second}000`).split(' '));
@@ -13,17 +14,29 @@ function shard(commands: string, clockSecond = 100) {
   for (const byte of Buffer.concat(out.end()).latin1Slice()) reader.take(byte, units);
   expect(units.at(-1)!.offset).toBe(out.bytes);
   return {
-    clockSecond,
+    ...{
+      clockSecond,
+      second: 100,
+      scope: { first, end: first + 1 },
+      offset: 0,
+      width: 1,
+      ran: 0,
+      isAwaited: false,
+    },
     marks: [0, 0] as readonly number[],
     get next() {
       return units.at(0);
     },
-    pass: () => units.shift(),
+    peek: (skipped: number) => units.at(skipped),
+    pass() {
+      const unit = units.shift()!;
+      Object.assign(this, reachBehind(unit, this), { second: unit.second ?? this.second });
+    },
   };
 }
 
 function joined(shards: ReturnType<typeof shard>[], cut?: Cut): string {
-  const [merge, out] = [new Merge([0, 0], 100, 0), new CommandBuffer()];
+  const [merge, out] = [new Merge([0, 0], 100, 0, true), new CommandBuffer()];
   merge.run(shards, out, cut);
   merge.run(shards, out);
   const lines = Buffer.concat(out.end())
@@ -68,6 +81,31 @@ it('a flush is sent once, and a second that ends before all shards have it is a 
 
 it('a shard that repeats a flush cannot be joined', () => {
   expect(() => joined([shard('FLUSHALL [7,7], FLUSHALL [7,7]')])).toThrow(CannotJoin);
+});
+
+/** The shards 0, 1 and so on. `key:n>s=m` is a part with the number n, whose partner on shard s has m. */
+function sharing(...streams: string[]): ReturnType<typeof shard>[] {
+  const part = /(\w+):(\d)>(\d)=(\d)/g;
+  return streams.map((one, i) =>
+    shard(one.replace(part, 'MULTI, DEL $1, KV.RAN [1,$2,[[$3,$4]]], EXEC'), 100, i),
+  );
+}
+
+it('a transaction goes whole, and alone, behind all that precedes its parts', () => {
+  expect(joined(sharing('a:1>1=2, DEL b', 'DEL w, x:1>2=1, DEL y, z:2>0=1', 'DEL p, q:1>1=1'))).toBe(
+    'DEL w, DEL p, MULTI, DEL q, DEL x, EXEC, DEL y, MULTI, DEL z, DEL a, EXEC, DEL b',
+  );
+});
+
+it('a part that writes nothing holds nothing up', () => {
+  expect(joined(sharing('a:1>1=1', 'KV.RAN [1,1,[]]'))).toBe('DEL a');
+});
+
+it('a transaction that spans two seconds belongs to the later one, and one of three makes a gap', () => {
+  expect(joined(sharing('a:1>1=1, @101', '@101, x:1>0=1'))).toBe('@101, MULTI, DEL x, DEL a, EXEC');
+  expect(joined(sharing('a:1>1=1, @101, @102', '@101, @102, x:1>0=1'))).toBe(
+    '@101, MULTI, @102, EXEC, MULTI, DEL x, DEL a, EXEC',
+  );
 });
 
 it('snapshots of different seconds make a gap', () => {

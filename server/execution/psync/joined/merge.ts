@@ -1,12 +1,17 @@
 import type { CommandBuffer } from '../../../protocol/formats/index.js';
+import { findGroup, type GroupedShard, hasPartners } from './groups.js';
 import type { Flush, Unit, Write } from './units.js';
 
 /** A leader's clock counts as wrong if it differs by more than so many seconds from those of most shards. */
 const DRIFT_SECONDS = 10;
 
-export interface MergedShard {
+export interface MergedShard extends GroupedShard {
   readonly next: Unit | undefined;
   readonly clockSecond: number;
+  /** The last second that the passed units have begun. */
+  readonly second: number;
+  /** Set if a group lacks a unit of this shard that has yet to arrive. */
+  isAwaited: boolean;
   /** The flush marks behind the last unit that was passed. */
   marks: readonly number[];
   pass(): void;
@@ -25,8 +30,9 @@ export interface Cut {
 /**
  * Joins the units of several shards into one stream.
  *
- * Promise: each shard's units keep their order, and stay whole. Where a time stands outside a transaction,
- * each shard is as it was when its leader's clock reached that second.
+ * Promise: each shard's units keep their order, and stay whole, and so does a transaction across shards.
+ * Where a time stands outside a transaction, each shard is as it was when its leader's clock reached that
+ * second, or as before a transaction that began in the last second and had not ended everywhere by then.
  */
 export class Merge {
   /** The highest database that a flush has selected. */
@@ -41,15 +47,16 @@ export class Merge {
     public second: number,
     /** The seconds before this one may have writes of another second. */
     public doubtedUntil: number,
+    /** False if it joins only some shards, and before the first snapshot, which may follow half of one. */
+    public joinsTransactions: boolean,
   ) {}
 
   /** Passes on all that need not wait for another shard. */
   run(shards: readonly MergedShard[], out: CommandBuffer, cut?: Cut): void {
     const usual = shards.map(({ clockSecond }) => clockSecond).sort((a, b) => a - b)[shards.length >> 1];
+    for (const shard of shards) shard.isAwaited = false;
     for (;;) {
-      const waiting = shards.map((shard, i) =>
-        this.drain(shard, i === shards.length - 1, out, usual, cut, i),
-      );
+      const waiting = this.drain(shards, out, usual, cut);
       const timely = waiting.filter((_, i) => !this.astray.has(shards[i]));
       if (timely.includes(undefined)) return;
       const units = timely as Unit[];
@@ -58,8 +65,9 @@ export class Merge {
       if (next === this.second) return;
       if (next < this.second) this.doubtedUntil = next;
       const isExact = units.length === shards.length && units.every(({ isTransaction }) => !isTransaction);
+      const isLate = this.isLate(shards, waiting, next);
       const isHalfFlushed = shards.some(({ marks }) => marks.some((mark, db) => mark < this.marks[db]));
-      this.stamp(out, next, !isExact || isHalfFlushed || this.second < this.doubtedUntil);
+      this.stamp(out, next, !isExact || isLate || isHalfFlushed || this.second < this.doubtedUntil);
     }
   }
 
@@ -69,25 +77,82 @@ export class Merge {
     this.stamp(out, this.second, false);
   }
 
-  /** Returns the unit of a later second at which the shard waits, if that is what stops it. */
+  /**
+   * Returns for each shard the unit of a later second that stops it, if any. That may be another shard's,
+   * behind which a part of its next transaction stands.
+   */
   private drain(
-    shard: MergedShard,
-    isLast: boolean,
+    shards: readonly MergedShard[],
     out: CommandBuffer,
     usual: number,
     cut: Cut | undefined,
-    index: number,
-  ): Unit | undefined {
-    const end = cut?.offsets[index] ?? Infinity;
-    for (let unit = shard.next; unit !== undefined && unit.offset <= end; unit = shard.next) {
-      if (unit.second !== undefined && this.waitsAt(unit.second, shard, usual)) {
-        if (!cut?.isForced || this.second === 0) return unit;
-        this.doubt(unit.second);
-      }
-      this.write(unit, shard, isLast, out);
-      shard.pass();
+  ): (Unit | undefined)[] {
+    // Shallow groups go first. A deep one would take along all that precedes its parts.
+    let depth = 1;
+    let [hasPassed, isTooDeep] = [false, false];
+    let stop: Unit | undefined;
+    const mayTake = (shard: MergedShard, skipped: number): boolean => {
+      const unit = shard.peek(skipped);
+      const end = cut?.offsets[shards.indexOf(shard)] ?? Infinity;
+      stop = undefined;
+      if (unit === undefined) shard.isAwaited ||= skipped > 0 && shard.peek(skipped - 1)!.offset < end;
+      else if (unit.offset > end) return false;
+      else if (skipped === depth) isTooDeep = true;
+      else if (this.mayBegin(unit.second, shard, usual, cut)) return true;
+      else stop = unit;
+      return false;
+    };
+    const passNext = (shard: MergedShard): boolean => {
+      const units = this.nextUnits(shard, shards, mayTake);
+      if (units === undefined) return false;
+      this.write(units, shards.at(-1)!, out);
+      [depth, hasPassed] = [1, true];
+      return true;
+    };
+    for (;;) {
+      [hasPassed, isTooDeep] = [false, false];
+      const stops = shards.map((shard) => {
+        while (passNext(shard));
+        return stop;
+      });
+      if (!hasPassed && !isTooDeep) return stops;
+      if (!hasPassed) depth *= 2;
     }
-    return undefined;
+  }
+
+  /** Returns the shard's next unit with those that must go with it, if they may all go. */
+  private nextUnits(
+    shard: MergedShard,
+    shards: readonly MergedShard[],
+    mayTake: (shard: MergedShard, skipped: number) => boolean,
+  ): (readonly [MergedShard, Unit])[] | undefined {
+    const { next } = shard;
+    if (next === undefined || !this.joinsTransactions || !hasPartners(next))
+      return mayTake(shard, 0) ? [[shard, next!]] : undefined;
+    const group = findGroup(shard, shards, mayTake);
+    return (
+      group &&
+      [...group].flatMap(([one, { count }]) =>
+        Array.from({ length: count }, (_, i) => [one, one.peek(i)!] as const),
+      )
+    );
+  }
+
+  /** Whether a transaction has held a shard back since before the second that ends at `next`. */
+  private isLate(
+    shards: readonly MergedShard[],
+    stops: readonly (Unit | undefined)[],
+    next: number,
+  ): boolean {
+    return shards.some((shard, i) => shard.next !== stops[i] && shard.second < next - 1);
+  }
+
+  /** Whether a shard may go on into this second. */
+  private mayBegin(second: number | undefined, shard: MergedShard, usual: number, cut?: Cut): boolean {
+    if (second === undefined || !this.waitsAt(second, shard, usual)) return true;
+    if (!cut?.isForced || this.second === 0) return false;
+    this.doubt(second);
+    return true;
   }
 
   private waitsAt(second: number, shard: MergedShard, usual: number): boolean {
@@ -113,16 +178,24 @@ export class Merge {
     if (isDoubted) out.add(['EXEC']);
   }
 
-  private write({ changes }: Unit, shard: MergedShard, isLast: boolean, out: CommandBuffer): void {
-    if (changes.length > 1) out.add(['MULTI']);
-    for (const change of changes) {
-      if ('marks' in change) this.flush(change, shard, out);
-      else if (this.counts(change, shard, isLast)) {
-        this.select(change.db, out);
-        out.write(change.text);
+  private write(
+    units: readonly (readonly [MergedShard, Unit])[],
+    last: MergedShard,
+    out: CommandBuffer,
+  ): void {
+    const isSeveral = units.reduce((sum, [, { changes }]) => sum + changes.length, 0) > 1;
+    if (isSeveral) out.add(['MULTI']);
+    for (const [shard, { changes }] of units) {
+      for (const change of changes) {
+        if ('marks' in change) this.flush(change, shard, out);
+        else if (this.counts(change, shard, shard === last)) {
+          this.select(change.db, out);
+          out.write(change.text);
+        }
       }
+      shard.pass();
     }
-    if (changes.length > 1) out.add(['EXEC']);
+    if (isSeveral) out.add(['EXEC']);
   }
 
   /**

@@ -5,6 +5,7 @@ import type { PsyncHost } from '../host.js';
 import { leaderOf, type Scope } from '../scope.js';
 import type { ShardPlace } from '../stream-state.js';
 import { ANSWER_BYTES, type Ask, type FeedQuestion, type FeedState, NOT_CONTINUED } from '../wire.js';
+import { reachBehind } from './groups.js';
 import { type Unit, UnitReader } from './units.js';
 
 const OPEN_EVERY_MS = 100;
@@ -18,6 +19,9 @@ export interface ReaderHost extends PsyncHost {
   readonly onUnits: () => void;
   readonly onLoss: (reason: string) => void;
 }
+
+/** A place that an older release has reached lacks the optional fields. */
+type Place = ShardPlace & Required<Pick<ShardPlace, 'marks'>>;
 
 interface Link {
   readonly leader: PeerId;
@@ -33,6 +37,11 @@ export class ShardReader {
   offset = -1;
   db = 0;
   marks: readonly number[] = [];
+  second = 0;
+  width = 0;
+  ran = 0;
+  /** True if a unit that waits must go with one of this shard that has yet to arrive. */
+  isAwaited = false;
   /** The leader keeps its backlog from here on. */
   acked: number | undefined;
   needs: FeedState['needs'] = [];
@@ -48,14 +57,14 @@ export class ShardReader {
   constructor(
     private readonly host: ReaderHost,
     readonly scope: Scope,
-    place?: Required<ShardPlace>,
+    place?: Place,
   ) {
     if (place !== undefined) this.begin(place);
   }
 
   get place(): Required<ShardPlace> {
-    const { id, offset, db, marks } = this;
-    return { first: this.scope.first, end: this.scope.end, id, offset, db, marks };
+    const { id, offset, db, marks, second, width, ran } = this;
+    return { first: this.scope.first, end: this.scope.end, id, offset, db, marks, second, width, ran };
   }
 
   get isOpen(): boolean {
@@ -68,12 +77,24 @@ export class ShardReader {
     return Math.floor((this.clockBase === undefined ? clock.now() : this.clockBase + clock.elapsed()) / 1000);
   }
 
+  /** The bytes that have arrived and are not passed on, beyond those that any reader may hold. */
+  get excessBytes(): number {
+    return Math.max(0, this.received - this.offset - 2 * ANSWER_BYTES);
+  }
+
   get next(): Unit | undefined {
-    return this.units[this.passed];
+    return this.peek(0);
+  }
+
+  peek(skipped: number): Unit | undefined {
+    return this.units[this.passed + skipped];
   }
 
   pass(): void {
-    ({ offset: this.offset, db: this.db } = this.units[this.passed++]);
+    const unit = this.units[this.passed++];
+    ({ offset: this.offset, width: this.width, ran: this.ran } = reachBehind(unit, this));
+    this.db = unit.db;
+    this.second = unit.second ?? this.second;
   }
 
   /** Connects to the shard's present leader, unless that is done. */
@@ -97,7 +118,7 @@ export class ShardReader {
   readOn(): void {
     const { link, acked } = this;
     if (!link?.isOpen || link.isAsking) return;
-    const hasRoom = this.next === undefined || this.received - this.offset < ANSWER_BYTES;
+    const hasRoom = this.isAwaited || this.next === undefined || this.received - this.offset < ANSWER_BYTES;
     if (hasRoom || this.host.clock.elapsed() - this.askedMs > LOOK_MS)
       this.ask(link, { ask: hasRoom ? 'read' : 'look', name: link.name, acked });
   }
@@ -110,8 +131,19 @@ export class ShardReader {
       this.host.ask(link.leader, this.scope, { ask: 'close', name: link.name, acked, isFinal }, () => {});
   }
 
-  private begin({ id, offset, db, marks }: Omit<Required<ShardPlace>, 'first' | 'end'>): void {
+  private begin({
+    id,
+    offset,
+    db,
+    marks,
+    first,
+    end,
+    second = 0,
+    width = end - first,
+    ran = 0,
+  }: Place): void {
     [this.id, this.db, this.marks] = [id, db, marks];
+    [this.second, this.width, this.ran] = [second, width, ran];
     this.offset = this.received = this.acked = offset;
     this.reader = new UnitReader(this.scope, offset, db);
   }
@@ -133,6 +165,7 @@ export class ShardReader {
     [this.clockBase, this.needs] = [nowMs! - this.host.clock.elapsed(), needs];
     if (link.isOpen) {
       this.received += bytes.length;
+      this.isAwaited &&= bytes === '';
       this.units.splice(0, this.passed);
       this.passed = 0;
       try {
@@ -143,7 +176,8 @@ export class ShardReader {
       }
     } else {
       const [, id, offset, marks] = bytes.trim().split(' ');
-      if (this.id === '') this.begin({ id, offset: Number(offset), db: 0, marks: JSON.parse(marks) });
+      if (this.id === '')
+        this.begin({ ...this.scope, id, offset: Number(offset), db: 0, marks: JSON.parse(marks) });
       [this.id, link.isOpen] = [id, true];
     }
     if (bytes !== '') this.host.onUnits();

@@ -1,4 +1,5 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
+import { PROGRESS, type Progress, parseProgress } from '../progress.js';
 import { hasSlot, type SlotRange } from '../scope.js';
 
 /** A command in RESP, which is passed on as it is. */
@@ -20,6 +21,10 @@ export interface Unit {
   /** The Unix second that begins here. With `changes`, the seconds before it end somewhere among those. */
   readonly second: number | undefined;
   readonly isTransaction: boolean;
+  /** Set if parts of transactions across shards have run or begun in it. */
+  readonly progress: Progress | undefined;
+  /** If it is from before a split: the first slots of the other new shards that have writes in it. */
+  readonly foreignSlots: ReadonlySet<number> | undefined;
   /** The offset and the selected database behind the unit. */
   readonly offset: number;
   readonly db: number;
@@ -37,6 +42,8 @@ export class UnitReader {
   private missing = 0;
   private changes: (Write | Flush)[] = [];
   private second: number | undefined;
+  private progress: Progress | undefined;
+  private foreignSlots: Set<number> | undefined;
   private isInTransaction = false;
   private readonly words: string[] = [];
 
@@ -84,18 +91,29 @@ export class UnitReader {
     if (name === 'MULTI' || name === 'EXEC') this.isInTransaction = name === 'MULTI';
     else if (name === 'SELECT') this.db = Number(first);
     else if (name === 'PING') this.second = first ? Math.floor(Number(first) / 1000) : undefined;
+    else if (name === PROGRESS) this.addProgress(parseProgress(first));
     else if (name === 'FLUSHALL' || name === 'FLUSHDB')
       changes.push({ db: name === 'FLUSHDB' ? db : 'all', marks: JSON.parse(first) });
     else if (name === 'FUNCTION' || name.startsWith('FT.')) changes.push({ db, text, isDefinition: true });
     else if (this.has(name === 'XGROUP' ? second : first)) changes.push({ db, text, isDefinition: false });
     if (this.isInTransaction) return;
     const isTransaction = name === 'EXEC';
-    units.push({ changes, second: this.second, isTransaction, offset: this.offset, db: this.db });
-    [this.changes, this.second] = [[], undefined];
+    const { progress, foreignSlots, offset } = this;
+    units.push({ changes, second: this.second, isTransaction, progress, foreignSlots, offset, db: this.db });
+    this.changes = [];
+    this.second = this.progress = this.foreignSlots = undefined;
+  }
+
+  private addProgress(later: Progress): void {
+    this.progress = { ...later, partners: this.progress?.partners.concat(later.partners) ?? later.partners };
   }
 
   /** Each half of a shard inherits the whole backlog, with the other half's writes. */
   private has(key: string): boolean {
-    return hasSlot(this.slots, slotOf(key));
+    const slot = slotOf(key);
+    if (hasSlot(this.slots, slot)) return true;
+    this.foreignSlots ??= new Set();
+    this.foreignSlots.add(slot - (slot % (this.slots.end - this.slots.first)));
+    return false;
   }
 }

@@ -1,6 +1,7 @@
 import type { Assembly } from '../../../../cluster/node/index.js';
 import { seenOf, UNKNOWN } from '../../../../storage/values/index.js';
 import { type ChangeSet, joinSets, type RecordChange } from '../change-set.js';
+import { storedDb } from '../progress.js';
 
 /**
  * Prepares the change sets with which a new leader continues a stream. None is dated earlier than
@@ -15,7 +16,8 @@ export function joinBridge(sets: readonly ChangeSet[], stampedMs: number, { name
   // A flush counts too, because it may have voided writes that this node had yet to fetch.
   const last = sets.findLastIndex(({ changes }) =>
     changes.some(
-      (one) => 'argv' in one || newDots(one).some(([writer]) => writer !== names.of(one.db, one.key)),
+      (one) =>
+        'argv' in one || newDots(one).some(([writer]) => writer !== names.of(storedDb(one.db), one.key)),
     ),
   );
   const inherited = sets.slice(0, Math.max(0, last) + 1);
@@ -45,7 +47,7 @@ function isNextRound({ changes, followsMiss }: ChangeSet): boolean {
 /** Whether each write among the change sets is a step of this node, and came whole, with its proposal. */
 export function areOwnSteps(sets: readonly ChangeSet[], { names }: Assembly): boolean {
   const isOwn = (one: RecordChange): boolean =>
-    newDots(one).every(([writer]) => one.isOfProposal && writer === names.of(one.db, one.key));
+    newDots(one).every(([writer]) => one.isOfProposal && writer === names.of(storedDb(one.db), one.key));
   return sets.every(({ changes }) => changes.every((one) => 'key' in one && isOwn(one)));
 }
 

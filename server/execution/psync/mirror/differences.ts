@@ -2,6 +2,7 @@ import { slotOf } from '../../../../cluster/ring/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../../../storage/records/index.js';
 import { UNKNOWN } from '../../../../storage/values/index.js';
 import type { ChangeSet, PlainCommand, RecordChange } from '../change-set.js';
+import { storedDb } from '../progress.js';
 import { dbIn, type Frame, flushes, keyIn, NO_RECORD, nameOf, showAlike, signatureOf } from './frames.js';
 
 /** The memory of a `Difference`, beyond its name. */
@@ -137,7 +138,7 @@ export class Differences {
     for (const [name, one] of this.keys) {
       if (one.changes.length > 0 || !isChosen(one)) continue;
       const key = keyIn(name);
-      entries.set(name, store.pin(dbIn(name), slotOf(key), key));
+      entries.set(name, store.pin(storedDb(dbIn(name)), slotOf(key), key));
     }
     loadAll(store, [...entries.values()], () =>
       this.whenRecorded(() => {
@@ -156,9 +157,8 @@ export class Differences {
     for (const [name, { streamed, changes }] of this.keys) {
       const record = changes.length > 0 ? changes[0].before : entries.get(name)?.record;
       if (record === undefined) return undefined;
-      const { db, key } = changes[0] ?? entries.get(name);
       if (record !== UNKNOWN && !showAlike(streamed, signatureOf(record, this.store.writers)))
-        all.push({ db, key, before: UNKNOWN, after: record });
+        all.push({ db: dbIn(name), key: keyIn(name), before: UNKNOWN, after: record });
     }
     return all;
   }

@@ -8,6 +8,7 @@ import type { Definitions } from '../../backup/index.js';
 import type { PlainCommand, RecordChange } from '../change-set.js';
 import { indexChanges, libraryChanges } from '../definitions.js';
 import type { PsyncHost } from '../host.js';
+import { QUEUE_DB } from '../progress.js';
 import type { StreamState } from '../stream-state.js';
 
 export interface Frame extends StreamState {
@@ -47,7 +48,7 @@ export function marksByNumber(host: PsyncHost, marks: readonly number[]): number
 }
 
 export function flushes({ argv: [name], db }: PlainCommand, flushed = db): boolean {
-  return name === 'FLUSHALL' || (name === 'FLUSHDB' && db === flushed);
+  return (name === 'FLUSHALL' && flushed !== QUEUE_DB) || (name === 'FLUSHDB' && db === flushed);
 }
 
 /**

@@ -1,0 +1,102 @@
+// Finds the units of several shards that a replica must get together, because they share transactions.
+
+import type { SlotRange } from '../scope.js';
+import type { Unit } from './units.js';
+
+/** How far a shard's stream has come. `width` and `ran` are those of its last `Progress`. */
+export interface Reach {
+  readonly offset: number;
+  readonly width: number;
+  readonly ran: number;
+}
+
+/** Its reach is that behind the last unit that was passed on. */
+export interface GroupedShard extends Reach {
+  readonly scope: SlotRange;
+  /** Returns the unit behind so many that wait, if it has arrived. */
+  peek(skipped: number): Unit | undefined;
+}
+
+/** Whether a unit may have to go with those of other shards. */
+export function hasPartners({ progress, foreignSlots }: Unit): boolean {
+  return progress !== undefined || foreignSlots !== undefined;
+}
+
+/** A reader of a new shard begins in the stream of the old one, and then has the wider numbering. */
+export function reachBehind({ offset, progress }: Unit, before: Reach): Reach {
+  const { width, ran } = progress ?? before;
+  return { offset, width, ran };
+}
+
+/** A shard has passed a split only when all transactions from before it have run. */
+function covers(reach: Reach, { offset = 0, width = Infinity, ran = 0 }: Partial<Reach>): boolean {
+  return reach.offset >= offset && (reach.width < width || (reach.width === width && reach.ran >= ran));
+}
+
+/** The first units of one shard that a group has, and how far they need the other shards to be. */
+class Share<Shard extends GroupedShard> {
+  count = 0;
+  reach: Reach;
+  readonly needs = new Map<Shard, Partial<Reach>>();
+
+  constructor(
+    private readonly shard: Shard,
+    private readonly all: readonly Shard[],
+  ) {
+    this.reach = shard;
+  }
+
+  takeNext(): void {
+    const unit = this.shard.peek(this.count++)!;
+    const { progress, offset, foreignSlots = [] } = unit;
+    // Both halves of a shard read a step from before their split, at the same offset.
+    for (const slot of foreignSlots) this.need(slot, 1, { offset });
+    if (progress !== undefined) {
+      const { width, partners } = progress;
+      if (width < this.reach.width) this.need(0, Infinity, { width, ran: 0 });
+      // A later number replaces an earlier one, also if it is lower, because a shard has lost its disks.
+      for (const [first, ran] of partners) this.need(first, width, { width, ran });
+    }
+    this.reach = reachBehind(unit, this.reach);
+  }
+
+  private need(firstSlot: number, slots: number, need: Partial<Reach>): void {
+    const { first, end } = this.shard.scope;
+    const place = (slot: number): number => slot / (end - first);
+    for (const other of this.all.slice(place(firstSlot), Math.ceil(place(firstSlot + slots))))
+      this.needs.set(other, { ...this.needs.get(other), ...need });
+  }
+}
+
+/**
+ * Returns the smallest group that has the next unit of `first`: for each of its shards, the number of units.
+ * Behind it, each of its transactions has run on all shards. `mayTake` is asked before a shard's unit behind
+ * so many others is added. If it says no, there is no group.
+ *
+ * `all` has every shard of the cluster, by their slots.
+ */
+export function findGroup<Shard extends GroupedShard>(
+  first: Shard,
+  all: readonly Shard[],
+  mayTake: (shard: Shard, skipped: number) => boolean,
+): Map<Shard, { readonly count: number }> | undefined {
+  const shares = new Map<Shard, Share<Shard>>();
+  const grow = (shard: Shard): boolean => {
+    const share = shares.get(shard) ?? new Share(shard, all);
+    if (!mayTake(shard, share.count)) return false;
+    shares.set(shard, share);
+    share.takeNext();
+    return true;
+  };
+  if (!grow(first)) return undefined;
+  for (let hasGrown = true; hasGrown; ) {
+    hasGrown = false;
+    for (const { needs } of shares.values())
+      for (const [shard, need] of needs) {
+        if (covers(shares.get(shard)?.reach ?? shard, need)) needs.delete(shard);
+        else if (grow(shard)) hasGrown = true;
+        else return undefined;
+      }
+  }
+  return shares;
+}

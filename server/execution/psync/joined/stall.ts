@@ -1,0 +1,30 @@
+import type { PsyncHost } from '../host.js';
+import type { ShardReader } from './shard-reader.js';
+import type { Unit } from './units.js';
+
+/** By then the shards have recovered the parts of a dead sender. */
+const STALL_MS = 2000;
+
+/**
+ * Ends the wait for a part that was lost with a majority's disks. Its shard skips that number only for a
+ * later transaction, which no client may ever send.
+ */
+export class Stall {
+  private held: { readonly unit: Unit; sinceMs: number } | undefined;
+
+  constructor(private readonly host: PsyncHost) {}
+
+  tick(readers: readonly ShardReader[]): void {
+    const { clock, cluster } = this.host;
+    const units = readers.flatMap(({ next }) => (next?.progress === undefined ? [] : [next]));
+    const { held } = this;
+    if (held === undefined || !units.includes(held.unit))
+      this.held = units[0] && { unit: units[0], sinceMs: clock.elapsed() };
+    else if (clock.elapsed() - held.sinceMs > STALL_MS && !cluster.node.topology.ring.regrouping) {
+      held.sinceMs = Infinity;
+      cluster.transactions.advanceAll(() => {
+        held.sinceMs = clock.elapsed();
+      });
+    }
+  }
+}
