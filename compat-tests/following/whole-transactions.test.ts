@@ -3,6 +3,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { tagOf } from '../../cluster/ring/index.js';
+import { Applier } from '../../server/tools/follow/applier.js';
+import { ImportProgress, joinImport, slotBookmark } from '../../server/tools/follow/import-progress.js';
+import type { Unit } from '../../server/tools/follow/stream-reader.js';
 import { covers, restorableSpans } from '../../server/tools/history/generation.js';
 import { hasSuccessors, leaderOf } from '../harness/cluster-sight.js';
 import { startAs } from '../harness/layouts.js';
@@ -144,6 +147,44 @@ it(
     expect(importer.output.match(/keys copied/g), importer.output).toHaveLength(1);
   },
 );
+
+it('a second site that has got its writes slot by slot goes on with whole transactions', SLOW, async () => {
+  const { nodes } = await started(3, { sharding: 'consensus' });
+  const run = Number(parseReply(await nodes[0].command('KV.FOLLOW', 'BEGIN', 'source')));
+  const target = await joinImport({ host: '127.0.0.1', port: nodes[0].port, password: '' }, run);
+  onTestFinished(() => target.close());
+  const progress = new ImportProgress(target, () => {});
+  const unitAt = (end: number): Unit => {
+    const writes = [0, 15].map((i) => ({
+      db: 0,
+      argv: ['INCR', ACCOUNTS[i]],
+      keys: 1,
+      lane: 1024 * i,
+      isIdempotent: false,
+      end,
+    }));
+    return { writes, isTransaction: true, messages: [], end, db: 0 };
+  };
+  // The last importer was stopped when one slot had the first transaction.
+  const position = { copy: 1, id: 'id', offset: 0, db: 0, bySlot: true } as const;
+  await progress.overwrite('position', JSON.stringify(position));
+  await progress.move(slotBookmark(1024 * 15, 1, 0), '', '10 id', unitAt(10).writes.slice(1));
+  const world = {
+    connection: async () => progress,
+    bookmark: 'position',
+    shard: 0,
+    shards: 1,
+    isFromRing: true,
+  };
+  const applier = new Applier(position, progress, world);
+  await applier.prepare('id');
+  for (const end of [10, 20]) await applier.apply([unitAt(end)], 'id');
+  expect(parseReply(await nodes[1].command('MGET', ACCOUNTS[0], ACCOUNTS[15]))).toEqual(['2', '2']);
+  expect(JSON.parse(await progress.read('position'))).toEqual({ copy: 1, id: 'id', offset: 20, db: 0 });
+  // A transaction that is sent again changes no shard.
+  await progress.move('position', 'stale', await progress.read('position'), unitAt(20).writes);
+  expect(parseReply(await nodes[1].command('MGET', ACCOUNTS[0], ACCOUNTS[15]))).toEqual(['2', '2']);
+});
 
 it('restore --until gives only whole transfers, and a whole transaction with a flush', SLOW, async () => {
   const { nodes, dir } = await started(3, { sharding: 'consensus' });

@@ -14,6 +14,7 @@ import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { ReplicaWorkload } from './psync/replica-workload.js';
 import { ExpiryWorkload } from './search/expiry-workload.js';
 import { useFreeCache } from './search/free-cache.js';
 import { type SearchPlan, SearchWorkload } from './search/search-workload.js';
@@ -66,6 +67,8 @@ export interface Plan {
   readonly pipelines?: PipelineHabits & { readonly clients: number };
   /** Adds clients whose steps span slots and databases. */
   readonly steps?: StepPlan;
+  /** Adds writes across shards, and a Redis replica that must get each whole. It needs `steps`. */
+  readonly hasRedisReplica?: boolean;
   /** Adds clients of blocking pops, which must deliver each element exactly once. */
   readonly pops?: PopPlan;
   /**
@@ -211,6 +214,7 @@ function play(world: SimWorld, plan: Plan): Report {
     plan.search && new (plan.search.expires ? ExpiryWorkload : SearchWorkload)(world, plan.search);
   const cache = plan.cache && new CacheWorkload(world, plan.cache);
   const backups = plan.backups && new BackupWorkload(world, plan.backups);
+  const followed = plan.hasRedisReplica ? new ReplicaWorkload(world) : undefined;
   const pops = plan.pops && new PopWorkload(world, plan.pops);
   const service = plan.service && new ServiceWorkload(world, plan.service);
   const listings = plan.listings && new ListingWorkload(world, plan.listings);
@@ -228,12 +232,14 @@ function play(world: SimWorld, plan: Plan): Report {
     ...(users?.clients ?? []),
     ...(search?.clients ?? []),
     ...(backups?.clients ?? []),
+    ...(followed?.clients ?? []),
     ...(pops?.clients ?? []),
     ...(service?.clients ?? []),
   ];
   const chaos = new SimChaos(world, troubles);
   for (let round = 0; round < rounds; round++) {
     for (const client of busy) client.start();
+    followed?.replica.start();
     world.calm = false;
     chaos.start();
     runAndSample(world, (plan.seconds * 1000) / rounds, plan.steer);
@@ -246,14 +252,12 @@ function play(world: SimWorld, plan: Plan): Report {
       world.runFor(LOOK_MS);
     for (const client of busy.filter(({ idle }) => !idle)) world.checker.violation(client.waitsFor);
     world.service.isOn = false;
+    followed?.finish();
     judge(world, plan.repairedBy);
     if (world.whole) serial?.readAll();
     if (world.whole) spanning?.readAll();
     if (world.whole) tourist?.checkAll();
-    if (world.whole) cache?.check();
-    if (world.whole) users?.check();
-    if (world.whole) search?.check();
-    if (world.whole) backups?.check();
+    for (const one of [cache, users, search, backups]) if (world.whole) one?.check();
     if (world.checker.found.length > 0) break;
   }
   if (world.whole) checkCounters(world, clients);

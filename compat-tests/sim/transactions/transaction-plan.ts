@@ -15,5 +15,7 @@ export function transactionPlan({ seed, shards }: { readonly seed: number; reado
     'names',
     random.pick(['numbers', 'queues', 'backlogs', 'counters'] as const),
   ] as const;
-  return { ...plan, steps: { ...plan.steps!, kinds, usages: ['any slots'] } };
+  // The leaders work otherwise while a replica follows, so some runs have none.
+  const hasRedisReplica = random.chance(0.5);
+  return { ...plan, hasRedisReplica, steps: { ...plan.steps!, kinds, usages: ['any slots'] } };
 }

@@ -1,0 +1,309 @@
+// The joined stream gives each transaction across shards whole.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { tagOf } from '../../../cluster/ring/index.js';
+import { PartQueue } from '../../../cluster/transactions/part-queue.js';
+import type { RunStep } from '../../../cluster/transactions/protocol.js';
+import { PartRecovery } from '../../../cluster/transactions/recovery.js';
+import { TransactionSender } from '../../../cluster/transactions/sender.js';
+import { Sequence } from '../../../cluster/transactions/sequence.js';
+import type { RecordChange } from '../../../server/execution/psync/change-set.js';
+import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
+import { Cuts } from '../../../server/execution/psync/joined/cuts.js';
+import { JoinedStream } from '../../../server/execution/psync/joined/joined-stream.js';
+import { Merge } from '../../../server/execution/psync/joined/merge.js';
+import { Stall } from '../../../server/execution/psync/joined/stall.js';
+import { UnitReader } from '../../../server/execution/psync/joined/units.js';
+import { Differences } from '../../../server/execution/psync/mirror/differences.js';
+import { MirrorWaits } from '../../../server/execution/psync/mirror-waits.js';
+import { QUEUE_DB } from '../../../server/execution/psync/progress.js';
+import { around, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
+import { simulate } from '../simulation.js';
+import { transactionPlan } from '../transactions/transaction-plan.js';
+import { NOTICED_MS } from '../unsharded/three-nodes.js';
+import type { SimSettings } from '../world/sim-instance.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SEEDS } from './scene.test-support.js';
+import { ShardScene } from './shard-scene.test-support.js';
+
+/** Each has a shard of its own once there are 16. Of eight shards, each has two neighbours. */
+const ACCOUNTS = Array.from({ length: 16 }, (_, i) => `${tagOf(1024 * i + 7)}account`);
+const [A, B] = [ACCOUNTS[4], ACCOUNTS[15]];
+const SHARD_OF_B = 14_336;
+
+const returns = (owner: { prototype: object }, name: string, value?: unknown): Undo =>
+  replace(owner.prototype, name, () => () => value);
+
+/** With each step of one shard, money moves between accounts. */
+class Bank extends ShardScene {
+  protected override readonly openSeconds = 1;
+  isOpen = true;
+  pick = (): readonly string[] => this.world.random.shuffled(ACCOUNTS).slice(0, 2);
+
+  constructor(seed = 1, settings: Partial<SimSettings> = {}) {
+    super(seed, settings);
+    this.replica.accounts = ACCOUNTS;
+  }
+
+  /** The replica has its copy, and the followers have mirrors. */
+  static async quiet(seed = 1, settings: Partial<SimSettings> = {}): Promise<Bank> {
+    const bank = new Bank(seed, settings);
+    bank.isOpen = false;
+    await bank.busy(NOTICED_MS);
+    bank.isOpen = true;
+    return bank;
+  }
+
+  transfer([from, ...others]: readonly string[], node = this.anybody()): () => string {
+    const amount = 1 + this.world.random.below(1e6);
+    const gains = others.map((key) => `INCRBY ${key} ${amount}`);
+    return this.send(node, 'MULTI', `DECRBY ${from} ${amount * others.length}`, ...gains, 'EXEC');
+  }
+
+  protected override write(node: SimNode): void {
+    super.write(node);
+    if (this.isOpen) this.transfer(this.pick(), node);
+  }
+}
+
+/** As if the shard of `B` had lost its numbers with its disks: a part names one that it will not reach. */
+async function loseNumber(bank: Bank): Promise<void> {
+  const undo = around<PartQueue, [RunStep]>(PartQueue.prototype, 'begin', (_, begin, step) =>
+    begin({ ...step, partners: [...step.partners, [SHARD_OF_B, 1e6]] }),
+  );
+  bank.transfer([A, B]);
+  await bank.run(300).finally(undo);
+}
+
+const ignoringPartners = (): Undo =>
+  around(Merge.prototype, 'run', (merge: Merge, run, ...args) => {
+    merge.joinsTransactions = false;
+    return run(...args);
+  });
+
+const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] = [
+  [
+    'money moves between shards, and the replica is cut off',
+    async () => {
+      const bank = await Bank.quiet();
+      for (let i = 0; i < 3; i++) {
+        await bank.busy(900);
+        bank.replica.cut();
+      }
+      // Two of its parts write nothing.
+      bank.send(bank.first, 'MULTI', `GET ${A}`, `DEL ${B}none`, `SET ${ACCOUNTS[0]}other 1`, 'EXEC');
+      return [...(await bank.wrongs()), ...(bank.gaps > 0 ? ['gaps'] : [])];
+    },
+    ignoringPartners,
+  ],
+  [
+    "money moves between two shards' snapshots",
+    async () => {
+      const bank = new Bank();
+      bank.pick = () => [ACCOUNTS[0], B];
+      const resume = around(ChangeStream.prototype, 'copy', (stream: ChangeStream, copy, ...args) =>
+        stream.scope.first > 0 ? copy(...args) : bank.first.clock!.setTimer(100, () => copy(...args)),
+      );
+      await bank.busy(NOTICED_MS).finally(resume);
+      return bank.wrongs();
+    },
+    () =>
+      around<Cuts, [unknown, () => void]>(Cuts.prototype, 'betweenTransactions', (_, __, ___, take) =>
+        take(),
+      ),
+  ],
+  [
+    'the shards recover the parts of a late sender',
+    async () => {
+      const bank = await Bank.quiet();
+      const resume = returns(TransactionSender, 'run');
+      bank.transfer([A, B]);
+      await bank.run(300).finally(resume);
+      const wrongs = await bank.wrongs();
+      return bank.replica.data.has(A) ? wrongs : ['no transfer'];
+    },
+    () =>
+      around(Sequence.prototype, 'resolve', (_, resolve, ...args) => ({
+        ...(resolve(...args) as object),
+        given: [],
+      })),
+  ],
+  ...(['first', 'second'] as const).map((victim): (typeof TRAPS)[number] => [
+    `the ${victim} node dies with parts that it has not sent`,
+    async () => {
+      const bank = await Bank.quiet();
+      await bank.busy(1380 - (bank.nowMs % 1000));
+      bank[victim].crash();
+      await bank.busy(2000);
+      return bank.wrongs();
+    },
+    () =>
+      around<Differences, [RecordChange]>(
+        Differences.prototype,
+        'addChange',
+        (_, add, change) => change.db === QUEUE_DB || add(change),
+      ),
+  ]),
+  [
+    'a part runs seconds after the other',
+    async () => {
+      const bank = await Bank.quiet();
+      bank.isOpen = false;
+      const undo = [
+        returns(PartRecovery, 'recover'),
+        around(TransactionSender.prototype, 'insist', (_, insist, ...args: unknown[]) =>
+          args[1] === SHARD_OF_B ? undefined : insist(...args),
+        ),
+      ];
+      bank.transfer([ACCOUNTS[5], B]);
+      await bank.busy(3500).finally(() => undo.map((one) => one()));
+      return bank.wrongs();
+    },
+    () => returns(Merge, 'isLate', false),
+  ],
+  [
+    'a part never runs',
+    async () => {
+      const bank = await Bank.quiet();
+      await loseNumber(bank);
+      return bank.wrongs();
+    },
+    () => returns(Stall, 'tick'),
+  ],
+  [
+    'more writes than a replica may lag by wait behind a part',
+    async () => {
+      const bank = await Bank.quiet();
+      for (const node of bank.world.nodes)
+        bank.sendCommands(node, [['CONFIG', 'SET', 'client-output-buffer-limit', 'replica 1mb 0 0']])();
+      const resume = returns(Stall, 'tick');
+      await loseNumber(bank);
+      for (let i = 0; i < 9; i++) {
+        bank.send(bank.first, `SET ${B}long ${String(i).repeat(300_000)}`);
+        await bank.run(250);
+      }
+      return bank.wrongs(2).finally(resume);
+    },
+    () => replaceGetter(JoinedStream.prototype, 'isOverfull', () => false),
+  ],
+  [
+    'the rounds of busy shards overlap',
+    async () => {
+      const bank = await Bank.quiet();
+      // One shard gets the parts 1 and 2 together, then 3 and 4. The other gets 2 and 3, then 4 and 5.
+      const held = new Map<unknown, () => void>([[SHARD_OF_B, () => {}]]);
+      const resume = around(TransactionSender.prototype, 'insist', (_, insist, ...args: unknown[]) => {
+        const earlier = held.get(args[1]);
+        if (earlier === undefined) return held.set(args[1], () => insist(...args));
+        held.delete(args[1]);
+        earlier();
+        return insist(...args);
+      });
+      for (let i = 0; i < 40; i++) {
+        bank.transfer([A, B], bank.first);
+        await bank.run(25);
+      }
+      resume();
+      const wrongs = await bank.wrongs();
+      // A window has four transfers.
+      const { longestTransaction } = bank.replica;
+      return longestTransaction > 12 ? [`${longestTransaction} commands in one transaction`] : wrongs;
+    },
+    () =>
+      around<Sequence, [unknown, number]>(Sequence.prototype, 'order', (_, order, requests) =>
+        order(requests, 0),
+      ),
+  ],
+  [
+    'shards split while the joined stream lags',
+    async () => {
+      const bank = await Bank.quiet();
+      const resume = returns(Merge, 'run');
+      await bank.busy(300);
+      bank.transfer(ACCOUNTS.slice(2, 4))();
+      await bank.split().finally(resume);
+      await bank.busy(500);
+      return bank.wrongs();
+    },
+    () =>
+      around<UnitReader, [string]>(UnitReader.prototype, 'has', (reader, has, key) => {
+        const isOwn = has(key);
+        reader['foreignSlots'] = undefined;
+        return isOwn;
+      }),
+  ],
+  [
+    'shards split with parts that their streams have not sent',
+    async () => {
+      const bank = await Bank.quiet();
+      const undo = [returns(ChangeStream, 'release'), returns(MirrorWaits, 'holdsRing', false)];
+      await bank.busy(500);
+      await bank.split().finally(() => undo.map((one) => one()));
+      await bank.busy(500);
+      return bank.wrongs();
+    },
+    () => returns(ChangeStream, 'markSplit'),
+  ],
+];
+
+describe.each(TRAPS)('if %s', (_, run, mutate) => {
+  it('the replica never shows half of a transfer, and ends equal', async () =>
+    expect(await run()).toEqual([]));
+
+  it('a mutant is found', { tags: ['long'] }, async () => {
+    onTestFinished(mutate());
+    expect(await run()).not.toEqual([]);
+  });
+});
+
+it('a transaction with a flush arrives whole', async () => {
+  const bank = await Bank.quiet();
+  for (let round = 1; round <= 3; round++) {
+    await bank.busy(300);
+    const lines = [`INCRBY ${ACCOUNTS[0]} 5`, 'FLUSHALL', `SET ${A} ${round}`, `SET ${B} -${round}`];
+    bank.flush(['MULTI', ...lines, 'EXEC']);
+  }
+  await bank.busy(300);
+  expect(await bank.wrongs()).toEqual([]);
+  expect(bank.replica.data.has('begun')).toBe(false);
+});
+
+describe('the replica of --transactions', { tags: ['long'] }, () => {
+  const violations = (): readonly string[] =>
+    simulate({ ...transactionPlan({ seed: 1 }), hasRedisReplica: true, seconds: 20, rounds: 1 }).violations;
+
+  it('gets whole writes', () => expect(violations()).toEqual([]));
+
+  it('finds a stream that ignores the partners of parts', () => {
+    onTestFinished(ignoringPartners());
+    expect(violations().join()).toContain('half of an MSET');
+  });
+});
+
+for (const seed of SEEDS)
+  it(`transfers stay whole through faults, splits and joins: seed ${seed}`, {
+    tags: seed === 1 ? [] : ['long'],
+  }, async () => {
+    const bank = await Bank.quiet(seed, { sharding: seed % 2 === 0 ? 'consensus' : 'auto' });
+    const { nodes, network, random } = bank.world;
+    network.delay = () => random.between(0.2, 4);
+    for (const { disk } of nodes) disk.delay = () => random.between(0.1, 8);
+    await bank.join();
+    for (let round = 0; round < 3; round++) {
+      await bank.run(NOTICED_MS);
+      await bank.busy(random.between(300, 1300));
+      const node = random.pick(nodes);
+      await random.pick<() => unknown>([
+        () => node.crash(),
+        () => node.freeze(),
+        () => bank.isolate(node),
+        () => (bank.shards < 16 ? bank.split() : node.stop()),
+      ])();
+      await bank.busy(NOTICED_MS);
+      network.healAll();
+      node.heal();
+      if (!node.running) node.start();
+      await bank.busy(1500);
+    }
+    await bank.run(NOTICED_MS);
+    expect(await bank.wrongs()).toEqual([]);
+  });
