@@ -85,7 +85,7 @@ interface WaitingOrder {
   readonly done: (numbers: readonly number[] | null | Failure) => void;
 }
 
-/** The orders that wait while one step is under way. Pops have their own, because their step may wait long. */
+/** The orders that wait while one step is under way. Pops have their own, since their step may wait long. */
 interface OrderBatch {
   readonly awaitsOutcome: boolean;
   orders: WaitingOrder[];

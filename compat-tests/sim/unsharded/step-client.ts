@@ -94,7 +94,7 @@ const REPEAT_CHANCE = 0.3;
  */
 const STRAYS_MS = 10_000;
 const OTHER_SLOT = /^CROSSSLOT|non local key/;
-/** The refusals of a flush among other commands: by a cluster without one order, and by shards for a script. */
+/** The refusals of a flush among other commands: by a cluster without one order, or by shards in a script. */
 const FLUSH_ALONE = /cannot run with other commands.*send the flush separately/;
 const SCRIPT_FLUSH = /a script cannot flush a sharded cluster/;
 /** The rest of this error says whether the flush may have taken effect. */

@@ -5,8 +5,8 @@ import type { ExecHost } from '../exec-host.js';
 import { fingerprint, isAlive } from '../transactions/watch-read.js';
 
 /**
- * A flush leaves no trace in a record, so the highest mark is a part of each key's fingerprint. It tells of the
- * flush of another database too, whose transaction may have written the key in several stages.
+ * A flush leaves no trace in a record, so the highest mark is a part of each key's fingerprint. It tells of
+ * the flush of another database too, whose transaction may have written the key in several stages.
  */
 export function printOf({ coordinator }: ExecHost, operation: Operation, index: number): string {
   const print = fingerprint(operation.record(index), operation.request.now, coordinator.writers);

@@ -17,8 +17,8 @@ export function inStages<T>(items: readonly T[], commandOf: (item: T) => QueuedC
 }
 
 /**
- * Raises the mark of the flush with which a stage begins. All shards have ended the stage before, so the flush
- * is certain, whatever becomes of this step. Reads that overtake the step's round must find the mark.
+ * Raises the mark of the flush with which a stage begins. All shards have ended the stage before, so the
+ * flush is certain, whatever becomes of this step. Reads that overtake the step's round must find the mark.
  */
 export function beginStage({ server, coordinator }: ExecHost, { mark }: RunStep, [flush]: Queue): void {
   if (mark === undefined) return;

@@ -274,7 +274,7 @@ export class StorePart extends CommandsStep {
   }
 }
 
-/** The names of the stages whose writes did not fit into a proposal. They run again without their commands. */
+/** The stages whose writes did not fit into a proposal. They run again without their commands. */
 const oversized = new Set<string>();
 
 const notApplied = ({ line }: Failure): string => `-${reasonOf(line)}; this command was not applied\r\n`;

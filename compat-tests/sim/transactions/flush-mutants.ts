@@ -10,7 +10,7 @@ import { FlushMarks, marksOf, stateOf } from '../../../cluster/versions/index.js
 import { RunPart } from '../../../server/execution/exec/across-shards/part-run.js';
 import { COMMANDS_DB } from '../commands/sim-server.js';
 import { around, inScene, type Mutant, replace, replaceGetter, type Undo } from '../mutants/mutant.js';
-import * as scenes from './shard-scenes.js';
+import * as scenes from './flush-scenes.js';
 
 const named = (name: string): string => `flush of shards: ${name}`;
 

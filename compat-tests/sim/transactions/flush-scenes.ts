@@ -5,9 +5,9 @@ import type { AddressedStep } from '../../../server/execution/exec/across-shards
 import { LONG_SCRIPT } from '../commands/long-scripts.js';
 import { COMMANDS_DB, SECOND_DB } from '../commands/sim-server.js';
 import { topologyOf } from '../shards/scenes.js';
-import { A, Across, B, ROUNDS_MS } from '../transactions/scenes.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
+import { A, Across, B, ROUNDS_MS } from './scenes.js';
 
 const FREE_WITHIN_MS = 2000;
 const LAG_MS = 50;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { tagOf } from '../../../cluster/ring/index.js';
 import { andIfLong } from '../../harness/long.js';
+import { withFlushes } from '../flushes/flush-plan.js';
 import { simulate } from '../simulation.js';
-import { A, Across, B } from '../transactions/scenes.js';
-import { transactionPlan } from '../transactions/transaction-plan.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
-import { withFlushes } from './flush-plan.js';
-import { shardFlushMutants } from './shard-mutants.js';
-import * as scenes from './shard-scenes.js';
+import { shardFlushMutants } from './flush-mutants.js';
+import * as scenes from './flush-scenes.js';
+import { A, Across, B } from './scenes.js';
+import { transactionPlan } from './transaction-plan.js';
 
 it.each(andIfLong([1], [2, 3, 4]))('seed %i: flushes with shards are strictly serializable', (seed) => {
   const { violations, world } = simulate(withFlushes(transactionPlan({ seed })));
