@@ -37,7 +37,7 @@ export function commandsPage(): string {
     '',
     'On one node and on an [unsharded](cluster.md#sharding) cluster, every command takes any keys. On a sharded cluster:',
     '',
-    '- *any slots*: the keys may be anywhere. Inside `MULTI`, a read that combines keys needs one slot, and in Dynamo mode so does a blocking pop.',
+    '- *any slots*: the keys may be anywhere. In Dynamo mode, inside `MULTI`, a blocking pop or a read that combines keys needs one slot.',
     '- *one slot*: all keys must share a slot (use a `{hash tag}`), or the command gets `-CROSSSLOT`.',
     '- *per key*: the keys may be anywhere. In Dynamo mode the command is not atomic across slots.',
     '- *with shards*: the keys may be anywhere, but in Dynamo mode they must share a slot.',
