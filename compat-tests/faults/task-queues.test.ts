@@ -1,6 +1,6 @@
 // @module-tag long
 // Sidekiq with two queues and Celery with requeues, with their default settings, on a cluster with shards.
-// They connect to one node. Both lose a job that is being delivered when that connection breaks, with Redis too.
+// They connect to one node. As with Redis, both lose a job that is being delivered when that link breaks.
 import { resolve } from 'node:path';
 import { describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL, tagOf } from '../../cluster/ring/index.js';

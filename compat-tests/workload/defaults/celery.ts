@@ -7,9 +7,9 @@ import { TaskQueue } from './task-queue.js';
 const WORKER = ['-m', 'celery', '--quiet', '-A', 'celery_defaults', 'worker', '--concurrency', '1'];
 
 /**
- * A producer and a worker, with the cluster as broker and as the store of results. A worker of Celery 5.2 that
- * has lost its broker may reconnect and yet take no more tasks, with Redis too (celery/kombu#2492). So cut it
- * off only `withoutWorker`.
+ * A producer and a worker, with the cluster as broker and as the store of results. A worker of Celery 5.2
+ * that has lost its broker may reconnect and yet take no more tasks, with Redis too (celery/kombu#2492). So
+ * cut it off only `withoutWorker`.
  */
 export class Celery extends TaskQueue implements Library {
   readonly name = 'Celery';

@@ -79,5 +79,5 @@ function objectionTo(rules: readonly FarLink[]): string {
     .slice(0, NAMED_RULES)
     .map(({ db, from, to }) => `${quoted(from)} to ${quoted(to)}${db === 0 ? '' : ` in database ${db}`}`);
   const more = rules.length > NAMED_RULES ? '; and more' : '';
-  return `sharding would stop the compaction rules between time series of different slots (${named.join('; ')}${more}): RENAME each destination to a name with its source as {hash tag}, or use TS.DELETERULE`;
+  return `sharding would stop the compaction rules between time series of different slots (${named.join('; ')}${more}): RENAME each destination to a name with its source as {hash tag}, or delete its rule`;
 }
