@@ -161,6 +161,7 @@ it('a second site that has got its writes slot by slot goes on with whole transa
       keys: 1,
       lane: 1024 * i,
       isIdempotent: false,
+      isScript: false,
       end,
     }));
     return { writes, isTransaction: true, messages: [], end, db: 0 };

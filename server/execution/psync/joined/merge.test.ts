@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CommandBuffer } from '../../../protocol/formats/index.js';
-import { reachBehind } from './groups.js';
+import { reachBehind } from './convoys.js';
 import { CannotJoin, type Cut, Merge } from './merge.js';
 import { type Unit, UnitReader } from './units.js';
 

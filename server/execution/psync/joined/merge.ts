@@ -1,16 +1,16 @@
 import type { CommandBuffer } from '../../../protocol/formats/index.js';
-import { findGroup, type GroupedShard, hasPartners } from './groups.js';
+import { type ConvoyShard, findConvoy, hasPartners } from './convoys.js';
 import type { Flush, Unit, Write } from './units.js';
 
 /** A leader's clock counts as wrong if it differs by more than so many seconds from those of most shards. */
 const DRIFT_SECONDS = 10;
 
-export interface MergedShard extends GroupedShard {
+export interface MergedShard extends ConvoyShard {
   readonly next: Unit | undefined;
   readonly clockSecond: number;
   /** The last second that the passed units have begun. */
   readonly second: number;
-  /** Set if a group lacks a unit of this shard that has yet to arrive. */
+  /** Set if a convoy lacks a unit of this shard that has yet to arrive. */
   isAwaited: boolean;
   /** The flush marks behind the last unit that was passed. */
   marks: readonly number[];
@@ -87,7 +87,7 @@ export class Merge {
     usual: number,
     cut: Cut | undefined,
   ): (Unit | undefined)[] {
-    // Shallow groups go first. A deep one would take along all that precedes its parts.
+    // Shallow convoys go first. A deep one would take along all that precedes its parts.
     let depth = 1;
     let [hasPassed, isTooDeep] = [false, false];
     let stop: Unit | undefined;
@@ -129,10 +129,10 @@ export class Merge {
     const { next } = shard;
     if (next === undefined || !this.joinsTransactions || !hasPartners(next))
       return mayTake(shard, 0) ? [[shard, next!]] : undefined;
-    const group = findGroup(shard, shards, mayTake);
+    const convoy = findConvoy(shard, shards, mayTake);
     return (
-      group &&
-      [...group].flatMap(([one, { count }]) =>
+      convoy &&
+      [...convoy].flatMap(([one, { count }]) =>
         Array.from({ length: count }, (_, i) => [one, one.peek(i)!] as const),
       )
     );

@@ -5,7 +5,7 @@ import type { PsyncHost } from '../host.js';
 import { leaderOf, type Scope } from '../scope.js';
 import type { ShardPlace } from '../stream-state.js';
 import { ANSWER_BYTES, type Ask, type FeedQuestion, type FeedState, NOT_CONTINUED } from '../wire.js';
-import { reachBehind } from './groups.js';
+import { reachBehind } from './convoys.js';
 import { type Unit, UnitReader } from './units.js';
 
 const OPEN_EVERY_MS = 100;

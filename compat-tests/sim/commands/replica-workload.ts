@@ -1,11 +1,11 @@
 import RedisParser from 'redis-parser';
 import { pipelineBytes } from '../../../server/protocol/link/index.js';
 import { BusyClient } from '../clients/client-habits.js';
-import { ClientLink } from '../commands/client-link.js';
-import type { SimSocket } from '../commands/sim-socket.js';
 import type { SimInstance } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
+import { ClientLink } from './client-link.js';
+import type { SimSocket } from './sim-socket.js';
 
 /** Each MSET gives all keys of one family the same new value. */
 const FAMILIES = Array.from({ length: 6 }, (_, i) => ['a', 'b', 'c'].map((one) => `family${i}${one}`));

@@ -11,7 +11,7 @@ export interface Reach {
 }
 
 /** Its reach is that behind the last unit that was passed on. */
-export interface GroupedShard extends Reach {
+export interface ConvoyShard extends Reach {
   readonly scope: SlotRange;
   /** Returns the unit behind so many that wait, if it has arrived. */
   peek(skipped: number): Unit | undefined;
@@ -33,8 +33,8 @@ function covers(reach: Reach, { offset = 0, width = Infinity, ran = 0 }: Partial
   return reach.offset >= offset && (reach.width < width || (reach.width === width && reach.ran >= ran));
 }
 
-/** The first units of one shard that a group has, and how far they need the other shards to be. */
-class Share<Shard extends GroupedShard> {
+/** The first units of one shard that a convoy has, and how far they need the other shards to be. */
+class Share<Shard extends ConvoyShard> {
   count = 0;
   reach: Reach;
   readonly needs = new Map<Shard, Partial<Reach>>();
@@ -69,13 +69,13 @@ class Share<Shard extends GroupedShard> {
 }
 
 /**
- * Returns the smallest group that has the next unit of `first`: for each of its shards, the number of units.
+ * Returns the smallest convoy that has the next unit of `first`: for each of its shards, the number of units.
  * Behind it, each of its transactions has run on all shards. `mayTake` is asked before a shard's unit behind
- * so many others is added. If it says no, there is no group.
+ * so many others is added. If it says no, there is no convoy.
  *
  * `all` has every shard of the cluster, by their slots.
  */
-export function findGroup<Shard extends GroupedShard>(
+export function findConvoy<Shard extends ConvoyShard>(
   first: Shard,
   all: readonly Shard[],
   mayTake: (shard: Shard, skipped: number) => boolean,
