@@ -23,8 +23,8 @@ export class ShardScene extends Scene {
   /** A second may lack the steps that were acknowledged in so many seconds at its end. */
   protected readonly openSeconds: number = 0;
 
-  constructor(seed: number, settings: Partial<SimSettings> = {}) {
-    super(seed, { sharding: 'consensus', sloppy: 'default', ...settings });
+  constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
+    super(seed, { sharding: 'consensus', sloppy: 'default', ...settings }, supportedLevel);
     this.replica.tags = TAGS;
     this.followed = this.anybody;
   }

@@ -1,6 +1,6 @@
 // The streams of shards, joined for the whole cluster and for one node.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { slotOf } from '../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
 import { Feeds } from '../../../server/execution/psync/feeds.js';
 import { Cuts } from '../../../server/execution/psync/joined/cuts.js';
@@ -16,6 +16,9 @@ import { ShardScene, TAGS } from './shard-scene.test-support.js';
 
 const returns = (owner: { prototype: object }, name: string, value?: unknown): Undo =>
   replace(owner.prototype, name, () => () => value);
+
+/** At this level a flush is no transaction, so each shard brings it by itself. */
+const PLAIN_FLUSHES = ClusterLevel.Transactions - 1;
 
 /** Lists show a write that arrives twice. */
 async function pushing(scene: ShardScene, ms: number): Promise<void> {
@@ -82,7 +85,8 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
   [
     'each shard brings a flush at another place',
     async () => {
-      const scene = await ShardScene.followed();
+      const scene = new ShardScene(1, {}, PLAIN_FLUSHES);
+      await scene.busy(NOTICED_MS);
       await scene.run(1100 - (scene.nowMs % 1000));
       const resume = returns(Merge, 'run');
       await pushing(scene, 300);
@@ -96,7 +100,7 @@ const TRAPS: [trap: string, run: () => Promise<string[]>, mutate: () => Undo][] 
   [
     'a flush falls between the snapshots of two shards',
     async () => {
-      const scene = new ShardScene(1);
+      const scene = new ShardScene(1, {}, PLAIN_FLUSHES);
       scene.ask(scene.first, `SET ${TAGS[6]}flushed 1`);
       const resume = around(ChangeStream.prototype, 'copy', (stream: ChangeStream, copy, ...args) => {
         if (stream.scope.first > 0 || scene.sent++ > 0) return copy(...args);
