@@ -79,7 +79,9 @@ async function differences(seed: number, commands: string[][]): Promise<string> 
     resp: seed % 2 === 0 ? 2 : 3,
     refusesCrossSlot: false,
   };
-  return (await compare(commands, servers)).kind === 'same' ? '' : report({ seed, commands }, servers);
+  return (await compare(commands, servers)).kind === 'same'
+    ? ''
+    : report({ seed, commands, keys: [] }, servers);
 }
 
 it.each(Array.from({ length: SEQUENCES }, (_, i) => i + 1))(

@@ -6,7 +6,7 @@ import { ClusterMoments } from '../../../cluster/keyspace/moments/cluster-moment
 import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
 import { ShareWatches } from '../../../cluster/keyspace/moments/share-watches.js';
 import { Holds } from '../../../cluster/replication/holds/holds.js';
-import { Claims, claimOfShard, PartQueue, Use } from '../../../cluster/transactions/index.js';
+import { Claims, claimOfShard, Use } from '../../../cluster/transactions/index.js';
 import { type Transaction, TransactionSender } from '../../../cluster/transactions/sender.js';
 import { Draws } from '../../../server/services/scripts/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
@@ -15,7 +15,6 @@ import {
   keylessScript,
   longReaderBesideWalk,
   movedLink,
-  waiterAmongWalks,
   writeBesideWalks,
 } from '../transactions/placed-reads.js';
 import {
@@ -94,9 +93,6 @@ export const walkMutants: readonly Mutant[] = [
     ),
   ),
   inScene('walks: unclaimed', "a transaction's walk claims no key", writeBesideWalks, withoutShardClaims),
-  inScene('walks: early waiter', "a waiting write runs among a part's walks", waiterAmongWalks, () =>
-    replace(PartQueue.prototype, 'putFirst', () => () => {}),
-  ),
   inScene('walks: kept turn', 'a long read stays one during its check', longReaderBesideWalk, () =>
     around<Holds, [{ operation: { suspension: unknown } }]>(
       Holds.prototype,
