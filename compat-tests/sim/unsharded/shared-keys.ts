@@ -200,7 +200,7 @@ export class SharedKeys {
     const { keys } = this.history;
     const [name] = keys;
     const dbs = this.keys.map(({ db }) => db);
-    const events = this.flushes?.mergedWith(this.history, dbs) ?? this.history.events;
+    const events = withFillers(this.flushes?.mergedWith(this.history, dbs) ?? this.history.events);
     const counted = givenTwice(events, 'incr', ({ at, answer }) => `${answer!.reply} of key ${at}`);
     if (counted !== undefined && this.kind === 'counters' && this.flushes === undefined)
       return [`${name}: two increments got the reply ${counted}`];
@@ -238,6 +238,22 @@ function withBases(events: readonly Event[]): Event[] {
     if (value === undefined) return event;
     return { ...event, answer: { ...answer, saw: [value.slice(0, value.search(pattern)) || null] } };
   });
+}
+
+/**
+ * Replaces the text of each unanswered append that no reply shows by a filler of its length. The same orders
+ * fit, but the search need not try such appends in each of theirs.
+ */
+function withFillers(events: readonly Event[]): Event[] {
+  const shown = JSON.stringify(events.map(({ answer }) => answer));
+  const filled = (step: Step): Step => {
+    if (step.do === 'all')
+      return { ...step, parts: step.parts.map((one) => ({ ...one, step: filled(one.step) })) };
+    return step.do === 'append' && !shown.includes(step.text)
+      ? { ...step, text: '?'.repeat(step.text.length) }
+      : step;
+  };
+  return events.map((event) => (isOpen(event) ? { ...event, step: filled(event.step) } : event));
 }
 
 function isOpen({ answer }: Event): boolean {
