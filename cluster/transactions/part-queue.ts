@@ -35,7 +35,10 @@ interface QueuedPart extends Place {
   encoded: string;
 }
 
-/** A walk changes no guarded key. If it met every guard, frequent walks and conditions would starve each other. */
+/**
+ * A walk changes no guarded key. If it met every guard, frequent walks and conditions would starve each
+ * other.
+ */
 const WALKS = claimOfShard(Use.Reads);
 
 const isEitherGuard = (own: Claim, held: Claim): boolean =>

@@ -17,7 +17,9 @@ const NO_SHARDS: ReadonlySet<number> = new Set();
 
 /** A read that each leader answers for its share. */
 export interface MomentRead extends Subject {
-  /** Starts a try, which must ask the leaders through `moment`. Returns a function that forgets its results. */
+  /**
+   * Starts a try, which must ask the leaders through `moment`. Returns a function that forgets its results.
+   */
   start(moment: MomentTry, ended: Done): () => void;
   isWanted(): boolean;
   done(failure: string | null): void;
@@ -47,7 +49,8 @@ interface MomentsWorld extends TryWorld {
  * its share has stayed unchanged until all had opened theirs. That stores nothing. If one has changed, the
  * read *holds* the writers of all shards, by a transaction, until the shares are open.
  *
- * Promise: a read shows each transaction whole or not at all, and no write without those that ended before it.
+ * Promise: a read shows each transaction whole or not at all, and no write without those that ended before
+ * it.
  */
 export class ClusterMoments {
   /** The reads that share the next hold. */

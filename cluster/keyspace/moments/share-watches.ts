@@ -10,7 +10,10 @@ import { lacksWriters } from '../../rpc/index.js';
 import { all, queueKey, type TransactionSender, writingParts } from '../../transactions/index.js';
 import type { LocalKeyspace } from '../local-keyspace.js';
 
-/** The request of a read that is to see one moment of the cluster begins with this, a `Subject` and a line end. */
+/**
+ * The request of a read that is to see one moment of the cluster begins with this, a `Subject` and a line
+ * end.
+ */
 export const AT_MOMENT = 'moment ';
 /** The request that asks whether a share is unchanged begins with this. The name of its watch follows. */
 export const CHECK = 'check ';
@@ -144,7 +147,9 @@ export class ShareWatches {
     look();
   }
 
-  /** Goes by the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable. */
+  /**
+   * Goes by the stored queues: the leader's memory is a round ahead. Gives undefined if one is unreadable.
+   */
   private writingParts(slots: SlotRanges, done: (ids: readonly string[] | undefined) => void): void {
     const { store, topology } = this.world;
     const keys = slots.shards(topology()).map((shard) => queueKey(shard, topology().shards));

@@ -10,6 +10,7 @@ import { AcrossRun } from '../../../server/execution/exec/across-shards/across-r
 import { RunPart } from '../../../server/execution/exec/across-shards/part-run.js';
 import { ShardPipeline } from '../../../server/execution/exec/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
+import { conditionAfterChance } from './placed-reads.js';
 import {
   borrowedAroundTransfer,
   DEATHS,
@@ -29,6 +30,11 @@ import {
 const named = (name: string): string => `transactions: ${name}`;
 
 export const transactionMutants: readonly Mutant[] = [
+  ...(['math.random', 'SPOP'] as const).map((by) =>
+    inScene(named(`new ${by}`), 'a part draws anew after its trial', conditionAfterChance(by), () =>
+      replaceGetter(Object.getPrototypeOf(RunPart.prototype), 'draws', () => undefined),
+    ),
+  ),
   inScene(named('ordered early'), 'a transaction is ordered before its parts are stored', unstoredPart, () =>
     around<{ send: SendStep }, []>(TransactionSender.prototype, 'start', (self, start, ...args) => {
       const { send } = self;

@@ -81,12 +81,12 @@ export const waiterAmongWalks: Scene = (seed) => {
   scene.begin(bystander, `MSET ${A}new 1 ${B}new 1`);
   const write = scene.begin(other, `SET ${B}new 2`);
   const release = holdReads(world.replicasOf(B)[0]);
-  const replies = scene.begin(other, 'MULTI', 'DBSIZE', 'KEYS *new', 'EXEC');
+  const replies = scene.begin(other, 'MULTI', `GET ${B}`, 'DBSIZE', 'KEYS *new', 'EXEC');
   release(1);
   world.runUntil(() => world.replicasOf(B)[0].instance!.assembly.transactions.recovery.counters.dropped > 0);
   world.runFor(ROUNDS_MS);
   release();
-  scene.expect('the replies', `${exec(replies())} ${write()}`, '[3 []] OK');
+  scene.expect('the replies', `${exec(replies())} ${write()}`, '[nil 3 []] OK');
   return scene.violations;
 };
 

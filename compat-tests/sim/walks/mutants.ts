@@ -6,15 +6,14 @@ import { ClusterMoments } from '../../../cluster/keyspace/moments/cluster-moment
 import { MomentTry } from '../../../cluster/keyspace/moments/moment-try.js';
 import { ShareWatches } from '../../../cluster/keyspace/moments/share-watches.js';
 import { Holds } from '../../../cluster/replication/holds/holds.js';
-import { Claims, claimOfShard, Use } from '../../../cluster/transactions/index.js';
+import { Claims, claimOfShard, PartQueue, Use } from '../../../cluster/transactions/index.js';
 import { type Transaction, TransactionSender } from '../../../cluster/transactions/sender.js';
-import { Draws } from '../../../server/services/scripts/index.js';
 import { around, inScene, type Mutant, replace, replaceGetter } from '../mutants/mutant.js';
 import {
-  conditionAfterChance,
   keylessScript,
   longReaderBesideWalk,
   movedLink,
+  waiterAmongWalks,
   writeBesideWalks,
 } from '../transactions/placed-reads.js';
 import {
@@ -25,8 +24,6 @@ import {
   writesUnderHold,
 } from './moment-scenes.js';
 import { judgedListings, judgedListingsOfShards, keysBesideRenames, leaderBehind } from './scenes.js';
-
-let draws = 1;
 
 /** Changes each transaction before its sender starts it. */
 const withTransactions = (change: (transaction: Transaction) => Transaction) => () =>
@@ -93,6 +90,9 @@ export const walkMutants: readonly Mutant[] = [
     ),
   ),
   inScene('walks: unclaimed', "a transaction's walk claims no key", writeBesideWalks, withoutShardClaims),
+  inScene('walks: early waiter', "a waiting write runs among a part's walks", waiterAmongWalks, () =>
+    replace(PartQueue.prototype, 'putFirst', () => () => {}),
+  ),
   inScene('walks: kept turn', 'a long read stays one during its check', longReaderBesideWalk, () =>
     around<Holds, [{ operation: { suspension: unknown } }]>(
       Holds.prototype,
@@ -116,15 +116,5 @@ export const walkMutants: readonly Mutant[] = [
     'a script without keys claims no slot',
     keylessScript,
     withoutClaims((claim) => claim % 2 ** 22 < 4),
-  ),
-  ...(['math.random', 'SPOP'] as const).map((by) =>
-    inScene(`walks: new ${by}`, 'a part draws anew after its trial', conditionAfterChance(by), () =>
-      around<object, [number[], number]>(Draws, 'fixed', (_, fixed, seed, time) =>
-        fixed(
-          seed.map((part) => (part * ++draws) % 2 ** 24),
-          time,
-        ),
-      ),
-    ),
   ),
 ];

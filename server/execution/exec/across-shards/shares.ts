@@ -50,7 +50,9 @@ export function withoutArrayHead(reply: ReplyBytes): string[] {
   return [first.slice(first.indexOf('\n') + 1), ...rest];
 }
 
-/** Each shard has scanned from the cursor on. The page ends with the first that has more, or when it is full. */
+/**
+ * Each shard has scanned from the cursor on. The page ends with the first that has more, or when it is full.
+ */
 function joinPages({ argv }: QueuedCommand, shares: readonly Share[]): string {
   const count = Number(optionOf(argv, 'count') ?? DEFAULT_COUNT);
   let keys: string[] = [];
