@@ -19,6 +19,8 @@ const CUT_CHANCE = 0.003;
 const CATCH_UP_MS = 60_000;
 /** A joined stream waits two minutes for its replica, and so may a shard's stream for its reader. */
 const STREAMS_END_MS = 300_000;
+/** That wait costs several times the rest of a run, so most runs stop the streams instead. */
+const STREAMS_END_CHANCE = 0.04;
 
 /** Clients that write across shards, and a Redis replica that must get each such write in one transaction. */
 export class ReplicaWorkload {
@@ -36,7 +38,12 @@ export class ReplicaWorkload {
     this.catchUp();
     this.replica.stop();
     const isRecording = (): boolean => world.nodes.some(({ instance }) => instance?.store.tap);
-    for (let ms = 0; ms < STREAMS_END_MS && isRecording(); ms += 1000) world.runFor(1000);
+    const waits = world.random.chance(STREAMS_END_CHANCE);
+    for (let ms = 0; ms < STREAMS_END_MS && isRecording(); ms += 1000) {
+      for (const { instance, clock } of waits ? [] : world.nodes)
+        clock?.defer(() => instance?.server?.frontend.replicas.streams.stop());
+      world.runFor(1000);
+    }
   }
 
   private catchUp(): void {
