@@ -39,12 +39,13 @@ export {
 } from './operation.js';
 export { Overlay } from './overlay.js';
 export { ownRequest } from './own-request.js';
+export type { Pop } from './pop.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';
 export { Replica } from './replica.js';
 export { RequestKeys, type StoredKey } from './request-keys.js';
-export type { Pop, SerialOperations } from './serial-operations.js';
+export type { SerialOperations } from './serial-operations.js';
 export { isUnwritten, recall, Unwritten } from './unwritten.js';
 export { WriteOrder } from './write-order.js';
 export type { AskOwner, WritePause } from './write-pause.js';

@@ -7,9 +7,9 @@ import { contextDominates, stateOf } from '../versions/index.js';
 import type { Horizon, Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
+import type { Pop } from './pop.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
-import type { Pop } from './serial-operations.js';
 import type { Place, WriteOrder } from './write-order.js';
 
 /**

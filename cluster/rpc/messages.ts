@@ -378,7 +378,7 @@ export const Message = {
   SlowdownAsk: 125,
   /** times:f64 -- The latency of the sender's clients as a multiple of the usual one; 0 if it is unknown. */
   Slowdown: 126,
-  /** request:u32 epoch:u32 (db:u8 key)... -- Asks a leader for its cached records (`consensus/short-reads/`). */
+  /** request:u32 epoch:u32 (db:u8 key)... -- Asks a leader for cached records (`consensus/short-reads/`). */
   RecordsAsk: 130,
   /**
    * request:u32 mark:f64 (length:u32 record)... -- Answers with the highest flush mark and each record. The

@@ -140,8 +140,8 @@ class FamilyChoice {
     if (this.mayMix && random.chance(15)) return families.together;
     if (options.keyspace && random.chance(8)) return families.keyspace;
     if (options.layout === 'one node' && random.chance(2)) return families.swaps;
-    // With shards, a transaction with keys cannot flush.
-    if (!(this.transactional && refusesCrossSlot(options.layout)) && random.chance(3))
+    // In Dynamo mode, a transaction with keys cannot flush.
+    if (!(this.transactional && options.layout === 'three Dynamo nodes') && random.chance(3))
       return families.flushes;
     return random.chance(80) ? main : random.pick(this.all);
   }
