@@ -41,6 +41,8 @@ describe('seeds', () => {
       'BZMPOP 0 1 a MIN',
     ])
       expect(await connection.command(...command.split(' '))).toMatch(/^-CLUSTERDOWN The cluster is forming/);
+    const transaction = await connection.pipeline([['MULTI'], ['SET', 'k', '1'], ['EXEC']]);
+    expect(transaction[2]).toMatch(/^-CLUSTERDOWN The cluster is forming/);
     expect(await connection.command('PING')).toBe('+PONG\r\n');
     // Alive, and not ready.
     const env = { RINGKV_PORT: 'tcp://10.0.0.1:6379', RINGKV_PORT_6379_TCP: 'tcp://10.0.0.1:6379' };

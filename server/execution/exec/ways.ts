@@ -119,6 +119,7 @@ export function obstacleToRun(run: ExecRun, before?: ExecRun): Failure | 'by slo
 /** Whether an EXEC runs in parts, whichever keys it names. A cluster client walks only one node's slots. */
 function needsParts(run: ExecRun): boolean {
   const { executor, input, withKeys } = run;
+  if (!executor.node.ready) return false;
   if (flushesAllShards(executor, input)) return true;
   if (!hasTransactions(executor.node.topology) || input.client.isOnClusterPort || !isExec(run)) return false;
   return (input.needsParts === true || withKeys.some(readsAllShards)) && joinsShards(executor.node, input);
