@@ -9,11 +9,13 @@ import {
   type Part,
 } from './parts.js';
 import type { PartStep, RunStep } from './protocol.js';
+import { Reservations } from './reservations.js';
 
 /** What the queue needs to know of a request. `Request` explains the fields. */
 export interface Claimant {
   readonly keys: { readonly count: number; at(index: number): InternalKey };
   readonly isWrite: boolean;
+  readonly now: number;
   readonly repeatable?: string;
   readonly isCommand?: boolean;
   /** True for a followed import's request, whose internal keys parts may write. */
@@ -59,6 +61,7 @@ export class PartQueue {
   changes = 0;
   private savedChanges = 0;
   isLoaded = false;
+  readonly reservations = new Reservations(isEitherGuard);
   private partners = new Map<number, number>();
   /** The step that has begun last in the round that is being built. */
   private begun: RunStep | undefined;
@@ -116,8 +119,9 @@ export class PartQueue {
 
   /** Whether a part with these claims would break a guard, or would guard a key that may yet change. */
   objectsTo(request: Claimant, claims: readonly Claim[]): boolean {
-    const own = this.waiting.get(request);
-    return this.index.find(new Claims(claims), isEitherGuard).some((place) => place !== own);
+    const [own, all, step] = [this.waiting.get(request), new Claims(claims), request.partStep];
+    if (step?.kind === 'store' && !this.reservations.admit(step, all, request.now)) return true;
+    return this.index.find(all, isEitherGuard).some((place) => place !== own);
   }
 
   store(part: Part): void {

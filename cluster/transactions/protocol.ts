@@ -9,6 +9,10 @@ import type { OrderRequest, Question } from './sequence.js';
 export interface StoreStep extends PartHead {
   readonly kind: 'store';
   readonly yields: boolean;
+  /** The same in all attempts, and lower for an older transaction. */
+  readonly ticket: string;
+  /** True if the transaction has yielded for long (`reservations.ts`). */
+  readonly reserves?: boolean | undefined;
   readonly body: string;
 }
 
@@ -43,6 +47,7 @@ export type PartStep =
   /** Passes over a number whose part was lost with a majority's disks. Without an id, over all up to it. */
   | { readonly kind: 'skip'; readonly number: number; readonly id?: string }
   | { readonly kind: 'drop'; readonly id: string; readonly hasOwnKey: boolean }
+  | { readonly kind: 'release'; readonly ticket: string }
   | { readonly kind: 'fetch'; readonly id: string; readonly stage?: number | undefined }
   | ({ readonly kind: 'order'; readonly requests: readonly OrderRequest[] } & Awaitable)
   | ({ readonly kind: 'resolve' } & Question);
@@ -51,7 +56,7 @@ export type PartStep =
 export const Answer = {
   /** What was asked for follows. */
   Done: 'd',
-  /** The part was not stored, because of a guard. It may be sent again. */
+  /** The part was not stored, because of a guard or a reservation. It may be sent again. */
   Busy: 'b',
   /** The part was not stored, because its condition does not hold. The reason follows. */
   Declined: 'n',

@@ -14,6 +14,10 @@ const PATIENCE_MS = 1000;
 const PATIENCE_BYTES_PER_MS = 5000;
 /** The longest pause before a transaction that has met a guard tries again, in ms. */
 const BACKOFF_MS_MAX = 32;
+/** A transaction with guards reserves its keys once it has tried for this many ms, and then pauses less. */
+const RESERVE_AFTER_MS = 50;
+const RESERVED_BACKOFF_MS = 8;
+const TICKET_TIME_DIGITS = 9;
 /** The pause before a part that has failed to run is sent again, in ms. */
 const RUN_AGAIN_MS = 50;
 const ID_PREFIX_LENGTH = 12;
@@ -73,6 +77,9 @@ interface Attempt {
   readonly transaction: Transaction;
   readonly done: TransactionDone;
   readonly begunMs: number;
+  readonly ticket: string;
+  /** True while shards may hold a reservation for it. */
+  reserves: boolean;
   id: string;
   era: number;
   window: number;
@@ -135,13 +142,39 @@ export class TransactionSender {
   start(transaction: Transaction, ended: TransactionDone): void {
     const done: TransactionDone = (outcome) => {
       this.underWay--;
+      this.release(attempt);
       ended(outcome);
     };
     this.underWay++;
     const bytes = transaction.parts.reduce((sum, { body }) => sum + body.length, 0);
     const patienceMs = (transaction.patienceMs ?? PATIENCE_MS) + Math.floor(bytes / PATIENCE_BYTES_PER_MS);
     const begunMs = this.context.clock.elapsed();
-    this.store({ transaction, done, begunMs, id: '', era: 0, window: 0, patienceMs, backoffMs: 1 });
+    const time = Math.floor(this.context.clock.now()).toString(36).padStart(TICKET_TIME_DIGITS, '0');
+    const attempt: Attempt = {
+      transaction,
+      done,
+      begunMs,
+      ticket: time + this.newId(),
+      reserves: false,
+      id: '',
+      era: 0,
+      window: 0,
+      patienceMs,
+      backoffMs: 1,
+    };
+    this.store(attempt);
+  }
+
+  private newId(): string {
+    this.idPrefix ??= randomId(this.context.random).slice(0, ID_PREFIX_LENGTH);
+    return this.idPrefix + (this.sent++).toString(36);
+  }
+
+  private release(attempt: Attempt): void {
+    const { transaction, ticket, reserves } = attempt;
+    attempt.reserves = false;
+    if (!reserves) return;
+    for (const { shard } of transaction.parts) this.send(shard, { kind: 'release', ticket }, () => {});
   }
 
   private store(attempt: Attempt): void {
@@ -149,14 +182,23 @@ export class TransactionSender {
     if (pop?.isWanted() === false) return attempt.done(UNWANTED);
     const obstacle = this.isLate(attempt) ? STARVED : this.obstacle(parts.map(({ shard }) => shard));
     if (obstacle !== null) return attempt.done(obstacle);
-    this.idPrefix ??= randomId(this.context.random).slice(0, ID_PREFIX_LENGTH);
-    attempt.id = this.idPrefix + (this.sent++).toString(36);
+    attempt.id = this.newId();
     attempt.era = this.era;
-    const { id, era, patienceMs } = attempt;
+    const { id, era, patienceMs, ticket } = attempt;
     const { members, self } = this.context.topology();
     const sender = members[self].name;
+    const head = {
+      id,
+      sender,
+      era,
+      patienceMs,
+      flushes,
+      yields,
+      ticket,
+      reserves: attempt.reserves || undefined,
+    };
     const store = ({ shard, claims, body }: PartToSend, _: number, done: StepDone): void =>
-      this.send(shard, { kind: 'store', id, sender, era, patienceMs, claims, flushes, yields, body }, done);
+      this.send(shard, { kind: 'store', ...head, claims, body }, done);
     all(parts, store, (answers) => {
       if (answers.every(isDone)) this.approve(attempt, answers);
       else
@@ -171,6 +213,7 @@ export class TransactionSender {
   /** A stored part answers with the last number that its shard has run. A space and its trial may follow. */
   private approve(attempt: Attempt, stored: readonly string[]): void {
     const { approve } = attempt.transaction;
+    this.release(attempt);
     if (approve === undefined) return this.order(attempt, stored);
     const trials = stored.map((answer) => answer.replace(/^\S* ?/, ''));
     const decline = (): void => attempt.done(Declined.BY_SENDER);
@@ -187,7 +230,12 @@ export class TransactionSender {
     if (failure !== undefined)
       return attempt.done(failure.isInDoubt ? Failure.of(failure.reason, Effect.NotApplied) : failure);
     this.counters.yielded++;
-    attempt.backoffMs = Math.min(2 * attempt.backoffMs, BACKOFF_MS_MAX);
+    const triedMs = this.context.clock.elapsed() - attempt.begunMs;
+    attempt.reserves = attempt.transaction.isConditional === true && triedMs >= RESERVE_AFTER_MS;
+    attempt.backoffMs = Math.min(
+      2 * attempt.backoffMs,
+      attempt.reserves ? RESERVED_BACKOFF_MS : BACKOFF_MS_MAX,
+    );
     this.context.clock.setTimer(this.context.random.next() * attempt.backoffMs, () => this.store(attempt));
   }
 

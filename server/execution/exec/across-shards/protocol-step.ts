@@ -74,6 +74,9 @@ export class ProtocolStep extends BaseRequest {
         if (step.hasOwnKey && parts.find(step.id)) put(host, operation, bodyKey(shard, step.id), null);
         parts.remove(step.id);
         return Answer.Done;
+      case 'release':
+        parts.reservations.release(step.ticket);
+        return Answer.Done;
       case 'fetch':
         return this.stored(operation) ?? Answer.Gone;
       case 'order':
