@@ -1,5 +1,6 @@
 // Writes and reads at a quorum: the coordinator that takes a request, and the replica that answers it.
 
+export type { Pop } from '../rpc/index.js';
 export { applyRecord } from './apply.js';
 export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
@@ -39,7 +40,6 @@ export {
 } from './operation.js';
 export { Overlay } from './overlay.js';
 export { ownRequest } from './own-request.js';
-export type { Pop } from './pop.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';

@@ -1,13 +1,13 @@
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
+import type { Pop } from '../rpc/index.js';
 import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import type { Claim, PartQueue, PartStep } from '../transactions/index.js';
 import { contextDominates, stateOf } from '../versions/index.js';
 import type { Horizon, Suspension } from './holds/suspension.js';
 import { isHuge } from './large/huge.js';
 import { Overlay } from './overlay.js';
-import type { Pop } from './pop.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { Place, WriteOrder } from './write-order.js';

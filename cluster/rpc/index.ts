@@ -14,6 +14,7 @@ export { Message } from './messages.js';
 export { type CallDone, type CallFailure, type PeerCall, PeerCalls } from './peer-calls.js';
 export { PeerTime } from './peer-time.js';
 export type { Peers } from './peers.js';
+export type { Pop } from './pop.js';
 export { MAX_WAIT_MS, Progress } from './progress.js';
 export { renewed } from './renew-map.js';
 export { RequestNumbers } from './request-numbers.js';

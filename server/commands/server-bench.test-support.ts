@@ -141,6 +141,7 @@ export class TestDesk {
       client,
       server,
       later,
+      whole: {},
     } as unknown as ServerCall);
     const bytes = reply.take();
     return typeof bytes === 'string' ? bytes : bytes.join('');
