@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { FLUSH_KEY } from '../../../cluster/replication/index.js';
 import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
 import { ThreeNodes, textOf } from '../unsharded/three-nodes.js';
+import type { SimSettings } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 import { SimWorld } from '../world/sim-world.js';
 
@@ -114,4 +116,91 @@ it('a walk in a script or transaction is no obstacle to sharding, unlike a flush
   expect(uses()).toEqual([]);
   scene.ask(scene.first, eval1('flushdb'));
   expect(uses()).toEqual(['EVAL with a flush']);
+});
+
+describe('a request that waits on a single node while another one joins', () => {
+  const WALKS = [['DBSIZE'], ['KEYS', '*'], ['SCAN', '0', 'COUNT', '100000']];
+  const COUNTS = `
+    redis.call('get', KEYS[1])
+    return {redis.call('dbsize'), redis.call('keys', '*'), redis.call('scan', 0, 'count', 100000)}`;
+
+  /** Returns the last reply. Other clients create keys from the join on. */
+  function askAcrossJoin(sharding: SimSettings['sharding'], commands: Command[]): Reply {
+    const world = new SimWorld(1, 1, { sharding, servesCommands: true });
+    world.form();
+    const [node] = world.nodes;
+    const place = { world, node };
+    const { holds } = node.instance!.node.coordinator;
+    let reply: Reply | undefined;
+    ask(place, ['SET', 'own', 'v']);
+    node.disk.delay = () => 2;
+    holds.take(true, (hold) => {
+      hold.keep(node.instance!.assembly.store.pin(FLUSH_KEY.db, FLUSH_KEY.slot, FLUSH_KEY.key));
+      new ClientLink(node).send([['SELECT', '0'], ...commands], (all) => {
+        reply = all.at(-1);
+      });
+    });
+    world.runFor(50);
+    world.addNode().start();
+    world.runUntil(() => !node.instance!.node.topology.alone);
+    expect(reply).toBeUndefined();
+    const stops = [keepWriting(place), keepWriting(place), keepWriting(place)];
+    holds.release(holds.current!, (run) => run());
+    world.runUntil(() => reply !== undefined, 20_000);
+    for (const stop of stops) stop();
+    return reply!;
+  }
+
+  it.each<[string, SimSettings['sharding'], Command[]]>([
+    ['a transaction', 'auto', [['MULTI'], ...WALKS, ['SET', 'own', 'w'], ['EXEC']]],
+    ['a transaction without keys', 'auto', [['MULTI'], ...WALKS, ['EXEC']]],
+    ['a transaction that meets shards', 'yes', [['MULTI'], ...WALKS, ['SET', 'own', 'w'], ['EXEC']]],
+    ['EVAL', 'auto', [['EVAL', COUNTS, '1', 'own']]],
+    ['EVAL_RO', 'auto', [['EVAL_RO', COUNTS, '1', 'own']]],
+  ])('shows one moment in its walks, if it is %s', (_, sharding, commands) => {
+    const reply = askAcrossJoin(sharding, commands);
+    expect(reply).toBeInstanceOf(Array);
+    const [size, keys, [, page]] = reply as [number, string[], [string, string[]]];
+    expect(keys).toContain('own');
+    expect([keys.length, page.length]).toEqual([size, size]);
+  });
+
+  it.each(['auto', 'yes'] as const)('may flush, with sharding %s', (sharding) => {
+    const reply = askAcrossJoin(sharding, [
+      ['MULTI'],
+      ['FLUSHDB'],
+      ['SET', 'own', 'w'],
+      ['DBSIZE'],
+      ['EXEC'],
+    ]);
+    expect(textOf(reply)).toBe('[OK OK 1]');
+  });
+});
+
+it('a script that walks a single node while another one joins sees one moment, and writes once', () => {
+  const place = oneNode();
+  const { world, node } = place;
+  const script = `
+    local runs, size = redis.call('incr', 'runs'), redis.call('dbsize')
+    for i = 1, 50 do if #redis.call('keys', '*') ~= size then return 'several counts' end end
+    return runs`;
+  let reply: Reply | undefined;
+  ask(place, ['SET', 'own', 'v', 'EX', '1000']);
+  node.disk.delay = () => 5;
+  new ClientLink(node).send(
+    [
+      ['SELECT', '0'],
+      ['EVAL', script, '0'],
+    ],
+    (all) => {
+      reply = all.at(-1);
+    },
+  );
+  world.addNode().start();
+  world.runUntil(() => !node.instance!.node.topology.alone);
+  expect(reply).toBeUndefined();
+  const stop = keepWriting(place);
+  world.runUntil(() => reply !== undefined, 20_000);
+  stop();
+  expect(reply).toBe(1);
 });

@@ -52,6 +52,8 @@ export interface RunInput extends ExecRequest {
   readonly flushesInside?: boolean;
   /** True once a transaction of one slot has turned out to use others. */
   readonly needsParts?: boolean;
+  /** True if the request was planned on a single node, where it needs no register and no parts. */
+  readonly isForOneNode?: boolean;
   /** Tells which other keyless commands run with them (`transactions/keyless.ts`). */
   readonly alsoTakes?: ((command: QueuedCommand) => boolean) | undefined;
   /** For a forwarded run: see `WholeRequest.receivedAt`. */

@@ -25,9 +25,13 @@ const REFUSED = /^-(?!ERR )|^-ERR (so many keys|the names of the keys)/;
 /** The COUNT of the scans with which RANDOMKEY gets past the keys that the run has deleted. */
 const KEYS_PER_PAGE = '1000';
 
+/** Makes the client's node plan the request anew (`start-run.ts`). */
+export const GOT_PEERS = 'ERR another node has joined while the request waited: send it again';
+
 /** The members of an `AtomicRun` that these reads use. That class explains them. */
 export interface Run {
   readonly executor: ExecHost;
+  readonly input: { readonly isForOneNode?: boolean };
   readonly needs: ScriptNeeds;
   readonly operation: Operation | null;
   readonly serial: boolean;
@@ -53,6 +57,8 @@ export class LacksAnswer extends NotAtHand {}
 export function prepareRead(run: Run): void {
   const operation = run.operation!;
   const topology = run.executor.server.topology();
+  // In a cluster, such a run could not keep the other writers out.
+  if (run.input.isForOneNode && !topology!.alone) throw new Refusal(GOT_PEERS);
   const holdsAll = topology !== null && (topology.alone || (topology.unsharded && run.serial));
   if (holdsAll) run.placesOf([FLUSH_KEY]);
   // A short step would wait at the head of the register's queue, and hold up all other writes.

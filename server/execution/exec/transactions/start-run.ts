@@ -3,15 +3,23 @@
 import { slotOf } from '../../../../cluster/ring/index.js';
 import { Failure } from '../../../../cluster/rpc/index.js';
 import { Errors } from '../../../protocol/resp/index.js';
-import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../../../services/client/index.js';
+import type { ServerContext } from '../../../services/call/index.js';
+import type {
+  ClientState,
+  ExecDone,
+  ExecOutcome,
+  QueuedCommand,
+  WatchedKey,
+} from '../../../services/client/index.js';
 import { AcrossRun } from '../across-shards/across-run.js';
 import { NOT_LOCAL, type OwnInput } from '../atomic-run.js';
 import type { Queue, Stage } from '../call-codec.js';
 import type { CommandCall, ReplyDone } from '../command-call.js';
+import { GOT_PEERS } from '../enclosed-reads.js';
 import type { ExecHost } from '../exec-host.js';
 import { flushesAllShards, flushesInside, levelOfFlush, NO_FLUSH_STEP } from '../flush.js';
 import { measure, needsMeasuring } from '../measure.js';
-import { prepareRun } from '../prepare.js';
+import { prepareCommand, prepareRun } from '../prepare.js';
 import { route, routeAnySize } from '../router.js';
 import { callerOf, keysOf, withScriptReports } from '../scripts/script-caller.js';
 import { track } from '../tracked-calls.js';
@@ -38,16 +46,44 @@ export function startScript(executor: ExecHost, call: CommandCall): void {
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
   const caller = callerOf(call.command, queued, call.command.remembered);
-  const input = { client, settings, queued, watches: [], caller, call };
+  const input = { client, settings, queued, watches: [], caller, call, isForOneNode: isAlone(server) };
   client.scriptsUnderWay++;
   const done = withScriptReports(server, input, (outcome) => {
     client.scriptsUnderWay--;
     if (outcome instanceof Failure) call.finish(outcome);
     else call.answered(outcome![0]);
   });
-  const run = new ExecRun(executor, input, call.now, done);
+  runScript(executor, input, done);
+}
+
+function runScript(executor: ExecHost, input: OwnInput, done: ExecDone): void {
+  const { call } = input;
+  const run = new ExecRun(executor, input, call.now, (outcome, reports) => {
+    if (!needsNewPlan(run, outcome)) return done(outcome, reports);
+    prepareCommand(executor, call);
+    runScript(executor, forCluster(run, input), done);
+  });
   run.serial ||= call.serial;
   startRun(run);
+}
+
+function isAlone(server: ServerContext): boolean {
+  return server.topology()?.alone === true;
+}
+
+/** Whether a run of a single node was refused without effect, because another node has joined meanwhile. */
+function needsNewPlan({ executor, input }: ExecRun, outcome: ExecOutcome): boolean {
+  if (!(outcome instanceof Failure) || !input.isForOneNode) return false;
+  return outcome.reason === GOT_PEERS || (outcome.reason === NO_FLUSH_STEP && !isAlone(executor.server));
+}
+
+/** Returns the request for the new plan. It keeps the memory that it has reserved. */
+function forCluster({ executor, needs }: ExecRun, input: OwnInput): OwnInput {
+  const settings: OwnInput['settings'] = needs.hasRoom
+    ? { ...input.settings, stage: 'large' }
+    : input.settings;
+  input.call.now = executor.server.nowMs();
+  return { ...input, settings, isForOneNode: false };
 }
 
 /** Starts FLUSHDB or FLUSHALL as a transaction of one command, or else runs its handler. */
@@ -121,6 +157,7 @@ function startWhole(executor: ExecHost, input: OwnInput, answer: ExecDone, isPar
   const end: ExecDone = (outcome, reports) => {
     if (outcome instanceof Failure && outcome.reason.startsWith(NOT_LOCAL) && !isPart && mayTryInParts(run))
       return startWhole(executor, { ...input, needsParts: true }, answer);
+    if (needsNewPlan(run, outcome)) return startWhole(executor, forCluster(run, input), answer);
     // The cluster has got shards while the flush was on its way.
     if (outcome instanceof Failure && outcome.reason === NO_FLUSH_STEP && flushesAllShards(executor, input))
       return startWhole(executor, input, answer);
@@ -195,7 +232,8 @@ export function inputOf(call: CommandCall, queued: Queue, watches: WatchedKey[],
   const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isReplayed };
   const caller = callerOf(call.command, queued, remembers(client, queued));
   const alsoTakes = keylessInStep(call.command, queued);
-  return { client, settings, queued, watches, caller, call, flushesInside: flushes, alsoTakes };
+  const isForOneNode = isAlone(call.server);
+  return { client, settings, queued, watches, caller, call, flushesInside: flushes, alsoTakes, isForOneNode };
 }
 
 /** Whether CLIENT TRACKING applies to any of the commands. */
