@@ -10,7 +10,7 @@ export {
 } from './acceptor/register-rows.js';
 export type { BlockedOnKeys, DueClient } from './blocked/blocked-first.js';
 export { type ChainWorld, readChain } from './chain-read.js';
-export { CLOCK_QUERY } from './leader/expiry-horizon.js';
+export { CLOCK_QUERY, expiresBetween } from './leader/expiry-horizon.js';
 export { isOfReplyLog } from './leader/internal-keys.js';
 export { type LeaderRead, LeaderReads } from './leader-reads/leader-reads.js';
 export { FOLLOWS_QUERY, ReadBarrier } from './leader-reads/read-barrier.js';

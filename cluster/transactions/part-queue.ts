@@ -30,6 +30,8 @@ interface Place {
   /** The places that must be gone before this request runs. A part has none: it runs by its number. */
   readonly earlier: Place[];
   isGone: boolean;
+  /** For a part: see `seenAt`. */
+  seenAt?: number;
 }
 
 interface QueuedPart extends Place {
@@ -88,7 +90,7 @@ export class PartQueue {
     this.ran = ran;
     this.partners = new Map(partners);
     this.lastFlush = lastFlush;
-    for (const part of parts) this.add(part);
+    for (const part of parts) this.add(part, Number.POSITIVE_INFINITY);
     this.isLoaded = true;
   }
 
@@ -117,6 +119,25 @@ export class PartQueue {
     return this.parts.get(id)?.part;
   }
 
+  /**
+   * The latest time by which a request ahead of the part has judged the expiry of its keys. A new leader does
+   * not know it, and returns infinity.
+   */
+  seenAt(id: string): number {
+    return this.parts.get(id)?.seenAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Notes that a part has judged the expiry of its keys by this time. */
+  judged(id: string, time: number): void {
+    const place = this.parts.get(id);
+    if (place !== undefined && this.parts.size > 1) this.noteSeen(place, time);
+  }
+
+  private noteSeen(place: Place, time: number): void {
+    for (const other of this.index.find(place.claims))
+      if (other !== place && other.seenAt !== undefined) other.seenAt = Math.max(other.seenAt, time);
+  }
+
   /** Whether a part with these claims would break a guard, or would guard a key that may yet change. */
   objectsTo(request: Claimant, claims: readonly Claim[]): boolean {
     const [own, all, step] = [this.waiting.get(request), new Claims(claims), request.partStep];
@@ -125,7 +146,7 @@ export class PartQueue {
   }
 
   store(part: Part): void {
-    this.add(part);
+    this.add(part, 0);
     this.changes++;
   }
 
@@ -225,6 +246,7 @@ export class PartQueue {
     const place = this.waiting.size === 0 ? undefined : this.waiting.get(request);
     if (place === undefined) return;
     this.waiting.delete(request);
+    if (request.partStep === undefined) this.noteSeen(place, request.now);
     this.vacate(place);
   }
 
@@ -250,9 +272,9 @@ export class PartQueue {
     return false;
   }
 
-  private add(part: Part): void {
+  private add(part: Part, seenAt: number): void {
     const claims = new Claims(part.claims);
-    const place = { part, encoded: encodePart(part), claims, earlier: [], isGone: false };
+    const place = { part, encoded: encodePart(part), claims, earlier: [], isGone: false, seenAt };
     this.parts.set(part.id, place);
     this.index.add(place);
   }

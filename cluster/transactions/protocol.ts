@@ -27,6 +27,8 @@ export interface RunStep extends Awaitable {
   readonly id: string;
   readonly number: number;
   readonly body: string;
+  /** See `OrderAnswer`. */
+  readonly time: number;
   readonly isRecovery?: boolean;
   /** See `QueueProgress`. The part's own number is among them. */
   readonly partners: readonly PartNumber[];

@@ -134,7 +134,7 @@ export class PartRecovery implements NodePart {
     shard: number,
     queue: SavedQueue,
     overdue: readonly Part[],
-    { ran, ids, given }: Resolution,
+    { ran, ids, times, given }: Resolution,
   ): PartStep[] {
     const steps: PartStep[] = [];
     for (const { id, body } of overdue)
@@ -147,7 +147,8 @@ export class PartRecovery implements NodePart {
       const [part, number] = [parts.get(id), ran + 1 + i];
       const body = part && (part.body ?? this.read(bodyKey(shard, id)));
       if (typeof body === 'string') {
-        steps.push({ kind: 'run', id, number, body, stage: part!.stage, isRecovery: true, partners: given });
+        const [{ stage }, time] = [part!, times[i]];
+        steps.push({ kind: 'run', id, number, time, body, stage, isRecovery: true, partners: given });
         this.counters.run++;
       } else if (number > queue.ran) steps.push({ kind: 'skip', id, number });
     }

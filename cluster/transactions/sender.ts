@@ -83,6 +83,7 @@ interface Attempt {
   id: string;
   era: number;
   window: number;
+  time: number;
   patienceMs: number;
   backoffMs: number;
 }
@@ -121,6 +122,7 @@ export class TransactionSender {
   private sent = 0;
   private era = 0;
   private window = 0;
+  private time = 0;
   private readonly batch: OrderBatch = { awaitsOutcome: false, orders: [], isOrdering: false };
   private readonly popBatch: OrderBatch = { awaitsOutcome: true, orders: [], isOrdering: false };
 
@@ -159,6 +161,7 @@ export class TransactionSender {
       id: '',
       era: 0,
       window: 0,
+      time: 0,
       patienceMs,
       backoffMs: 1,
     };
@@ -210,7 +213,7 @@ export class TransactionSender {
     });
   }
 
-  /** A stored part answers with the last number that its shard has run. A space and its trial may follow. */
+  /** A stored part answers with its shard's last number run, a comma and its time. Its trial may follow. */
   private approve(attempt: Attempt, stored: readonly string[]): void {
     const { approve } = attempt.transaction;
     this.release(attempt);
@@ -249,13 +252,15 @@ export class TransactionSender {
 
   private order(attempt: Attempt, stored: readonly string[]): void {
     const { transaction, id, era } = attempt;
-    const shards = transaction.parts.map(
-      ({ shard }, i) => [shard, Number.parseInt(stored[i].slice(1), 10)] as const,
-    );
+    const shards = transaction.parts.map(({ shard }, i) => {
+      const [ran, storedAt] = stored[i].slice(1).split(/[, ]/, 2).map(Number);
+      return [shard, ran, storedAt] as const;
+    });
     const dropAll = (then: () => void): void => this.drop(attempt, () => true, then);
     if (transaction.pop?.isWanted() === false) return dropAll(() => attempt.done(UNWANTED));
     const done: WaitingOrder['done'] = (numbers) => {
       attempt.window = this.window;
+      attempt.time = this.time;
       if (numbers === null) dropAll(() => this.again(attempt));
       else if (!isFailure(numbers)) this.awaitTurn(attempt, numbers);
       else if (numbers.isNotApplied) dropAll(() => attempt.done(numbers));
@@ -281,7 +286,8 @@ export class TransactionSender {
     const requests = orders.map(({ request }) => request);
     this.send(ONLY_SHARD, { kind: 'order', requests, awaitsOutcome }, (answer) => {
       const ordered = isFailure(answer) ? answer : (JSON.parse(answer.slice(1)) as OrderAnswer);
-      if (!isFailure(ordered)) [this.era, this.window] = [ordered.era, ordered.window];
+      if (!isFailure(ordered))
+        [this.era, this.window, this.time] = [ordered.era, ordered.window, ordered.time];
       for (const [i, { done }] of orders.entries()) done(isFailure(ordered) ? ordered : ordered.numbers[i]);
       batch.isOrdering = false;
       this.sendOrders(batch);
@@ -302,10 +308,10 @@ export class TransactionSender {
 
   /** `outcomes` are those of the earlier stages. */
   private run(attempt: Attempt, numbers: readonly number[], next?: NextStage, outcomes: string[] = []): void {
-    const { transaction, id, window } = attempt;
+    const { transaction, id, window, time } = attempt;
     const stage = next?.stage ?? 0;
     const partners = transaction.parts.map(({ shard }, i) => [shard, numbers[i]] as const);
-    const more = { partners, window, ...next, ...(transaction.pop && { awaitsOutcome: true }) };
+    const more = { partners, window, time, ...next, ...(transaction.pop && { awaitsOutcome: true }) };
     const run = ({ shard, body }: PartToSend, i: number, done: StepDone): void =>
       this.insist(attempt, shard, { kind: 'run', id, number: numbers[i], body, ...more }, (answer) => {
         if (answer !== Answer.Gone || transaction.atTurn !== undefined) done(answer);

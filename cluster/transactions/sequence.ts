@@ -4,13 +4,19 @@ import type { PartNumber } from './parts.js';
 const GIVEN_UP_MAX = 256;
 const WINDOW_MS = 100;
 
-/** A transaction whose parts are all stored. Each shard is named with the last number that it has run. */
-export type OrderRequest = readonly [id: string, era: number, shards: readonly (readonly [number, number])[]];
+/** A transaction whose parts are all stored. */
+export type OrderRequest = readonly [
+  id: string,
+  era: number,
+  shards: readonly (readonly [shard: number, ran: number, storedAt: number])[],
+];
 
 /** For each request the numbers of its parts, or null if it was given up. */
 export interface OrderAnswer {
   readonly era: number;
   readonly numbers: readonly (readonly number[] | null)[];
+  /** The time of these transactions, in Unix ms. No part of them was stored later. */
+  readonly time: number;
   /**
    * No round runs parts of two windows. Otherwise the rounds of busy shards could overlap without end, and a
    * stream of changes would find no place at which all transactions are whole.
@@ -28,6 +34,8 @@ export interface Question {
 export interface Turns {
   ran: number;
   ids: string[];
+  /** The time of each. */
+  times: number[];
 }
 
 export interface Resolution extends Turns {
@@ -38,6 +46,8 @@ export interface Resolution extends Turns {
 interface SavedSequence {
   era: number;
   givenUp: string[];
+  /** The time of the last order. */
+  time: number;
   turns: Record<number, Turns>;
 }
 
@@ -52,26 +62,33 @@ export class Sequence {
   private readonly state: SavedSequence;
 
   constructor(text: string | undefined) {
-    this.state = text === undefined ? { era: 0, givenUp: [], turns: {} } : JSON.parse(text);
+    this.state = text === undefined ? { era: 0, givenUp: [], time: 0, turns: {} } : JSON.parse(text);
   }
 
   save(): string {
     return JSON.stringify(this.state);
   }
 
-  /** `nowMs` is 0 if no stream of changes needs windows. */
-  order(requests: readonly OrderRequest[], nowMs: number): OrderAnswer {
+  /** Only a stream of changes needs windows. */
+  order(requests: readonly OrderRequest[], nowMs: number, hasWindows: boolean): OrderAnswer {
     const { state } = this;
+    // The times rise with the order, but a clock that was ahead must leave no trace.
+    let time = Math.min(state.time, nowMs);
+    for (const [, , shards] of requests) for (const [, , storedAt] of shards) time = Math.max(time, storedAt);
+    state.time = time;
     const numbers = requests.map(([id, era, shards]) => {
       // A later era is one that this register has lost with a majority's disks.
       if (era !== state.era || state.givenUp.includes(id)) return null;
       return shards.map(([shard, ran]) => {
         const turns = this.turnsOf(shard);
-        if (ran > turns.ran) Object.assign(turns, { ran, ids: turns.ids.slice(ran - turns.ran) });
+        const done = ran - turns.ran;
+        if (done > 0)
+          Object.assign(turns, { ran, ids: turns.ids.slice(done), times: turns.times.slice(done) });
+        turns.times.push(time);
         return turns.ran + turns.ids.push(id);
       });
     });
-    return { era: state.era, numbers, window: Math.floor(nowMs / WINDOW_MS) };
+    return { era: state.era, numbers, time, window: hasWindows ? Math.floor(nowMs / WINDOW_MS) : 0 };
   }
 
   /** Returns the shard's turns. An overdue part that is not among them is never run, or has run. */
@@ -88,7 +105,7 @@ export class Sequence {
   }
 
   private turnsOf(shard: number): Turns {
-    this.state.turns[shard] ??= { ran: 0, ids: [] };
+    this.state.turns[shard] ??= { ran: 0, ids: [], times: [] };
     return this.state.turns[shard];
   }
 }

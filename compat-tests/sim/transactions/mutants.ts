@@ -41,7 +41,7 @@ export const transactionMutants: readonly Mutant[] = [
       self.send = (shard, step, done) => {
         if (step.kind !== 'store') return send(shard, step, done);
         send(shard, step, () => {});
-        done(`${Answer.Done}0`);
+        done(`${Answer.Done}0,0`);
       };
       start(...args);
     }),

@@ -44,7 +44,7 @@ function ttlRow(
       const value = call.readAny(call.argv[1]);
       if (value === undefined) call.reply.integer(-2);
       else if (value.expireAt === 0) call.reply.integer(-1);
-      else call.reply.integer(replyTime(answer(value, call.now)));
+      else call.reply.integer(replyTime(answer(value, Math.min(call.now, value.expireAt))));
     },
   };
 }

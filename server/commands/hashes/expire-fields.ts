@@ -124,7 +124,10 @@ function ttlRow(
     summary,
     complexity: PER_FIELD,
     syntax: `${name.toUpperCase()} key FIELDS numfields field [field ...]`,
-    run: (call) => eachField(call, (expireAt) => [expireAt === 0 ? NO_EXPIRY : answer(expireAt, call.now)]),
+    run: (call) =>
+      eachField(call, (expireAt) => [
+        expireAt === 0 ? NO_EXPIRY : answer(expireAt, Math.min(call.now, expireAt)),
+      ]),
   };
 }
 

@@ -104,7 +104,7 @@ export abstract class KeyAccess {
   found: readonly (KeyRecord | null)[] | null = null;
   /** The transaction or script that the command is part of, or null. */
   protected enclosing: Whole | null = null;
-  /** The time that `enclosing` has given the command. A long script has several. */
+  /** The time by which `enclosing` lets the command judge expiry. A long script has several. */
   private joinedAt = 0;
   /**
    * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
@@ -132,7 +132,7 @@ export abstract class KeyAccess {
   }
 
   get now(): number {
-    return this.call === null ? this.joinedAt : this.call.now;
+    return this.call === null ? (this.enclosing?.commandTime ?? this.joinedAt) : this.call.now;
   }
 
   /** A `BlockingAttempt` decides this for itself, whatever its row says. */
@@ -145,7 +145,7 @@ export abstract class KeyAccess {
   }
 
   get expiredUpTo(): number {
-    return this.isReplayed ? 0 : this.now;
+    return this.isReplayed ? 0 : this.call === null ? this.joinedAt : this.call.now;
   }
 
   private get writers(): WriterTable {

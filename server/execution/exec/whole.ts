@@ -13,6 +13,8 @@ import type { WorkingSet } from './working-set.js';
  * call.
  */
 export interface Whole extends WholeRequest {
+  /** If set, the running command takes this for the present, except to judge expiry. In Unix ms. */
+  readonly commandTime?: number | undefined;
   readonly input?: { readonly caller?: { readonly rights: Rights } | undefined };
   /** The rights that came with a single forwarded command, whose `client` is a stand-in. */
   readonly forwardedRights?: Rights | undefined;

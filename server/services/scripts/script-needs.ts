@@ -3,6 +3,8 @@ import type { Draws } from './draws.js';
 
 /** What a request's scripts have turned out to need. It is kept when the scripts run anew. */
 export class ScriptNeeds {
+  /** False in a transaction across shards, where a walk would find the other shards before or behind it. */
+  mayWalk = true;
   private kept: Answers | undefined;
   /** The number of runs that were dropped for a missing key or reply, and the time that they took. */
   misses = 0;

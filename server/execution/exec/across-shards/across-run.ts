@@ -8,6 +8,7 @@ import { type KeyUse, splitUses } from '../../../services/tracking/index.js';
 import { decodeAnswer, type ExecAnswer, type ExecRequest, GARBLED } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { erases } from '../flush.js';
+import { WALKS_ACROSS_SHARDS } from '../scripts/script-run.js';
 import { WorkingSet } from '../working-set.js';
 import { type CopiesResult, runOnCopies } from './copies.js';
 import { isUnchanged, unpackPrints } from './fingerprints.js';
@@ -37,6 +38,8 @@ const isFailure = (answer: unknown): answer is Failure => answer instanceof Fail
 export class AcrossRun {
   private readonly split: Split;
   private readonly onlyReads: boolean;
+  /** Set if the trial of a read on copies has shown that the transaction must not run. */
+  private refusal: Failure | undefined;
 
   constructor(
     private readonly host: ExecHost,
@@ -154,6 +157,7 @@ export class AcrossRun {
     const transaction = { parts: encoded, flushes, isConditional, approve, pop: this.request.offer };
     this.host.transactions.start(transaction, (outcome) => {
       if (isFailure(outcome)) this.fail(outcome);
+      else if (this.refusal !== undefined) this.fail(this.refusal);
       else if (outcome === Declined.BY_SENDER) this.transact();
       else if (outcome instanceof Declined) this.declined(parts[outcome.part], outcome.reason);
       else this.join(parts, outcome);
@@ -177,7 +181,9 @@ export class AcrossRun {
     const run = (whole: number, _: number, done: (isComplete: boolean) => void): void =>
       this.runCopied(whole, true, (result) => {
         if ('lacking' in result) split.copy(whole, result.lacking);
-        done(!('lacking' in result));
+        else if (isFailure(result.outcome) && result.outcome.reason === WALKS_ACROSS_SHARDS)
+          this.refusal = result.outcome;
+        done(!('lacking' in result) && this.refusal === undefined);
       });
     all(reads, run, (results) => verdict(results.every(Boolean)));
   }

@@ -95,5 +95,6 @@ export function runOnCopies(
   const input = { ...whole, settings, queued, watches: [] };
   const run = new ExecRun(host, input, now, (outcome, reports) => done({ outcome, reports }));
   run.needs.draws = Draws.fixed(seed, now);
+  run.needs.mayWalk = false;
   start(run);
 }

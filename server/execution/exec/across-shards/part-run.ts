@@ -1,4 +1,4 @@
-import { SlotRanges, TOO_LARGE } from '../../../../cluster/consensus/index.js';
+import { expiresBetween, SlotRanges, TOO_LARGE } from '../../../../cluster/consensus/index.js';
 import {
   flushKeyOf,
   hasLargeValue,
@@ -66,7 +66,7 @@ abstract class CommandsStep extends ExecRun {
     host: ExecHost,
     protected readonly shard: number,
     step: StoreStep | RunStep | LookStep,
-    { request, roles, expects }: Commands,
+    { request, roles, expects, isAtomic }: Commands,
     client: ClientState,
     private readonly reply: (answer: string) => void,
     queued = request.queued,
@@ -84,6 +84,7 @@ abstract class CommandsStep extends ExecRun {
     if (this.flushes > 0) this.keys.add(INTERNAL_DB, shard, flushKeyOf(shard).key);
     addInternalKeys(this.keys, { shard, shards: host.node.topology.shards, step });
     this.isKeyless = false;
+    this.needs.mayWalk = !isAtomic;
     this.roles = new Map(roles.map(([index, role]) => [request.queued[index], role]));
     this.isGuarded = expects.length > 0 || roles.some(([, role]) => role.isGuarded);
   }
@@ -200,7 +201,7 @@ export class StorePart extends CommandsStep {
   protected runStep(operation: Operation): string | null {
     const isFirstTurn = operation.suspension === null;
     if (isFirstTurn && this.hasWatchedChange) return Answer.Declined;
-    const claims = this.partStep.claims.concat(this.expiringGuards(operation));
+    const claims = this.partStep.claims.concat(this.expiringGuards(operation), this.expiringHolds(operation));
     if (isFirstTurn && operation.parts!.objectsTo(this, claims)) return Answer.Busy;
     const { isAtomic, roles } = this.body;
     if (
@@ -266,6 +267,15 @@ export class StorePart extends CommandsStep {
     });
   }
 
+  /** The part will find its keys as they are at the time of its transaction, so their readers must wait. */
+  private expiringHolds({ places }: Operation): Claim[] {
+    if (!this.body.isAtomic) return [];
+    const until = this.now + this.partStep.patienceMs;
+    return places
+      .filter(({ db, record }) => db !== INTERNAL_DB && expiresBetween(record, this.now, until))
+      .map(({ slot, key }) => claimOf(slot, key, Use.Writes));
+  }
+
   override replied(command: QueuedCommand, reply: ReplyBytes): void {
     const role = this.roles.get(command);
     if (role?.isCopy && role.isGuarded) this.copies.push(joined(reply));
@@ -284,7 +294,10 @@ const notApplied = ({ line }: Failure): string => `-${reasonOf(line)}; this comm
  * more. A command that still meets a limit, or is killed, gets that error as its reply, and the others run.
  */
 export class RunPart extends CommandsStep {
+  commandTime: number | undefined;
   private readonly errors = new Map<QueuedCommand, string>();
+  /** The latest time by which the run judges the expiry of a key, in Unix ms. */
+  private judgedAt = 0;
 
   constructor(
     host: ExecHost,
@@ -321,6 +334,8 @@ export class RunPart extends CommandsStep {
     }
     if (outcome === null || this.outcome instanceof NotAtHand) return null;
     this.isApplied = true;
+    const hasOwnClock = !this.body.isAtomic || this.input.queued.some(readsAllShards);
+    operation.parts!.judged(this.partStep.id, hasOwnClock ? this.now : this.judgedAt);
     if ((this.partStep.stage ?? 0) < this.flushes)
       return endStage(this.executor, operation, this.shard, this.partStep, outcome);
     endPart(this.executor, operation, this.shard, this.partStep, Answer.Done + outcome);
@@ -338,15 +353,36 @@ export class RunPart extends CommandsStep {
     super.finish(failure);
   }
 
-  /** A guarded key is judged by the time at which its condition was checked. */
+  /**
+   * A script of a guarded part must repeat its trial. A read must not be earlier than the writes that it
+   * shows.
+   */
+  override runCommand(command: QueuedCommand, resp?: RespVersion): ReplyBytes {
+    const { time } = this.partStep;
+    const hasOwnTime = !this.body.isAtomic || (this.isGuarded && command.isOfScript);
+    this.commandTime = hasOwnTime ? undefined : command.row.isWrite ? time : Math.max(time, this.judgedAt);
+    return super.runCommand(command, resp);
+  }
+
+  /**
+   * Sets the time by which each key's expiry is judged. It is that of the transaction, unless another request
+   * may have found the key expired since, or this node's clock is behind. A guarded key keeps the time at
+   * which its condition was checked.
+   */
   protected override dropEffects(): void {
     super.dropEffects();
-    const { watches } = this.body.request;
-    if (!this.isGuarded && watches.length === 0) return;
-    this.keyTimes = Array<number>(this.keys.count).fill(this.isGuarded ? this.triedAt : this.now);
-    for (const index of watches.map((watched) => this.indexOf(watched)))
+    const { places, parts } = this.operation!;
+    const { id, time } = this.partStep;
+    const { isAtomic, request } = this.body;
+    const shared = isAtomic ? Math.min(time, this.now) : this.now;
+    const latest = Math.max(shared, Math.min(parts!.seenAt(id), this.now));
+    this.judgedAt = this.isGuarded ? this.triedAt : latest;
+    if (!isAtomic && !this.isGuarded && request.watches.length === 0) return;
+    this.keyTimes = places.map(({ record }) =>
+      this.isGuarded || expiresBetween(record, shared, latest) ? this.judgedAt : shared,
+    );
+    for (const index of request.watches.map((watched) => this.indexOf(watched)))
       if (index !== -1) this.keyTimes[index] = this.triedAt;
-    // The same holds for the keys that its scripts do not declare.
-    if (this.isGuarded) this.undeclaredTime = this.triedAt;
+    if (isAtomic || this.isGuarded) this.undeclaredTime = this.judgedAt;
   }
 }

@@ -60,6 +60,7 @@ export class ProtocolStep extends BaseRequest {
       case 'run': {
         if (hasRun(operation, step)) return Answer.Gone;
         const answer = Answer.Done + printsOf(host, operation);
+        parts.judged(step.id, this.now);
         endPart(host, operation, shard, step, answer);
         return answer;
       }
@@ -81,7 +82,7 @@ export class ProtocolStep extends BaseRequest {
         return this.stored(operation) ?? Answer.Gone;
       case 'order':
         return this.inSequence(operation, (sequence) =>
-          sequence.order(step.requests, this.isStreamed ? this.now : 0),
+          sequence.order(step.requests, this.now, this.isStreamed),
         );
       case 'resolve':
         return this.inSequence(operation, (sequence) => sequence.resolve(step));

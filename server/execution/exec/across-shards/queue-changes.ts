@@ -60,7 +60,7 @@ export function storePart(
   const kept = hasOwnKey(body) ? null : body;
   const head = { id, sender, era, patienceMs, claims, flushes };
   parts!.store({ ...head, storedAt: request.now, body: kept, stage: 0, reading: 0 });
-  return Answer.Done + parts!.ran;
+  return `${Answer.Done}${parts!.ran},${request.now}`;
 }
 
 /** A part that is missing although its number is due was lost with a majority's disks, and runs anyway. */

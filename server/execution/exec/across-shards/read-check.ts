@@ -53,6 +53,10 @@ class LeadersCheck implements ReadCheck {
     this.release = undefined;
     if (release !== undefined) return release();
     const parts = this.parts();
+    const fetchAnew = (): void => {
+      operation.request.now = host.server.nowMs();
+      fetchAgain();
+    };
     const judge = (answers: readonly (string | Failure)[], isHeld: boolean): void => {
       const failure = answers.find((answer) => answer instanceof Failure);
       if (failure !== undefined) return pass(failure.ofRead().line);
@@ -62,9 +66,9 @@ class LeadersCheck implements ReadCheck {
       if (operation.count === 1 && mark === this.mark) return pass(null);
       this.mark = mark;
       this.looks++;
-      fetchAgain();
+      fetchAnew();
     };
-    if (this.looks >= LOOKS_MAX) return this.hold(parts, fetchAgain, (answers) => judge(answers, true));
+    if (this.looks >= LOOKS_MAX) return this.hold(parts, fetchAnew, (answers) => judge(answers, true));
     const level = operation.request.readLevel === SERIAL ? SERIAL : QUORUM;
     const look = ({ shard, claims, body }: Part, _: number, done: StepDone): void =>
       host.sendStep(shard, { kind: 'look', level, claims, body }, (answer) =>

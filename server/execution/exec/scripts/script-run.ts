@@ -36,6 +36,8 @@ import { ScriptTrace } from './script-caller.js';
 import type { ScriptPace } from './script-pace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
+export const WALKS_ACROSS_SHARDS =
+  'ERR a script in a MULTI across shards cannot call KEYS, SCAN, DBSIZE or another command that looks at all keys; queue that command in the MULTI itself';
 const SWAPS = 'ERR SWAPDB is not allowed from script';
 /**
  * Matches the RingKV errors that a script may catch. Redis Cluster also gives the first, Lua itself raises
@@ -253,9 +255,9 @@ export class ScriptRun implements ScriptCalls {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
       if (row.usesRecords || erases(command)) return joined(this.atomic.runCommand(command, this.resp));
       if (row.spec.group === 'search') return this.search(argv, row);
-      return LOOKS_AT_ALL.has(row.name)
-        ? runWalk(this.atomic, command, this.resp)
-        : this.runOrRepeat(argv, row);
+      if (!LOOKS_AT_ALL.has(row.name)) return this.runOrRepeat(argv, row);
+      if (!this.atomic.needs.mayWalk) throw new Refusal(WALKS_ACROSS_SHARDS);
+      return runWalk(this.atomic, command, this.resp);
     } catch (thrown) {
       if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;
       throw thrown;
