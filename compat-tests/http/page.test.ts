@@ -211,10 +211,13 @@ it.skipIf(browser === undefined)(
     const pairs = [0, 6000, 16383].flatMap((slot) => [tagOf(slot), '1']);
     const clients = await Promise.all(Array.from({ length: 8 }, () => sender.connect()));
     let isOver = false;
+    let allowed = /^\+OK\r\n$/;
     const sending = clients.map(async (client) => {
-      while (!isOver) expect(await client.command('MSET', ...pairs)).toBe('+OK\r\n');
+      while (!isOver) expect(await client.command('MSET', ...pairs)).toMatch(allowed);
     });
     await page.says(/shards\s+[1-9][\d,]* a second\s+[\d.]+ ms mean wait/);
+    // A node that resumes has lost its peers, and its commands may have timed out.
+    allowed = /^(\+OK|-NOQUORUM|-TIMEOUT)/;
     // The shards give up what a frozen sender has stored but not ordered.
     const givenUp = async (): Promise<number> =>
       Number(/^transactions_given_up:(\d+)/m.exec(await sender.command('INFO', 'ringkv'))![1]);

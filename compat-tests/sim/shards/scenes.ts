@@ -96,6 +96,7 @@ export function stepsInTwoShards(seed: number): readonly string[] {
   const scene = new Shards(seed);
   const [leader] = scene.world.replicasOf(LAST);
   scene.read(leader, LAST, 500);
+  scene.expect('the pipeline of one shard', scene.ask(leader, `SET ${LAST} 0`, `GET ${LAST}`), 'OK 0');
   const replies = scene.ask(
     leader,
     `SET ${LAST} 1`,

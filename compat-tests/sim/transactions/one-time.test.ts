@@ -113,8 +113,10 @@ describe('a transaction across shards has one time', () => {
     const read = scene.begin(other, `KV.AT SERIAL GET ${B}`);
     const renewal = scene.begin(sender, ...multi(`INCR ${A}`, `PERSIST ${B}`));
     world.runFor(ROUNDS_MS);
+    release(1);
+    expect(read()).toBe('nil');
     release();
-    expect([read(), outcomeOf(renewal()), scene.ask(other, `GET ${B}`)]).toEqual(['nil', '[2 0]', 'nil']);
+    expect([outcomeOf(renewal()), scene.ask(other, `GET ${B}`)]).toEqual(['[2 0]', 'nil']);
   });
 
   it('nor one that a pipeline ahead of it has', () => {
