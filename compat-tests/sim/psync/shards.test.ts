@@ -1,5 +1,6 @@
 // The streams of shards, joined for the whole cluster and for one node.
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { SlowMembers } from '../../../cluster/membership/slow-members.js';
 import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { ChangeStream } from '../../../server/execution/psync/change-stream.js';
 import { Feeds } from '../../../server/execution/psync/feeds.js';
@@ -225,6 +226,23 @@ it('a slow node loses its leads although no mirror is ready', async () => {
   slowMembers.diskLags();
   await scene.busy(2000);
   expect(node.topology.firstLive.includes(node.topology.self)).toBe(false);
+});
+
+it('a node keeps its leads if only nodes without mirrors could take them', async () => {
+  onTestFinished(returns(Mirror, 'compare'));
+  const scene = await ShardScene.followed();
+  const { slowMembers, node } = scene.first.instance!.assembly;
+  slowMembers.standBack(true);
+  let standings = 0;
+  onTestFinished(
+    around(SlowMembers.prototype, 'standBack', (members: SlowMembers, standBack, standsBack: boolean) => {
+      if (members !== slowMembers) standings += Number(standsBack);
+      return standBack(members === slowMembers || standsBack);
+    }),
+  );
+  await scene.busy(3000);
+  expect(node.topology.firstLive.includes(node.topology.self)).toBe(false);
+  expect(standings).toBe(0);
 });
 
 it('the lag grows while the shards hold the joined stream up', async () => {

@@ -22,6 +22,7 @@ const SPLIT_LOOK_MS = 5;
 export class MirrorWaits {
   private behindSinceMs: number | undefined;
   private wellHeldMs = 0;
+  private standsBack = false;
   private phase = { epoch: 0, sinceMs: 0 };
   private unreadySinceMs: number | undefined;
 
@@ -44,7 +45,10 @@ export class MirrorWaits {
       );
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? now) : undefined;
     const hasTime = now - this.behindSinceMs! < STAND_BACK_MS && now - this.wellHeldMs < SLOW_HOLDER_MS;
-    cluster.slowMembers.standBack(isBehind && hasTime);
+    // Followers that got a stream which they cannot continue would stand back in turn, and so on without end.
+    const isWorthIt = this.standsBack || !this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors);
+    this.standsBack = isBehind && hasTime && isWorthIt;
+    cluster.slowMembers.standBack(this.standsBack);
     this.tellIfUnready(now);
   }
 
