@@ -149,7 +149,7 @@ describe.each([
     },
   );
 
-  it('linearizable reads of several slots count as uses that shards would refuse', async () => {
+  it('linearizable reads of several slots are no uses that shards would refuse', async () => {
     const client = await cluster.nodes[0].connect();
     const uses = (): Promise<number> => client.figure('ring_cross_slot_uses', 'everything');
     await client.command('CONFIG', 'SET', 'short-reads', 'yes');
@@ -157,7 +157,7 @@ describe.each([
     expect(await uses()).toBe(0);
     for (const line of ['WATCH a', 'MGET a b', 'UNWATCH', 'KV.CONSISTENCY READ SERIAL', 'EXISTS a b'])
       await client.command(...line.split(' '));
-    expect(await uses()).toBe(sharding === 'auto' ? 2 : 0);
+    expect(await uses()).toBe(0);
     client.close();
   });
 

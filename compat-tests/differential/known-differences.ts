@@ -338,13 +338,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     redis: /^\*2/,
     ringkv: /^-EXECABORT .* CLIENT TRACKING ON cannot precede commands with keys/,
   },
-  {
-    what: 'HELLO inside MULTI holds for what follows the transaction',
-    reason: 'the replies of a transaction have one protocol',
-    script: 'MULTI\nHELLO 3\nGET k\nEXEC',
-    redis: /_\r\n$/,
-    ringkv: /\$-1\r\n$/,
-  },
   // --- clusters: every node serves every key, so a plain Redis is what clients are to see ---
   {
     what: 'RENAME, COPY and BITOP across slots',

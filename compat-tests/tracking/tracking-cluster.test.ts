@@ -143,9 +143,11 @@ describe.each([
       // Those that may have been written meanwhile on the other side: with one replica the keys of node 0 are
       // not among them.
       const shared: string[] = [];
+      let written = 'key:0';
       for (const key of KEYS) {
         const replicas = (await writer.command('KV.WHERE', key)).match(/127\.0\.0\.1:\d+/g)!;
         if (replicas.some((address) => address !== `127.0.0.1:${reader.port}`)) shared.push(key);
+        if (!replicas.includes(`127.0.0.1:${reader.port}`)) written = key;
       }
       expect(shared.length).toBeGreaterThan(5);
       const readAll = async (): Promise<void> => {
@@ -159,12 +161,12 @@ describe.each([
       await readAll();
       await until(
         'the others take a write',
-        async () => (await writer.command('SET', 'key:0', 'after')) === '+OK\r\n',
+        async () => (await writer.command('SET', written, 'after')) === '+OK\r\n',
       );
       broad.told.length = 0;
       cluster.wires.heal();
       await until('it is told to forget', () => broad.told.includes('*'));
-      await until('it reads what was written', async () => (await client.get('key:0')) === '$5\r\nafter\r\n');
+      await until('it reads what was written', async () => (await client.get(written)) === '$5\r\nafter\r\n');
     }, 60_000);
 
   // With two replicas the reader already lacks some of the keys.

@@ -17,6 +17,7 @@ const RETRY_MS = 1000;
 const SILENT_MS = 10_000;
 const CUT_CHANCE = 0.003;
 const CATCH_UP_MS = 60_000;
+const HEALED_DELAY_MS = 20;
 /** A joined stream waits two minutes for its replica, and so may a shard's stream for its reader. */
 const STREAMS_END_MS = 300_000;
 /** That wait costs several times the rest of a run, so most runs stop the streams instead. */
@@ -35,6 +36,9 @@ export class ReplicaWorkload {
   /** Call it after the heal. The replica catches up and leaves, and the nodes can then come to rest. */
   finish(): void {
     const { world } = this;
+    // At the rate of frames that many streams have, the usual late ones keep members slow and leads moving.
+    const { delay } = world.network;
+    world.network.delay = (from, to) => Math.min(delay(from, to), HEALED_DELAY_MS);
     this.catchUp();
     this.replica.stop();
     const isRecording = (): boolean => world.nodes.some(({ instance }) => instance?.store.tap);
@@ -44,6 +48,7 @@ export class ReplicaWorkload {
         clock?.defer(() => instance?.server?.frontend.replicas.streams.stop());
       world.runFor(1000);
     }
+    world.network.delay = delay;
   }
 
   private catchUp(): void {
@@ -205,13 +210,16 @@ class Replica {
     this.judge();
   }
 
-  private apply([name, key, value]: string[]): void {
+  private apply([name, key, value, patch]: string[]): void {
     const { values } = this;
     if (name.startsWith('KV.') || /^\{.*\}(parts?|sequence) /.test(key)) this.complain(`got ${name} ${key}`);
     if (name.startsWith('FLUSH')) values.clear();
     if (!key?.startsWith('family')) return;
     if (name === 'DEL') this.resent.add(key);
-    values.set(key, name === 'SET' ? value : '');
+    const [old, at] = [values.get(key) ?? '', Number(value)];
+    if (name === 'SETRANGE')
+      values.set(key, old.slice(0, at).padEnd(at) + patch + old.slice(at + patch.length));
+    else values.set(key, name === 'SET' ? value : name === 'APPEND' ? old + value : '');
   }
 
   private judge(): void {

@@ -245,6 +245,22 @@ it('a node keeps its leads if only nodes without mirrors could take them', async
   expect(standings).toBe(0);
 });
 
+it('a node that keeps falling behind stands back only a few times', async () => {
+  const scene = await ShardScene.followed();
+  const { slowMembers } = scene.first.instance!.assembly;
+  const told = [false];
+  onTestFinished(replaceGetter(Feeds.prototype, 'lacksSuccessors', () => false));
+  onTestFinished(
+    around(SlowMembers.prototype, 'standBack', (members: SlowMembers, _, standsBack: boolean) => {
+      if (members === slowMembers && standsBack !== told.at(-1)) told.push(standsBack);
+    }),
+  );
+  onTestFinished(replaceGetter(Feeds.prototype, 'holder', () => ({ peer: 1, generation: -1 })));
+  onTestFinished(replace(MirrorWaits.prototype, 'isBehind', () => () => scene.nowMs % 400 < 200));
+  await scene.busy(3000);
+  expect(told.filter(Boolean)).toHaveLength(3);
+});
+
 it('the lag grows while the shards hold the joined stream up', async () => {
   const scene = await ShardScene.followed();
   onTestFinished(returns(ChangeStream, 'release'));

@@ -9,6 +9,8 @@ import type { Streams } from './streams.js';
 const STAND_BACK_MS = 120_000;
 /** It does so sooner if the stream stays with a slow member, because clients come first. */
 const SLOW_HOLDER_MS = 1000;
+/** It stands back at most so often, because no mirror gets ready while leads circle. */
+const STAND_BACKS = { most: 3, withinMs: 10_000 };
 /** The end of a move of slots, and the start of an automatic split, each wait at most so long for mirrors. */
 const RING_CHANGE_WAIT_MS = 10_000;
 /** Clients are paused during a split, so its streams are looked at more often than a node ticks. */
@@ -23,6 +25,7 @@ export class MirrorWaits {
   private behindSinceMs: number | undefined;
   private wellHeldMs = 0;
   private standsBack = false;
+  private beganMs: number[] = [];
   private phase = { epoch: 0, sinceMs: 0 };
   private unreadySinceMs: number | undefined;
 
@@ -45,11 +48,18 @@ export class MirrorWaits {
       );
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? now) : undefined;
     const hasTime = now - this.behindSinceMs! < STAND_BACK_MS && now - this.wellHeldMs < SLOW_HOLDER_MS;
-    // Followers that got a stream which they cannot continue would stand back in turn, and so on without end.
-    const isWorthIt = this.standsBack || !this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors);
-    this.standsBack = isBehind && hasTime && isWorthIt;
+    this.standsBack = isBehind && hasTime && (this.standsBack || this.beginsToStandBack(now));
     cluster.slowMembers.standBack(this.standsBack);
     this.tellIfUnready(now);
+  }
+
+  /** A node that stands back gives all its leads away, which may make the others stand back in turn. */
+  private beginsToStandBack(now: number): boolean {
+    this.beganMs = this.beganMs.filter((ms) => now - ms < STAND_BACKS.withinMs);
+    if (this.beganMs.length >= STAND_BACKS.most) return false;
+    if (this.streams.all.some(({ lacksSuccessors }) => lacksSuccessors)) return false;
+    this.beganMs.push(now);
+    return true;
   }
 
   ringChanged(topology: Topology): void {
