@@ -55,9 +55,10 @@ export class ReplicaWorkload {
     const { world, replica } = this;
     const untilMs = world.queue.now + CATCH_UP_MS;
     while (world.queue.now < untilMs) {
-      const value = `last ${world.queue.now}`;
-      write(world, FAMILIES[0], value, () => {});
-      if (world.runUntil(() => replica.values.get(FAMILIES[0][0]) === value, 5000)) return;
+      // Of an old key the stream may have only the changed bytes, and the replica has read no snapshot.
+      const keys = FAMILIES[0].map((key) => `${key} ${world.queue.now}`);
+      write(world, keys, 'last', () => {});
+      if (world.runUntil(() => keys.every((key) => replica.values.get(key) === 'last'), 5000)) return;
     }
     world.checker.violation('the Redis replica gets no writes at the end');
   }
