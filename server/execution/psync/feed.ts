@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { ChangeStream } from './change-stream.js';
 import { canHold, MissingFeature } from './features.js';
 import type { PsyncHost } from './host.js';
@@ -13,6 +13,8 @@ import {
   NOT_CONTINUED,
 } from './wire.js';
 
+/** No client can guess a snapshot's delimiter, yet two runs of a simulated seed have the same. */
+const SECRET = randomBytes(20).toString('hex');
 const OVER_LIMIT = 'ERR the replica lags by more than client-output-buffer-limit';
 
 /** All that the leader sends to one replica: the reply to PSYNC, perhaps a snapshot, and the stream. */
@@ -170,7 +172,7 @@ export class Feed {
       if (copy instanceof Error) return this.fail(copy);
       if (this.failure !== undefined) return copy.file.cancel(this.failure);
       [this.sent, this.backup] = [copy.offset, copy.file];
-      this.delimiter = randomBytes(20).toString('hex');
+      this.delimiter = hash('sha1', `${SECRET} ${stream.id} ${copy.offset}`);
       this.head = `+FULLRESYNC ${stream.id} ${copy.offset}\r\n$EOF:${this.delimiter}\r\n`;
       this.answer();
     });
