@@ -31,11 +31,16 @@ export function patternsOf(keys: readonly string[]): Omit<CrossSlotUse, 'command
  * in one slot. Returns an empty string if no use has such a prefix.
  */
 export function prefixesFor(uses: readonly CrossSlotUse[], given: string): string {
-  const wanted = [...new Set(uses.map(({ prefix }) => prefix).filter((prefix) => prefix !== ''))].sort();
+  const wanted = [...new Set(uses.map(({ prefix }) => forSiblings(prefix)).filter(Boolean))].sort();
   // The first matching pattern decides a key's slot, so drop prefixes that a shorter one covers.
   const widest = wanted.filter((one) => !wanted.some((other) => other !== one && one.startsWith(other)));
   if (widest.length === 0) return '';
   return [...new Set([...widest, ...given.split(' ')])].join(' ').trim();
+}
+
+/** Makes the prefix of one queue, `bull:mail:`, fit the next one too. Each still gets a slot of its own. */
+function forSiblings(prefix: string): string {
+  return prefix.replace(/(?<=:)[^:]+:$/, '*:');
 }
 
 function commonStart(keys: readonly string[]): string {

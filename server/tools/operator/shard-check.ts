@@ -50,10 +50,11 @@ export function shardCheck(reply: Reply): ShardCheck {
 export function shardCheckText(check: ShardCheck): string {
   const { mode, refused, complete, slotPrefixes, saferReplicas = 'COUNT', objection } = check;
   if (mode === 'sharded') return 'the cluster is sharded already';
-  if (objection !== undefined) return objection;
-  if (refused.length === 0) return 'no client has sent a command that a sharded cluster would refuse';
+  if (refused.length === 0)
+    return objection ?? 'no client has sent a command that a sharded cluster would refuse';
   const rows = refused.map(({ command, keys, prefix }) => [command, keys, prefix || 'none']);
   const lines = [
+    ...(objection === undefined ? [] : [objection, '']),
     'a sharded cluster would refuse these commands, since their keys are in several slots:',
     '',
     ...columns(['command', 'key names', 'slot prefix that helps'], rows),
@@ -68,7 +69,7 @@ export function shardCheckText(check: ShardCheck): string {
     lines.push(
       `Or leave your applications unchanged, and use the setting: slot-prefixes "${slotPrefixes}"`,
       'That setting is fixed for the life of a data folder: start a new cluster with it, and move the data',
-      'with `ringkv export`.',
+      'with `ringkv backup` and `ringkv restore`.',
     );
   return lines.join('\n');
 }
